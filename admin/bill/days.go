@@ -87,7 +87,7 @@ func (c *Calendar) parse(s, layout string) (t time.Time, moment bool, err error)
 	}
 	layouts, wrong := dateLayouts, errDate
 	if layout != "" {
-		layouts, wrong = []string{layout}, message.New("This date does not match the date format that was set, or the format of the file's other dates. Correct the date, or set another date format.")
+		layouts, wrong = []string{layout}, message.New("This date is not in the expected format. Write all dates in the file the same way, and check that any date format you set matches them.")
 	}
 	if t, err = c.first(layouts, "", parts[1]); err == nil && parts[2] != "" {
 		t, err = c.first(clockLayouts, time.DateOnly+" ", t.Format(time.DateOnly)+" "+utcByName.Replace(strings.ToUpper(parts[2])))

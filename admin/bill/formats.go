@@ -99,7 +99,7 @@ func detect(h *header) (*Mapping, error) {
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })
-	return nil, message.New("The file's columns (%s) match %w. The known formats are: %s. Export the bill again, by day and model. You can also enter a column mapping that says which columns have the date, model and cost.",
+	return nil, message.New("This file has the columns %s, which match %w. Export the bill by day and model in one of these formats: %s. Or, to use this file, enter a column mapping such as date=Day,model=Model,cost=Amount.",
 		listed(h.names), ErrUnknownFormat, strings.Join(names, ", "))
 }
 

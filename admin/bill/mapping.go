@@ -73,7 +73,7 @@ func ParseMapping(pairs []string) (*Mapping, error) {
 		case seen[key]:
 			return nil, message.New("The column mapping has %q twice. Keep only one.", key)
 		case strings.Count(column, "+") >= maxTerms:
-			return nil, message.New("The mapping of %q can be the sum of at most %d columns. Add a column with the total to the file, and map that column instead.", key, maxTerms)
+			return nil, message.New("The mapping for %q adds up more than %d columns, which is the limit. Put the total in a new column of the file, and map that column instead.", key, maxTerms)
 		}
 		seen[key] = true
 		switch key {

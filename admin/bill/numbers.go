@@ -116,12 +116,12 @@ func (t *notation) plain(n number, counted bool) (string, error) {
 	case comma && t.mark == ',':
 		return asComma, nil
 	case t.mark != 0:
-		return "", message.New("The file's numbers are read with the decimal separator %q, but this number uses a different one. Correct the number or the decimal separator.", t.mark)
+		return "", message.New("This number does not use %q as its decimal separator. Correct the number, or change the decimal separator setting to match the file.", t.mark)
 	case t.usual && counted == strings.Contains(n.digits, ","):
 		t.mark = '.'
 		return asPoint, nil
 	}
-	return "", message.New("It is unclear whether its point or comma marks decimals or thousands. Set the decimal separator to point or comma.")
+	return "", message.New("This number can be read in two ways, because a point or comma can mark either decimals or thousands. Set the decimal separator to point or comma, whichever the file uses.")
 }
 
 // Rate is what one unit of a currency is worth in USD.

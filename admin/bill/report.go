@@ -101,7 +101,7 @@ func (s *Sheet) reported(start, end time.Time, model string, amount json.Number,
 		return nil
 	}
 	if !start.Truncate(reportDay).Equal(start) || !end.After(start) || end.Sub(start) > reportDay {
-		return message.New("The provider's report does not give its costs per UTC day, so it cannot be compared with the ledger. Upload an export of the bill instead.")
+		return message.New("The provider's report cannot be compared with the costs that Bursar recorded, because it is not broken down by day in UTC. Upload an export of the bill instead.")
 	}
 	date := start.UTC().Format(time.DateOnly)
 	cost, err := ParseAmount(rounded(string(amount), scale-shift), shift)
@@ -109,7 +109,7 @@ func (s *Sheet) reported(start, end time.Time, model string, amount json.Number,
 	case err != nil:
 		return message.New("An amount for %s in the provider's report cannot be read. %w", date, err)
 	case currency != "" && !strings.EqualFold(currency, "usd"):
-		return message.New("An amount for %s in the provider's report is not in USD, so it cannot be compared. Upload an export of the bill with an exchange rate instead.", date)
+		return message.New("The provider's report for %s has an amount in a currency other than USD. To compare these costs, upload an export of the bill and enter an exchange rate.", date)
 	}
 	model = strings.ToValidUTF8(model[:min(len(model), maxModel)], "")
 	return s.Bill(&Row{Day: start.UnixMilli(), Model: model, Amounts: []Amount{cost}}, []Column{{Capability: Cost}})

@@ -42,7 +42,7 @@ func (s *Summary) CheckOverlap(other *Summary, name string, days *Calendar) erro
 	if len(same) == 0 {
 		return nil
 	}
-	return message.New("This file repeats the rows of %s for %d of the days (%s to %s). Those costs would count twice. "+
-		"Include each day only once. If you really were billed for both sets of rows, put them in one file.",
+	return message.New("This file and %s have identical costs on %d of the days from %s to %s, so those costs would be counted twice. "+
+		"Remove the repeated days from one file. If they are separate charges, combine the two files into one.",
 		name, len(same), days.Label(slices.Min(same)), days.Label(slices.Max(same)))
 }

@@ -129,7 +129,7 @@ func (m Mapping) with(vendor string, pairs []string) (*Mapping, error) {
 		delete(columns, key)
 	}
 	if strings.Count(amount, "+") >= maxTerms {
-		return nil, message.New("The cost can be the sum of at most %d columns. Add a column with the total to the file, and map the cost to that column.", maxTerms)
+		return nil, message.New("The mapping for the cost adds up more than %d columns, which is the limit. Put the total in a new column of the file, and map that column instead.", maxTerms)
 	}
 	if amount != "" {
 		m.Amounts = cost(amount)

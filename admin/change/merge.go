@@ -235,7 +235,7 @@ func (s *Setting) Rebase(stored, from, to Object) (Object, error) {
 		emptyMeansNone := list.Tag("rule") == "block" || list.Tag("merge") == "add"
 		left, stays := after[d.Path]
 		if list.Shape == List && !emptyMeansNone && d.To.exists() && stays && !left.exists() {
-			return nil, message.New("Somebody else has changed the %s while you were editing. Your change was not saved, because it would now leave the list empty. Reload to see the current list.", d.To.Label)
+			return nil, message.New("Your change was not saved, because somebody else changed the %s while you were editing. Together, the two changes would leave the list empty. Reload, and then edit the current list.", d.To.Label)
 		}
 	}
 	return s.withoutUnchanged(rebased, stored), nil

@@ -144,7 +144,7 @@ func (s *Setting) removeItem(o Object, item string) error {
 // removeSecret removes one secret header, or all if name is empty. A write can only replace any other secret.
 func (s *Setting) removeSecret(o Object, name string) error {
 	if s.Shape != Map {
-		return message.New("A secret cannot be removed by itself. Replace it, or delete the item that uses it.")
+		return message.New("You cannot remove this secret. Replace it with a new value, or delete the item that it belongs to.")
 	}
 	shown := s.Tag("shownBy")
 	names := Texts(o[shown])

@@ -26,7 +26,7 @@ func (r *run) reportDrops() {
 	for at, total := range now {
 		if fresh := total - before[at]; fresh > 0 {
 			r.dropped.Add(float64(fresh))
-			r.Log.Warn("alerts were dropped undelivered: their channel is disabled, keeps failing, or is too far behind",
+			r.Log.Warn("some alerts were dropped without being delivered; check whether this alert channel is disabled, failing or backlogged",
 				"account", at.account, "channel", at.id, "dropped", fresh, "total", total)
 		}
 	}

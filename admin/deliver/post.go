@@ -118,7 +118,7 @@ func (r *run) compose(l *letter) mail.Message {
 	if more := len(about) - 1; more > 0 {
 		subject += fmt.Sprintf(" (and %d more)", more)
 	}
-	fmt.Fprintf(&text, "Bursar sends you this for %s. An admin can change its channels on the Alerts page.\n", strings.Join(senders, " and "))
+	fmt.Fprintf(&text, "You are receiving Bursar alerts for %s. To change who receives them, an admin can go to the Alerts page.\n", strings.Join(senders, " and "))
 	return mail.Message{To: l.to, Subject: subject, Text: text.String()}
 }
 

@@ -127,7 +127,7 @@ func creditWording(a *client.Alert, n Names) wording {
 	case fsm.EventCreditLow:
 		return say(is+" low on credits", ": %s.", left)
 	case fsm.EventAllocationsShort:
-		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, but %s is still allocated to budgets. Those budgets share the remaining balance. Calls outside those budgets are refused.",
+		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, which is less than the %s allocated to budgets. What is left is shared by those budgets, so all other calls are refused.",
 			balance, n.amount(&x.Allocated))
 	case fsm.EventPeriodClosed:
 		var p client.PlanPeriod
@@ -207,7 +207,7 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventKeyRevoked:
 		return say("The API key "+target+" was revoked", " in %s. Its calls are refused from now on.", n.Entity)
 	case fsm.EventKeyExposed:
-		return say("The API key "+target+" was exposed", " in a request to a model. The gateway masked the key, but the client has probably saved it in a transcript on disk. The key works until you rotate it.")
+		return say("The API key "+target+" was exposed", " in a request to a model. The gateway masked the key, but the app that sent the request has probably saved the key in a transcript on disk. The exposed key still works, so rotate it now.")
 	case fsm.EventKeyExpiring:
 		return expiryWording(a, n, target)
 	case fsm.EventKeyOwnerLeft:
@@ -215,9 +215,9 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventMemberInvited:
 		return say(target+" was invited to "+n.Entity, ". They can sign in once they accept.")
 	case fsm.EventMemberLocked:
-		return say(target+" is temporarily locked out", ", after too many failed attempts. Their API keys still work.")
+		return say(target+" is temporarily locked out", " after too many failed sign-in attempts. Their API keys still work.")
 	case fsm.EventTrustUnsafe:
-		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ". The issuer %s was set up to accept tokens that anybody could get. To turn it on again, require a claim that only your own tokens have.", a.Target)
+		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ". Its settings were unsafe: anyone could get a token from %s that Bursar would accept. To turn the issuer back on, edit it to require a JWT claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
 }
@@ -276,7 +276,7 @@ func operationsWording(a *client.Alert, n Names) wording {
 	_ = json.Unmarshal(a.Details, &details) // the rest of each text stands without them
 	switch a.Event {
 	case fsm.EventProvider:
-		return say("The provider "+a.Target+" is failing", ". Its calls fail unless another provider serves their model.")
+		return say("The provider "+a.Target+" is failing", ". Calls to its models will fail unless another provider offers the same model.")
 	case fsm.EventStatement:
 		return say("The statement "+a.Target+" of "+n.Entity+" is final", ". Its amounts no longer change.")
 	case fsm.EventPriceMissing:
@@ -292,7 +292,7 @@ func operationsWording(a *client.Alert, n Names) wording {
 		return say("Renew the "+details.Name+" certificate of "+details.Node, ". It is valid until %s, and connections that use it will fail after that. For instructions, run: bursar doctor",
 			mail.Time(details.ExpiresAt, n.Zone))
 	case fsm.EventTokenExpiring:
-		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Give the programs that use it a new one from `bursar token create`, and then revoke %s.", a.Target)
+		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Create a new token with `bursar token create`, and switch your programs to it. Then revoke the old token, %s.", a.Target)
 	case fsm.EventCapacityLow:
 		return say(n.Entity+" is close to one of Bursar's capacity limits", ": %s. To make room, %s.", details.Summary, details.Fix)
 	case fsm.EventCapacityFull:
@@ -304,7 +304,7 @@ func operationsWording(a *client.Alert, n Names) wording {
 	case fsm.EventBackupFailed:
 		return say("A backup of the cluster failed", ". AI calls are not affected. To see why it failed, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:
-		return say("The ledger differs from the cost report "+a.Target, ". Spend may have bypassed Bursar. The days and models are on the Providers page.")
+		return say("The ledger differs from the cost report "+a.Target, ". Some calls may have gone to the provider without passing through Bursar. To see which days and models differ, open the Providers page.")
 	case fsm.EventReconciliationFailed:
 		return say("Reconciliation with the cost report "+a.Target+" keeps failing", ". The cause is on the Providers page.")
 	case "channel.test":
@@ -361,7 +361,7 @@ type webhookMessage struct {
 func expiryWording(a *client.Alert, n Names, name string) wording {
 	var key client.Key
 	_ = json.Unmarshal(a.Details, &key) // the cluster has written them
-	when, fix := "soon", "Create another key, or have an admin change its expiry"
+	when, fix := "soon", "Create a new key, or ask an admin to extend this key's expiry date"
 	if key.ExpiresAt != nil {
 		when = "on " + mail.Time(*key.ExpiresAt, n.Zone)
 	}

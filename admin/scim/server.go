@@ -137,7 +137,7 @@ func read(r *http.Request, into any) error {
 		err = json.Unmarshal(b, into)
 	}
 	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
-		return badRequest(InvalidSyntax, "The body has a JSON %s where another type is expected. Check the value at %q.", wrong.Value, wrong.Field)
+		return badRequest(InvalidSyntax, "The value at %[2]q has the wrong type. It cannot be a JSON %[1]s.", wrong.Value, wrong.Field)
 	}
 	if err != nil {
 		return badRequest(InvalidSyntax, "The body is not valid JSON.")

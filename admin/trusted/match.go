@@ -58,7 +58,7 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 	// Whatever their claims say: otherwise an account could take calls that another refuses, with their
 	// prompts, by trusting a second audience of its tokens.
 	if len(accountsOf(signed)) > 1 {
-		return nil, refuse("it has audiences (aud) that are trusted by several accounts. Request a token for only one audience", signed...)
+		return nil, refuse("its audiences (aud) are trusted by more than one account. Request a token with only one audience", signed...)
 	}
 	claims := token.Claims
 	if r := v.checkTimes(claims); r != nil {
@@ -76,7 +76,7 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 	}
 	c := mismatch(signed[0], claims)
 	if unverifiedEmail(signed[0], c, claims) {
-		return nil, refuse("its email is not verified", signed[0]).about(claims, "")
+		return nil, refuse("its email address is not verified. Verify the address with your identity provider, then get a new token", signed[0]).about(claims, "")
 	}
 	return nil, refuse(noMatch, signed[0]).about(claims, "its claim %s is %.200q, which does not match %q", c.Name, claims.Texts(c.Name), c.Value)
 }
@@ -100,7 +100,7 @@ func (v *Verifier) verifying(ctx context.Context, token *jwt.Token, trusts []*tr
 	if len(signed) > 0 {
 		return signed, nil
 	}
-	r := refuse("its signature cannot be verified", trusts[0])
+	r := refuse("its signature cannot be verified. Ask an admin to look up the cause under Refusals", trusts[0])
 	r.detail, r.unknownKey = err.Error(), errors.Is(err, jwt.ErrUnknownKey) || errors.Is(err, errFetchedOften)
 	for _, undecided := range []error{errNoKeys, errFetchedOften} { // the token may be right
 		if errors.Is(err, undecided) {
@@ -115,7 +115,7 @@ func (v *Verifier) checkTimes(claims jwt.Claims) *refusal {
 	now := v.c.Now()
 	expires, ok := claims.Time("exp")
 	if !ok {
-		return refuse("it has no expiry (exp)").about(claims, "")
+		return refuse("it has no expiry time. Get a token that includes the claim exp").about(claims, "")
 	}
 	if !now.Before(expires) {
 		r := refuse("it has expired").about(claims, "it expired at %s", expires.Format(time.RFC3339))
@@ -123,7 +123,7 @@ func (v *Verifier) checkTimes(claims jwt.Claims) *refusal {
 		return r
 	}
 	if from, ok := claims.Time("nbf"); ok && from.After(now.Add(clockSkew)) {
-		return refuse("it is not valid yet").about(claims, "it is not valid before %s", from.Format(time.RFC3339))
+		return refuse("its start time (nbf) is in the future. Retry later, or check the clock of the server that issued the token").about(claims, "it is not valid before %s", from.Format(time.RFC3339))
 	}
 	return nil
 }

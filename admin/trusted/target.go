@@ -86,10 +86,10 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 		return "", err
 	}
 	if revokedAt != 0 && issued.UnixMilli() <= revokedAt {
-		return "", refuse("the member's keys were revoked, and the token's issue time (iat) is missing or earlier than the revocation. Get a new token", x).about(claims, "")
+		return "", refuse("it may have been issued before the member's keys were revoked. Get a new token that includes an issue time (iat)", x).about(claims, "")
 	}
 	if key != nil && key.RevokedAt != 0 && !dated {
-		return "", refuse("the member's sign-in key was revoked, so only newer tokens are accepted. This token lacks the claim iat (issue time)", x).about(claims, "")
+		return "", refuse("it has no issue time (iat), so it may have been issued before the member's sign-in key was revoked. Get a new token that includes the claim iat", x).about(claims, "")
 	}
 	if key != nil {
 		return key.ID, nil
@@ -121,17 +121,17 @@ func placeOf(w *fsm.View, x *trust.Trust, claims jwt.Claims) (member, entity str
 	m := s.MemberByIdentity(x.Account, x.Issuer, claims.Text("sub")) // as in SSO: an email can change hands
 	if m == nil {
 		if x.MemberClaim == "email" && claims.Text("email_verified") == "false" {
-			return "", "", refuse("its email is not verified", x).about(claims, "")
+			return "", "", refuse("its email address is not verified. Verify the address with your identity provider, then get a new token", x).about(claims, "")
 		}
 		var isFormer bool
 		m, isFormer = s.Identify(x.Account, name)
 		if isFormer {
-			refusal := refuse("its email is a member's former address; use the member's current address", x)
+			refusal := refuse("it has an email address that the member no longer uses in Bursar. Get a token with the member's current address", x)
 			return "", "", refusal.about(claims, "its claim %s is %.200q, which is a member's former address; use the member's current address", x.MemberClaim, name)
 		}
 	}
 	if m == nil {
-		return "", "", refuse("it does not name a member", x).about(claims, "its claim %s is %.200q, which is no member's email", x.MemberClaim, name)
+		return "", "", refuse("it does not match any member of the account. Ask an admin to check your membership", x).about(claims, "its claim %s is %.200q, which is no member's email", x.MemberClaim, name)
 	}
 	rights := s.VouchedRights(w, m)
 	if rights == nil {
@@ -145,7 +145,7 @@ func placeOf(w *fsm.View, x *trust.Trust, claims jwt.Claims) (member, entity str
 	}
 	places := access.Of(w).SpendingPlaces(w, rights)
 	if len(places) == 0 {
-		return "", "", refuse("its member has no role that allows AI calls", x).about(claims, "member %s has no role that allows personal keys; give them one, or choose a team for the trust", s.Email(x.Account, m.ID))
+		return "", "", refuse("it belongs to a member who is not allowed to make AI calls. Ask an admin for a role that allows them", x).about(claims, "member %s has no role that allows personal keys; give them one, or choose a team for the trust", s.Email(x.Account, m.ID))
 	}
 	return m.ID, places[0], nil
 }

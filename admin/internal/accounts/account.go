@@ -253,7 +253,7 @@ func (h *Handlers) signInRule(ctx context.Context, account string, x *client.Sig
 	case who.Person() != nil:
 		return nil, api.Forbidden("A personal token cannot change whether 2FA or SSO is required, because you could lock yourself out. Sign in to the console to change this setting.")
 	case set.Require.Loosens(old) && !isOperatorsToken:
-		return nil, api.Forbidden("A token that a member created cannot relax the account's 2FA or SSO requirement. Sign in to the console as an owner, or use the root token.")
+		return nil, api.Forbidden("You cannot relax the account's 2FA or SSO requirement with this token. Sign in to the console as an owner, or use the root token.")
 	}
 	return set, h.AllowForOperators(ctx, people.Body(*set)) // before the request writes anything else
 }

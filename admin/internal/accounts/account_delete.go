@@ -42,7 +42,7 @@ func (h *Handlers) deleteAccount(ctx context.Context, in *deleteAccountInput) (*
 	if in.PurgeNow {
 		grace = fsm.MinPurgeAfter
 		if time.Since(*out.Body.CreatedAt) > maxAgeToPurgeNow {
-			return nil, api.InvalidField("purge_now", "To guard against accidental data loss, an account that is more than a day old cannot be purged immediately. Delete the account normally, and its data is purged after a waiting period. An operator can shorten that period with --purge-after.")
+			return nil, api.InvalidField("purge_now", "You cannot purge this account immediately, because it is more than a day old. Delete the account without the purge option. Its data is then purged after a waiting period, which an operator sets with --purge-after.")
 		}
 	}
 	if err := h.Propose(ctx, fsm.DeleteAccount{ID: in.Account, PurgeAfterMS: grace.Milliseconds()}); err != nil {

@@ -30,7 +30,7 @@ type eraseInput struct {
 func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
 	if fsm.IsEndUserAddress(c.Subject) && h.Machine().Version() < fsm.Version13 {
-		return nil, api.Conflict("Some nodes run an older release, which would not erase other spellings of this email address. Upgrade every node, and then repeat the erasure.")
+		return nil, api.Conflict("This person's data was not erased, because some nodes run an older release that could miss part of it. Upgrade every node, and then retry.")
 	}
 	preview, err := h.Machine().PreviewErasure(ctx, c)
 	if err != nil {

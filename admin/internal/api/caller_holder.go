@@ -73,7 +73,7 @@ func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequ
 	facts := policy.Facts{IP: ip.Unmap().WithZone(""), Forwarded: forwarded}
 	for _, p := range policies {
 		if verdict := policy.Compile(&access.Policy{IPs: p.IPs}).Judge(&facts); verdict != policy.Passes {
-			return nil, Forbidden("The policy %s refuses this key, because %s. Call from an allowed address, or ask an admin.", message.Policy(p.ID), verdict.Detail(&facts))
+			return nil, Forbidden("This request was blocked by the policy %s, because %s. Send the request from an allowed IP address, or ask an admin to allow yours.", message.Policy(p.ID), verdict.Detail(&facts))
 		}
 	}
 	return r, err

@@ -159,7 +159,7 @@ func MayNotUsePolicy(needs people.Permission, id string) error {
 // lacks is the problem of a caller who has a permission nowhere in the account.
 func lacks(needs people.Permission) error {
 	p := NeedsRole("You need the permission to %s. %s", needs.Words(), askForRole)
-	p.viewText = message.New("This view does not allow you to %s. Ask your vendor.", needs.Words())
+	p.viewText = message.New("You do not have permission to %s here. Ask your vendor for help.", needs.Words())
 	return p
 }
 
@@ -196,7 +196,7 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 		return lacks(rt.Needs)
 	}
 	if len(places) > 1 {
-		return Forbidden("Your role covers only parts of the account, so you need to choose one. Set the filter %q to one of these: %s.", names[0], strings.Join(places, ", "))
+		return Forbidden("You have access to only some parts of this account. Choose which part to see by setting the filter %q to one of these: %s.", names[0], strings.Join(places, ", "))
 	}
 	query.Set(names[0], places[0])
 	return nil
@@ -353,8 +353,8 @@ func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 func (a *API) AllowForOperators(ctx context.Context, body fsm.Body) (err error) {
 	a.machine.View(func(v *fsm.View) {
 		if people.Of(v).OpensCluster(body) && !Caller(ctx).Operates(v) {
-			err = Forbidden("This change could give somebody control of the whole cluster. " +
-				"To make it, sign in as an owner of this account, or use the root token.")
+			err = Forbidden("You do not have permission to make this change, because it could give somebody control of the whole cluster. " +
+				"Sign in as an owner of this account, or use the root token.")
 		}
 	})
 	return err

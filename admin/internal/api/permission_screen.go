@@ -85,7 +85,7 @@ func (s *Screen) HidesBudget(a *fsm.Assignment) bool {
 // AllowUsage refuses a caller who may know present balances, but no earlier usage.
 func (s *Screen) AllowUsage() error {
 	if s != nil && !s.usage {
-		return Forbidden("This embedded view does not have the permission to see usage totals. Ask your vendor for access.")
+		return Forbidden("You do not have permission to see usage totals here. Ask your vendor for access.")
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 		return s.AllowUsage()
 	}
 	if !s.opens(rt) {
-		return Forbidden("The response could include costs in dollars, which this view is not allowed to show. Ask your vendor for access.")
+		return Forbidden("You do not have access to this feature, because it can show costs in dollars. Ask your vendor for access.")
 	}
 	ids := []string{who.target}
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
@@ -137,9 +137,9 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 	var err error
 	eachText(doc, "capability", func(id string) {
 		if s.Hides(id) && who.key != nil {
-			err = Forbidden("This key pays in credits, so amounts in dollars are not available to it. Use the metric that the key's balance shows instead.")
+			err = Forbidden("You cannot use amounts in dollars with this key, because it pays in credits. Check which metric the key's balance is in, and use that metric.")
 		} else if s.Hides(id) {
-			err = Forbidden("The metric %q is not available in this embedded view. Choose another metric.", Shown(id))
+			err = Forbidden("The metric %q is not available to you here. Choose another metric.", Shown(id))
 		}
 	})
 	return err

@@ -38,7 +38,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	if who.screen.HidesCosts() {
 		for _, by := range groups {
 			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata {
-				return Forbidden("Grouping by %q would show your vendor's settings, which this view is not allowed to see. Group by something else.", Shown(by))
+				return Forbidden("You do not have permission to group usage by %q here. Choose another grouping.", Shown(by))
 			}
 		}
 		creator := *rights
@@ -50,7 +50,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	a.machine.View(func(v *fsm.View) {
 		isPersonal := func(by string) bool { return groupsByPerson(v, rights.Account, by, query.Get("entity_type")) }
 		if slices.ContainsFunc(groups, isPersonal) || filtersByPerson(v, rights.Account, query) {
-			err = Forbidden("You cannot see usage by person, key or session, because you do not have the permission to see calls and costs. Group by model or team instead.")
+			err = Forbidden("To see usage by person, key or session, you need the permission to see calls and costs. Without it, you can group usage by model or team.")
 		}
 	})
 	return err

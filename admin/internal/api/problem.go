@@ -183,7 +183,7 @@ func Forbidden(format string, args ...any) *Problem {
 // learn what is above it, so it reads other words.
 func NeedsRole(format string, args ...any) *Problem {
 	p := Forbidden(format, args...)
-	p.viewText = message.New("You cannot do this in this view. Ask your vendor.")
+	p.viewText = message.New("You do not have permission to do this here. Ask your vendor for help.")
 	return p
 }
 
@@ -226,19 +226,19 @@ func ProblemOf(err error) *Problem {
 	p := internalProblem()
 	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
 	case sealed: // the cause names nodes and locations, which are not the account's to know
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node cannot read %s, because the ledger file %s is unavailable. Retry, or ask your operator to check the node's log.", lost.File.Content(), lost.File.Name())
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "Some older records cannot be loaded, because the file that stores them (%[2]s) is unavailable. Retry, or ask your operator to check this node's log.", lost.File.Content(), lost.File.Name())
 		p.Reason = "segment_unavailable"
 		p.Segment = lost.File.Name()
 	case errors.As(err, new(*report.EngineError)):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This report needs ClickHouse, which did not respond. Retry, or ask your operator to check the node's log.")
 	case errors.Is(err, vault.ErrDiscarded):
-		p = Conflict("This request needs a stored secret, such as a provider's API key, that was discarded when the cluster was restored from a backup. Ask an admin to enter the secret again.")
+		p = Conflict("A secret that this request needs, such as a provider's API key, is missing. It was discarded when the cluster was restored from a backup. Ask an admin to enter the secret again.")
 	case errors.Is(err, ErrNotAllSaid): // only reads return it
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The balances are not known yet, because a node has not reported how much it has reserved for calls. Retry in a few seconds.")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "Balances are not available yet, because Bursar is waiting for figures from one of its nodes. Retry in a few seconds.")
 	case errors.Is(err, enforcer.ErrUnknownOutcome):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster did not confirm this change, so it may or may not take effect. Check whether the change was made before you retry.")
 	case errors.Is(err, enforcer.ErrNoLeader), errors.Is(err, cluster.ErrNotLeader):
-		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The cluster has no leader that this node can reach. Retry in a few seconds. If this continues, check that most nodes are running.")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "This node cannot reach a cluster leader. Retry in a few seconds. If this continues, check that more than half of the nodes are running and can reach each other.")
 		p.Reason = "no_leader"
 	case errors.Is(err, enforcer.ErrUnreachable):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "The node that handles this request cannot be reached. Retry in a few seconds.")

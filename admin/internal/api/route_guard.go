@@ -58,7 +58,7 @@ func (a *API) admit(rt *Route, r *http.Request) (Identity, error) {
 // sameSite refuses a change that another site's page has asked for.
 func (a *API) sameSite(r *http.Request) error {
 	if err := a.cross.Check(r); err != nil {
-		return Forbidden("This request came from another website, which is not allowed to sign you in or use your session. Open the console at its own address.")
+		return Forbidden("This request was blocked, because it came from another website. Open the Bursar console directly in your browser, and retry from there.")
 	}
 	return nil
 }

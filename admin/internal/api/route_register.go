@@ -182,7 +182,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 			continue
 		}
 		if err := setParam(made.Elem().FieldByIndex(p.at), text); err != nil {
-			return nil, InvalidField(p.name, "The parameter %q cannot be %.64q, which is malformed or out of range.", p.name, text)
+			return nil, InvalidField(p.name, "The parameter %q has an invalid value, %.64q. Check that the value has the right format and is within the allowed range.", p.name, text)
 		}
 	}
 	if in.raw != nil {

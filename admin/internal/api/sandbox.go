@@ -43,7 +43,7 @@ func (a *API) Use(box *fsm.Sandbox) {
 // sandboxCluster commits commands to a sandbox, and does nothing else.
 type sandboxCluster struct{ box *fsm.Sandbox }
 
-var errNotInSandbox = InvalidField("path", "Changes to the cluster's nodes or to how somebody signs in cannot be previewed. Make the change without a preview.")
+var errNotInSandbox = InvalidField("path", "You cannot preview changes to nodes or sign-in methods. Make this change without a preview.")
 
 func (c *sandboxCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
 	body, err := c.box.WithHistory(ctx, body)

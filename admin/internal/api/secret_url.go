@@ -69,7 +69,7 @@ func KeepURL(given *string, stored string) error {
 		return nil
 	}
 	if *given != stored && *given != secreturl.Mask(stored) {
-		return InvalidField("url", "The URL ends with \"%s\", so it is a shortened copy with its secret part hidden. Enter the whole URL, including that part.", secreturl.Ellipsis)
+		return InvalidField("url", "This URL is incomplete: it ends with \"%s\", which Bursar shows in place of the hidden part. Enter the full original URL.", secreturl.Ellipsis)
 	}
 	*given = stored
 	return nil

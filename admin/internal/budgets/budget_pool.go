@@ -31,7 +31,7 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 			asksForMore := was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit
 			switch {
 			case pool == nil && asksForMore:
-				err = api.Forbidden("There is no parent budget to allocate this budget from. In this view, no team or customer above %s has a budget in %s. Create an ordinary budget instead.", message.Entity(x.Entity), message.Metric(x.Capability))
+				err = api.Forbidden("You cannot allocate this budget, because none of your teams or customers above %s has a budget in %s to allocate from. Create an ordinary budget instead.", message.Entity(x.Entity), message.Metric(x.Capability))
 			case pool != nil && !prepaid(v, pool):
 				x.Cadence = pool.Cadence
 			}

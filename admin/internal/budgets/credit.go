@@ -135,12 +135,12 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 	g.Price = cmp.Or(g.Price, "0")
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
-			err = api.Forbidden("%s is a spending limit, not a prepaid balance. Adding credits would raise that limit, and you do not have the permission to change budgets. Give the credits to a prepaid balance instead, or ask an owner.", message.Budget(budget.ID))
+			err = api.Forbidden("You cannot add credits to %s, because it is a spending limit and you do not have permission to change budgets. Add the credits to a prepaid balance instead, or ask an owner.", message.Budget(budget.ID))
 			return
 		}
 		giver := people.Of(v).Member(budget.Account, api.Caller(ctx).By(budget.Account).ID)
 		if giver != nil && request.SpendsFrom(v, giver, budget) {
-			err = api.Forbidden("You cannot give credits to %s, because your own calls would spend them. Ask an owner.", message.Budget(budget.ID))
+			err = api.Forbidden("You cannot give credits to %s, because that balance pays for your own calls. Ask an owner to give the credits.", message.Budget(budget.ID))
 		}
 	})
 	return err
@@ -273,7 +273,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 	}
 	month := cmp.Or(in.Month, present)
 	if _, _, err := fsm.MonthOf(period.Zone{}, month); err != nil || month > present {
-		return nil, api.InvalidField("month", "%q is not a month that has begun. Choose one such as %s.", api.Shown(month), present)
+		return nil, api.InvalidField("month", "%q is not a valid month, or is in the future. Enter the current month (%s) or an earlier one, in the form YYYY-MM.", api.Shown(month), present)
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
 	filter.Part = h.PartSeen(ctx, in.Account, "assignment:read")
@@ -336,7 +336,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 		}
 	})
 	if !value.Known {
-		return nil, api.Conflict("The default budget %q has reached its maximum of %d users or tag values. Raise the maximum, or remove one that you no longer need.", d.ID, value.Max)
+		return nil, api.Conflict("The default budget %q already covers its maximum of %d users or tag values. Raise the maximum, or remove a user or tag value that you no longer need.", d.ID, value.Max)
 	}
 	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{

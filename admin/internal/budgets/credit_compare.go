@@ -67,7 +67,7 @@ func checkPrecedesRestore(v *fsm.View, i int, s *client.CreditPosition) error {
 	case s.Cluster == settings.ClusterID:
 		return api.InvalidField(field+".cluster", "These balances were exported after the cluster was restored, so they cannot show what the restore lost. Use balances that were exported before the restore.")
 	case !settings.Lineage.Has(s.Cluster):
-		return api.InvalidField(field+".cluster", "These balances are from the cluster %q, but this cluster was restored from a different one. Use balances exported from the cluster that was backed up.", api.Shown(s.Cluster))
+		return api.InvalidField(field+".cluster", "These balances were exported from the cluster %q, but the backup that you restored came from a different cluster. Use balances from the same cluster as the backup.", api.Shown(s.Cluster))
 	case s.At.UnixMilli() < settings.BackupAt:
 		return api.InvalidField(field+".at", "These balances are older than the backup that was restored, which was made on %s. Use balances that were exported after that time.", message.Time(settings.BackupAt))
 	case s.At.UnixMilli() > api.Now():

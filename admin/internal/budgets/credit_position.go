@@ -23,7 +23,7 @@ func (h *Handlers) positionRoutes() {
 
 func (h *Handlers) listPositions(ctx context.Context, in *listBalancesInput) (*api.Response[client.List[client.CreditPosition]], error) {
 	if api.Caller(ctx).IsView() {
-		return nil, api.Forbidden("An embedded view cannot export credit positions. Read its balances instead.")
+		return nil, api.Forbidden("You cannot export credit details here. To see how many credits are left, look at your balances instead.")
 	}
 	var settings fsm.Settings
 	index, err := h.View(func(v *fsm.View) error {

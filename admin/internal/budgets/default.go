@@ -250,7 +250,7 @@ func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs
 	hasHidden := slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
 	switch {
 	case h.AllowBelow(ctx, d.Account, needs, d.Under) != nil: // its error may name another customer
-		return api.Forbidden("That default budget is not available in this view. To create a new one, choose an unused ID, and a team or customer that this view shows.")
+		return api.Forbidden("You do not have access to that default budget. If you are creating a new one, use a different ID, and choose a team or customer that you have access to.")
 	case needs.Reads():
 		return nil
 	case !d.CustomerManaged || hasHidden:
@@ -302,7 +302,7 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 // valueOf returns the spender that a value of a default's subject is.
 func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "This default budget is set per %s, not per person or tag value. To see the individual budgets, open the budget tree.", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "This default budget applies to each %s, so it has no end users or tag values to list or change. To see the budgets that it created, open the budget tree.", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }

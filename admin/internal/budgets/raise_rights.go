@@ -29,14 +29,14 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("You cannot raise this budget. As a team lead, you can raise only the budgets of other members of your team, and only once they have a key. Ask for more budget instead.")
+		return false, api.Forbidden("You cannot raise this budget yourself. Team leads can raise a budget only for another member of their team who already has a key. Submit a request for more budget instead.")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):
 		return false, refused
 	case !h.leadMay(ctx, in.Account, in.ID, hasApprovalLimit):
-		return false, api.Forbidden("A team lead can raise a budget only up to its approval limit, and this budget has no approval limit. " +
-			"Ask for more budget, or ask an owner to set an approval limit.")
+		return false, api.Forbidden("You cannot raise this budget until it has an approval limit, which sets how much a team lead can add. " +
+			"Ask an owner to set one, or submit a request for more budget.")
 	}
 	return true, nil
 }

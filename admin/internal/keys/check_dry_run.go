@@ -87,14 +87,14 @@ func allowTrial(ctx context.Context, v *fsm.View, account string, x *client.Tria
 		}
 	}
 	if x.Member != "" && !sight.Budget(&fsm.Assignment{Entity: account, Subject: fsm.NormalSubject(api.MemberPrefix + x.Member)}) {
-		return api.Forbidden("You may not see this member's budgets. Leave the member out, or choose one from your own teams.")
+		return api.Forbidden("You do not have permission to see this member's budgets. Leave the member out, or choose a member of your own teams.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Subjects)) {
 		for _, named := range x.Entities {
 			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &fsm.Entity{ID: account}).ID) {
 				hasBudgets := slices.Contains(v.SubjectNames(account, id), name) || screen.HidesSubject(name)
 				if hasBudgets && !sight.Budget(&fsm.Assignment{Entity: id, Subject: name + ":" + x.Subjects[name]}) {
-					return api.Forbidden("You may not see the budgets that are set for the tag %q. Leave that tag out.", api.Shown(name))
+					return api.Forbidden("You do not have permission to see the budgets for the tag %q. Leave that tag out.", api.Shown(name))
 				}
 			}
 		}

@@ -80,7 +80,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 		Budgets: budgets.DomainBudgets([]client.Budget{x.Budget}),
 	}
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed { // it may hide some amounts
-		return nil, api.Forbidden("This view cannot simulate default budgets. Ask your vendor.")
+		return nil, api.Forbidden("You cannot simulate default budgets here. Ask your vendor to run the simulation.")
 	}
 	if err := cmp.Or(h.Allow(ctx, d.Account, "ledger:read", d.Under), h.Allow(ctx, d.Account, "assignment:read", d.Under)); err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 		b := &d.Budgets[0]
 		b.Models = fsm.NewModels(b.Models)
 		if b.Cadence.Every == fsm.EveryMinute {
-			return api.InvalidField("budget.cadence", "A period of minutes cannot be simulated, because usage is summed by the hour. Choose an hour or more.")
+			return api.InvalidField("budget.cadence", "A budget that resets by the minute cannot be simulated. Choose a budget period of an hour or longer.")
 		}
 		if x.Budget.Cadence.Timezone == "" {
 			budgets.InferCadence(v.Account(d.Account), b, x.Budget.Cadence, v.DefaultBudgetsFor(d.Account, d.Under, d.Type, d.Subject))
@@ -110,7 +110,7 @@ func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
 	case v.Entity(d.Account, d.Under) == nil:
 		return api.InvalidField("under", "There is no team or customer %.128q.", d.Under)
 	case (d.Type == "") == (d.Subject == ""):
-		return api.InvalidField("type", "Set either \"type\" or \"subject\", but not both. Use \"type\" to give each team or key a budget. Use \"subject\" to give each member or tag value a budget.")
+		return api.InvalidField("type", "Choose who gets the default budget by setting exactly one of these fields: \"type\" (for teams or keys) or \"subject\" (for members or tag values).")
 	case unknownType:
 		return api.InvalidField("type", "There is no entity type %.128q.", d.Type)
 	case v.Capability(b.Capability) == nil:

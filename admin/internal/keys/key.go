@@ -59,7 +59,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 	x := &in.Body
 	switch {
 	case x.Name == "":
-		return nil, api.InvalidField("name", "The key needs a name. Say what it is for.")
+		return nil, api.InvalidField("name", "The key needs a name. Enter one that says what the key is for.")
 	case x.Entity == "":
 		return nil, api.InvalidField("entity", "Choose the team, project or customer that the key is for.")
 	case stops(x.Status):
@@ -172,7 +172,7 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		return nil, api.Conflict("The key belongs to %s, and editing the key cannot change that. To charge its calls to %s, move the key.", message.Entity(now.Body.Entity), message.Entity(x.Entity))
 	}
 	if stops(x.Status) && now.Body.Status == string(access.Active) {
-		return nil, api.Conflict("Editing a key does not change its status. Leave the status out. To stop the key from working, disable or revoke it in a separate request.")
+		return nil, api.Conflict("You cannot disable or revoke a key by editing its status. Leave the status out, and send a separate request to disable or revoke the key.")
 	}
 	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(ctx, in.Account, in.ID, now.Body.Entity, x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {

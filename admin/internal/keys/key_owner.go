@@ -20,7 +20,7 @@ func (h *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key
 		case !x.Own:
 			return "", nil
 		case who.Token() != nil || !who.Is(who.Actor().ID):
-			return "", api.InvalidField("own", "Only a member can have a personal key, and this token belongs to no member. Sign in, or use a personal token.")
+			return "", api.InvalidField("own", "You cannot create a personal key with this token, because the token does not belong to a member. Sign in, or use a personal token.")
 		}
 		return who.Actor().ID, nil
 	}
@@ -41,7 +41,7 @@ func mayNotOwnKeyAt(entity string, allowed []string) error {
 	for _, id := range allowed[1:] {
 		names = message.New("%s or %s", names, message.Entity(id))
 	}
-	return api.Forbidden("You need the permission to change keys in %s. Create a personal key in %s instead.", message.Entity(api.Shown(entity)), names)
+	return api.Forbidden("You do not have permission to create keys in %s. You can create a personal key in %s instead.", message.Entity(api.Shown(entity)), names)
 }
 
 // hasLostRole reports whether a key is refused only because its owner has no role at its place.
@@ -60,7 +60,7 @@ func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = api.Forbidden("The default budget %q limits each key to %s, and you are not allowed to give a key more. Set a hard limit within that amount, or ask for more budget.", d.ID, v.Amount(b.Capability, b.Limit))
+				err = api.Forbidden("You cannot give this key more than %[2]s, the limit in the default budget %[1]q. Give the key a hard limit of that amount or less, or ask for more budget.", d.ID, v.Amount(b.Capability, b.Limit))
 			}
 		}
 	})

@@ -29,7 +29,7 @@ type searchKeysInput struct {
 // searchKeys may be given a secret, so no error repeats the text.
 func (h *Handlers) searchKeys(ctx context.Context, in *searchKeysInput) (*api.Response[client.List[client.Key]], error) {
 	if in.Body.Text == "" || len(in.Body.Text) > maxSearchBytes {
-		return nil, api.InvalidField("text", "Enter a key's secret, or the shortened form that the list of keys shows. The text can have at most %d bytes.", maxSearchBytes)
+		return nil, api.InvalidField("text", "The search text is empty or longer than %d bytes. Enter a key's secret, either in full or as shown in the list of keys.", maxSearchBytes)
 	}
 	text := cmp.Or(pastedSecret.FindString(in.Body.Text), in.Body.Text)
 	var found []*access.Key

@@ -120,7 +120,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 	}
 	isVendors := next.Allowance != nil || next.Default // a new default policy displaces the vendor's
 	if api.Caller(ctx).IsView() && isVendors {
-		return api.Forbidden("An embedded view cannot change the credits that a plan includes, or the account's default policy. Make this change from your backend.")
+		return api.Forbidden("You cannot set a plan's credits or the account's default policy from an embedded view. Make this change from your backend.")
 	}
 	var customers []string
 	h.Machine().View(func(v *fsm.View) {
@@ -131,7 +131,7 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 		}
 	})
 	if h.Allow(ctx, next.Account, "assignment:write", customers...) != nil {
-		return api.Forbidden("You cannot change the credits that the plan %s includes. That would affect every customer on the plan, and you do not have the permission to change budgets for all of them. Ask an owner.", message.Policy(next.ID))
+		return api.Forbidden("To change the credits included in the plan %s, you need permission to change budgets for every customer on that plan. Ask an owner to make the change.", message.Policy(next.ID))
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ type met struct {
 func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
 	id := in.Key + in.Entity
 	if in.Key != "" && in.Entity != "" || id == "" {
-		return nil, api.InvalidField("entity", "Choose either a key, or a team or customer, but not both.")
+		return nil, api.InvalidField("entity", "Set exactly one of these parameters: \"key\" (for a key's policies) or \"entity\" (for a team's or customer's policies).")
 	}
 	var all, limitingModels []met
 	var restricted []string

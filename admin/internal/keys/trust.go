@@ -93,7 +93,7 @@ func (h *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 		return h.Allow(ctx, x.Account, "key:write", x.Key)
 	}
 	if h.AllowOwner(ctx, x.Account) != nil {
-		return api.Forbidden("Only an owner can set the member claim, because it lets the token issuer make calls in any member's name. Ask an owner to set it.")
+		return api.Forbidden("Only an owner can set the member claim, which lets this issuer's tokens make calls as any member. Ask an owner to set the claim.")
 	}
 	return nil
 }

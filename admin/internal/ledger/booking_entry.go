@@ -107,7 +107,7 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 		f.Add("date", "The date cannot be in the future. Choose today, %s, or an earlier day.", today)
 	}
 	if x.USD == 0 || x.USD < -fsm.MaxAmount || x.USD > fsm.MaxAmount {
-		f.Add("usd", "Enter a positive or negative amount of at most %s. It cannot be 0.", dollarText(fsm.MaxAmount))
+		f.Add("usd", "The amount is 0 or too large. Enter up to %s, as a positive or negative amount.", dollarText(fsm.MaxAmount))
 	}
 	x.Entity, x.Member = placeOfEntry(&f, v, account, x.Date, "", x.Entity, x.Member)
 	if isMove(x) {
@@ -139,7 +139,7 @@ func placeOfEntry(f *fsm.Faults, v *fsm.View, account, date, prefix, entity, ema
 	if entity == "" {
 		f.Add(prefix+"entity", "The entry does not say whose spend it is. Choose a team, a member or the whole account.")
 	} else if e := v.Entity(account, entity); e == nil || e.Type == fsm.TypeKey {
-		f.Add(prefix+"entity", "There is no team or customer %q. Choose a team, a customer or the whole account, but not a key.", api.Shown(entity))
+		f.Add(prefix+"entity", "There is no team or customer %q. Choose an existing team or customer, or the whole account.", api.Shown(entity))
 	}
 	return entity, email
 }

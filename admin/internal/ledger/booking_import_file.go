@@ -200,7 +200,7 @@ func (s *billSums) reportOutside() error {
 	switch {
 	case s.outsideRows == 0:
 	case len(s.billed) == 0:
-		return api.InvalidField("file", "The file has no billed rows for %s. All of its charges are on other days, starting at line %d. Correct the date range.", days, s.outsideLine)
+		return api.InvalidField("file", "The file has no charges from %s. All of its charges are on other days (for example, see line %d). Change the date range to match the file.", days, s.outsideLine)
 	default:
 		const outside = "%s is not booked, because it is dated outside %s. Rows left out: %d, the first on line %d."
 		s.say(outside, dollarText(s.outside), days, s.outsideRows, s.outsideLine)

@@ -113,7 +113,7 @@ func (h *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *clie
 		var namesake *stored.Provider
 		h.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
 		if namesake == nil {
-			return nil, api.InvalidField("providers", "Choose the providers or models that this report covers. By default, a report covers the provider with the same ID, but there is no provider %q.", n.ID)
+			return nil, api.InvalidField("providers", "Choose the providers or models that this cost report covers. None was selected automatically, because no provider matches the report's ID, %q.", n.ID)
 		}
 		s.Providers = []string{n.ID}
 	}

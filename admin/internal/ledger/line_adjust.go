@@ -84,7 +84,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
-			return c, api.InvalidField("price_version", "This correction is not a repricing, so it cannot have a price version. Leave the version out.")
+			return c, api.InvalidField("price_version", "A price version can be used only to reprice a call. Leave the version out, or set \"kind\" to \"reprice\".")
 		}
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})
@@ -93,7 +93,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
-		return c, api.InvalidField("usage", "Repricing calculates the call's cost from the price book, so it does not accept amounts. Leave the amounts out. To enter amounts yourself, adjust the call instead.")
+		return c, api.InvalidField("usage", "You cannot enter amounts when you reprice a call. Leave them out to use the price book, or set \"kind\" to \"adjust\" to use your amounts.")
 	}
 	r, err := h.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {

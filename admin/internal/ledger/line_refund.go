@@ -70,7 +70,7 @@ func (h *Handlers) refund(ctx context.Context, in *refundInput) (*api.Response[c
 // a project's admin could reset the project's own limit.
 func (h *Handlers) refundable(ctx context.Context, account string, x *client.Refund) (*fsm.Refundable, error) {
 	if api.Caller(ctx).IsView() {
-		return nil, api.Forbidden("Credits cannot be refunded from this view. Ask your vendor for a refund.")
+		return nil, api.Forbidden("You cannot refund credits here. Ask your vendor for a refund.")
 	}
 	event, err := h.Machine().Refundable(account, x.EventID, x.EventSeq)
 	if h.Allow(ctx, account, people.LedgerCorrect, account) == nil {
@@ -81,7 +81,7 @@ func (h *Handlers) refundable(ctx context.Context, account string, x *client.Ref
 	}
 	mayGrant := func(entity string) bool { return h.Allow(ctx, account, people.CreditGrant, entity) == nil }
 	if err != nil || !slices.ContainsFunc(event.Line.Event.Chain, mayGrant) {
-		return nil, api.NotFound("There is no call %q that you can refund. Check its ID in the ledger, and that you have the permission to give and refund credits there.", api.Shown(x.EventID))
+		return nil, api.NotFound("The call %q was not found, or you do not have permission to refund it. Check the call's ID. If the ID is correct, ask an owner to make the refund.", api.Shown(x.EventID))
 	}
 	if err := h.Allow(ctx, account, people.CreditGrant, event.Budgets...); err != nil {
 		return nil, err

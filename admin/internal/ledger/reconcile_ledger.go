@@ -40,7 +40,7 @@ func (l *storedLedger) Hours(ctx context.Context, from, to int64, byProvider boo
 // Lines has a correction with the time and metadata of its event, so it counts where the event does.
 func (l *storedLedger) Lines(ctx context.Context, from, to int64, visit func(bill.Usage) error) error {
 	if l.reads++; l.reads > maxSplitHours {
-		return api.InvalidField("csv", "The bill has too many days to compare at once. With this bill's time zone, the limit is %d days. Compare one month at a time.", maxSplitHours)
+		return api.InvalidField("csv", "The bill covers more than %d days, which is too many to compare at once. Compare one month at a time.", maxSplitHours)
 	}
 	return eachLine(ctx, l.machine, l.account, fsm.LedgerFilter{From: from, To: to}, func(line *fsm.Line) (err error) {
 		line.Event.EachShare(line.Counts(), func(e *fsm.Event, events int64) {

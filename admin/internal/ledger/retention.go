@@ -56,7 +56,7 @@ func (h *Handlers) markExported(ctx context.Context, in *markExportedInput) (*ap
 	if in.Body.Hash != nil {
 		hash, err := hex.DecodeString(*in.Body.Hash)
 		if err != nil || len(hash) != len(c.Hash) {
-			return nil, api.InvalidField("hash", "The hash must be the %d hexadecimal digits of the ledger line's hash.", 2*len(c.Hash))
+			return nil, api.InvalidField("hash", "The hash is not valid. Copy all %d hexadecimal digits of the hash from the last ledger line that you exported (\"through_seq\").", 2*len(c.Hash))
 		}
 		copy(c.Hash[:], hash)
 	}

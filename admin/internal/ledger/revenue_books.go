@@ -223,7 +223,7 @@ func (b *revenueBooks) readFeatures(ctx context.Context) error {
 	names := b.Machine().Names(b.Account)
 	return b.Machine().ReadLedger(ctx, b.Account, func(l *fsm.Ledger) error {
 		if until, dropped := l.DroppedUntil(); dropped && until >= b.from {
-			return api.Conflict("Revenue for %s cannot be grouped this way, because some of that month's ledger lines were removed when their retention period ended. Group by customer, plan or grant.", message.Month(b.month))
+			return api.Conflict("Revenue for %s can no longer be grouped this way, because some of that month's call records are past their retention period and were deleted. Group by customer, plan or grant instead.", message.Month(b.month))
 		}
 		filter := &fsm.LedgerFilter{Entity: b.Entity, From: b.from, To: b.to}
 		return l.Lines(filter, func(*fsm.Segment) bool { return false }, func(stored *fsm.Event, _ int64) error {

@@ -53,7 +53,7 @@ type writeOffInput struct {
 func (h *Handlers) writeOffSegment(ctx context.Context, in *writeOffInput) (*api.Done, error) {
 	_, err := h.View(func(v *fsm.View) error {
 		if who := api.Caller(ctx); who.Token() == nil && !people.Of(v).Rules(v, who.In(in.Account)) { // the guard has judged a token's role
-			return api.Forbidden("Only an owner can write off lost ledger lines, because it cannot be undone. Ask an owner to do it.")
+			return api.Forbidden("Only an owner can write off lost ledger lines, because a write-off is permanent. Ask an owner to do it.")
 		}
 		return api.MustHaveAccount(v, in.Account)
 	})

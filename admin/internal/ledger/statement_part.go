@@ -64,7 +64,7 @@ func mustHaveBilled(v *fsm.View, account, entity string) error {
 func refuseArrival(ctx context.Context, entity string) error {
 	from, err := api.VisibleFrom(ctx, entity, 0)
 	if err == nil && from > 0 {
-		return api.Forbidden("A separate statement for %s is not available, because it would include earlier usage that this view cannot show. Open the customer's statement instead, and group its rows by entity type.", message.Entity(entity))
+		return api.Forbidden("You cannot open a separate statement for %s, because you do not have access to its earlier usage. Open the customer's statement instead, and group the rows by entity type.", message.Entity(entity))
 	}
 	return err
 }

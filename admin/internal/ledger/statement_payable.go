@@ -73,7 +73,7 @@ func (h *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm
 			case m.Entity == account:
 				m.Entity = ""
 			case m.Entity != "" && v.Entity(account, m.Entity) == nil:
-				return api.InvalidField(field+"entity", "There is no team or customer %.128q. Choose another for this markup.", m.Entity)
+				return api.InvalidField(field+"entity", "There is no team or customer %.128q. Choose an existing team or customer for this markup.", m.Entity)
 			}
 			s.Markups = append(s.Markups, fsm.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
 		}

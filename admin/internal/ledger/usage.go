@@ -58,7 +58,7 @@ type sumUsageInput struct {
 // checkShown refuses a capability that a view must not read or sort by. The screen cannot take it out of an order.
 func checkShown(ctx context.Context, capability string) error {
 	if capability != "" && api.Caller(ctx).Screen().Hides(capability) {
-		return api.InvalidField("capability", "This view does not show the metric %q. Choose another metric.", api.Shown(capability))
+		return api.InvalidField("capability", "The metric %q is not available here. Choose another metric.", api.Shown(capability))
 	}
 	return nil
 }

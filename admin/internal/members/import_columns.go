@@ -204,10 +204,10 @@ func addressColumn(t *bill.Table) (int, error) {
 		return found[0], nil
 	}
 	if len(t.Rows) == 0 {
-		return -1, api.InvalidField("file", "The file has no rows below its headings in line %d. Add one for each person.", t.Line)
+		return -1, api.InvalidField("file", "The file has column headings in line %d, but no rows below them. Add a row for each person.", t.Line)
 	}
 	if len(found) == 0 {
-		return -1, api.InvalidField("file", `The file has no column of work email addresses. Give that column the heading "email".`)
+		return -1, api.InvalidField("file", `No work email addresses were found in the file. Put them in a column with the heading "email".`)
 	}
 	var names []string
 	for _, i := range found {

@@ -92,7 +92,7 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 	case slices.ContainsFunc([]string{row.Name, row.Team, row.Role}, bill.LacksValue):
 		return message.New("One of its cells has a formula that failed or was never calculated. Open the file in a spreadsheet program, check the formula, and save the file again.")
 	case m == nil && !people.IsAddress(row.Email):
-		return message.New("The email address is not valid. Write it as ada@example.com.")
+		return message.New("The email address is not valid. Enter an address such as ada@example.com.")
 	case isRepeated && strings.EqualFold(first.Team, row.Team) && strings.EqualFold(first.Role, row.Role):
 		return nil
 	case isRepeated:
@@ -192,7 +192,7 @@ func roleNamed(v *fsm.View, account, cell string) (*people.Role, error) {
 	if len(named) > 0 {
 		return named[0], nil
 	}
-	return nil, message.New("There is no role %q. Use one such as member or team_lead. If the column has job titles, give it another heading.", cell)
+	return nil, message.New("There is no role %q. Use a role such as member or team_lead. If this column lists job titles, rename the column so that they are not read as roles.", cell)
 }
 
 // grantNear returns a role at a team, which may be nil, or at the nearest entity above it where that role is held.

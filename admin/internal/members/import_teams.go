@@ -125,7 +125,7 @@ func (x *teamIndex) create(v *fsm.View, name string) (*fsm.Entity, error) {
 	case slices.Contains(placeholders, teamKey(name)):
 		return nil, message.New("The cell %q is not a team's name. To leave the team unchanged, leave the cell empty.", name)
 	case x.parent == "", x.hidden[teamKey(name)]:
-		return nil, message.New("%q is not one of the teams that you manage, and this import cannot create it. Choose one of your teams, or ask an owner.", name)
+		return nil, message.New("You do not manage a team named %q, and this import cannot create one with that name. Choose a team that you manage, or ask an owner.", name)
 	case len(x.created) == maxNewTeams:
 		return nil, message.New("The team %q is new, and one import can create at most %d teams. Split the file.", name, maxNewTeams)
 	}

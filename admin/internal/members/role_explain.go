@@ -60,7 +60,7 @@ func (h *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response
 	q := &in.Body
 	switch {
 	case (q.Member == "") == (q.Token == ""):
-		return nil, api.InvalidField("member", "Name either a member or an access token, but not both. Use its ID, not its secret.")
+		return nil, api.InvalidField("member", "Send exactly one of these fields: \"member\" with a member's ID, or \"token\" with an access token's ID. Do not send the token itself.")
 	case q.Action != string(people.PersonErase) && !people.Permission(q.Action).Valid():
 		return nil, api.InvalidField("action", "There is no permission %q. Write a resource and an action, such as key:write or ledger:read.", q.Action)
 	case q.Member != "":

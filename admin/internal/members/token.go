@@ -102,14 +102,14 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	who := api.Caller(ctx)
 	if who.Token() != nil && api.TokenPower(t.Role) > api.TokenPower(who.Token().Role) {
-		return api.Forbidden("An access token with the role %s cannot create or revoke one with the role %s. Use a token with a higher role.", who.Token().Role, t.Role)
+		return api.Forbidden("Your access token has the role %s, so it cannot create or revoke tokens with the higher role %s. Use a token that has at least that role.", who.Token().Role, t.Role)
 	}
 	rights := who.In(t.Account)
 	switch {
 	case t.Account != "" && rights == nil:
 		return who.NoAccess(t.Account)
 	case who.Token() != nil && t.Account == "" && who.Bound() != "":
-		return api.Forbidden("This access token can manage only the tokens of %s. Use a token for all accounts.", message.Account(who.Bound()))
+		return api.Forbidden("Your access token is limited to %s, so it can manage only that account's tokens. Use an access token that covers all accounts.", message.Account(who.Bound()))
 	case who.Token() != nil:
 		return nil
 	case t.Account == "":
@@ -121,7 +121,7 @@ func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	ok := false
 	h.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
-		return api.Forbidden("An access token with the role %s would have permissions that you are not allowed to give to others. Ask an owner.", t.Role)
+		return api.Forbidden("You cannot create or revoke an access token with the role %s, because that role includes permissions that you are not allowed to grant. Ask an owner to do it.", t.Role)
 	}
 	return nil
 }

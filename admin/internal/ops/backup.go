@@ -63,11 +63,11 @@ func (h *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 		return nil, err
 	}
 	if len(found) == 0 || found[0].File.Through != in.Through {
-		return nil, api.NotFound("The ledger file that ends with line %d was not found. It may have been removed because its retention period ended. Start the backup again.", in.Through)
+		return nil, api.NotFound("A ledger file that this backup needs was not found (file ending at line %d). It may have been deleted at the end of its retention period. Start the backup again.", in.Through)
 	}
 	files, f := h.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
-		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger file %s is lost: no intact copy of it exists, so it cannot be backed up. Recover the file from an earlier backup, or write it off to accept the loss.", f.Name())
+		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger file %s cannot be backed up, because every copy is missing or damaged. Recover it from an earlier backup with `bursar restore --segments-only`. If you cannot, accept the loss permanently with `bursar ledger write-off`.", f.Name())
 	} else if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ type createEmbedInput struct {
 func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.Response[client.Embed], error) {
 	x := &in.Body
 	if x.Entity == "" {
-		return nil, api.InvalidField("entity", "An embedded view needs an \"entity\": the customer or team that it shows.")
+		return nil, api.InvalidField("entity", "The field \"entity\" is missing. Set it to the ID of the customer or team that the embedded view should show.")
 	}
 	who := api.Caller(ctx)
 	rights := who.In(in.Account)

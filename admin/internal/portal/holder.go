@@ -55,7 +55,7 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 	var trusted *access.TrustedParent
 	if t := who.TrustedToken(); t != nil {
 		if len(t.Subjects) > 0 {
-			return nil, api.Forbidden("This token cannot create child keys, because their calls would not count against the budgets for the token's tags. Make calls with the token itself.")
+			return nil, api.Forbidden("This token has tags, so it cannot create child keys. A child key would bypass any budgets on those tags. Make your calls with the token itself.")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
 		trusted.Token = t.Fingerprint()

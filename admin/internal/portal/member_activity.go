@@ -72,7 +72,7 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 		return nil, err
 	}
 	if found == nil {
-		return nil, api.NotFound("There is no member %q whose activity you may see.", api.Shown(in.ID))
+		return nil, api.NotFound("The member %q does not exist, or you do not have permission to see their activity.", api.Shown(in.ID))
 	}
 	member := api.BookedAs(found.owner)
 	zone, _, err := h.ledger.AccountZone(in.Account)

@@ -99,7 +99,7 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		return d, nil
 	}
 	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
-		return d, api.Forbidden("You may approve at most %s more for this budget in this period, so you cannot approve %s. Approve less, or leave the request to an owner.", v.Amount(x.Capability, upTo), v.Amount(x.Capability, amount))
+		return d, api.Forbidden("You cannot approve %[2]s, because you can add at most %[1]s more to this budget in this period. Approve a smaller amount, or ask an owner to review the request.", v.Amount(x.Capability, upTo), v.Amount(x.Capability, amount))
 	}
 	_, end := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)

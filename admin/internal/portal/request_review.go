@@ -45,7 +45,7 @@ func (h *Handlers) dueBudget(ctx context.Context, account, due string) (string, 
 	case held.Assignment == nil:
 		return "", api.NotFound("There is no budget with the ID %q.", due)
 	case held.ID == "":
-		return "", api.Conflict("This member has no budget to raise, because the default budget %q already covers its maximum number of members. Ask an admin to increase that maximum.", held.Default)
+		return "", api.Conflict("This member has no budget to raise yet. The default budget %q has reached its limit on the number of members, so it did not give them one. Ask an admin to allow more members on that default budget.", held.Default)
 	}
 	return held.ID, nil
 }

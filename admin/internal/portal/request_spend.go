@@ -28,7 +28,7 @@ func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.
 		}
 		x := request.Of(v).Request(in.Account, in.ID)
 		if x == nil || v.AssignmentByNum(x.Number) == nil || !seesSpendOf(v, &who, x) {
-			return api.NotFound("There is no request %q whose spend you may see.", api.Shown(in.ID))
+			return api.NotFound("The budget request %q was not found, or you do not have permission to see the spend behind it.", api.Shown(in.ID))
 		}
 		budget := v.AssignmentByNum(x.Number)
 		if zone, q.Capability = v.Zone(in.Account), x.Capability; budget.Entity != in.Account {

@@ -33,7 +33,7 @@ type teamSpendInput struct {
 
 func (h *Handlers) getTeamSpend(ctx context.Context, in *teamSpendInput) (*api.Response[client.TeamReport], error) {
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return nil, api.Forbidden("This view cannot show the report on teams. Ask your vendor.")
+		return nil, api.Forbidden("The team spend report is not available in an embedded view. If you need the report, contact the company that provides this page.")
 	}
 	zone, index, err := h.ledger.AccountZone(in.Account)
 	if err != nil {

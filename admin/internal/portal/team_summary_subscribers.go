@@ -44,7 +44,7 @@ func (h *Handlers) readSubscription(ctx context.Context, account string) (s subs
 	index, err = h.View(func(v *fsm.View) error {
 		me := people.Of(v).Member(account, api.Caller(ctx).Actor().ID)
 		if me == nil || !api.Caller(ctx).Is(me.ID) {
-			return api.NotFound("You are not signed in as a member, so you cannot subscribe to the weekly summary. Instead, add an alert channel with the event %s.", fsm.EventWeeklySummary)
+			return api.NotFound("Only signed-in members can subscribe to the weekly summary. Sign in as a member, or add an alert channel for the event %s to receive the summary there.", fsm.EventWeeklySummary)
 		}
 		s.address = people.Of(v).Address(me)
 		s.channel = notice.Of(v).Channel(account, subscribersChannel)
@@ -86,7 +86,7 @@ func (h *Handlers) putSubscription(ctx context.Context, in *putSubscriptionInput
 		return nil, err
 	}
 	if s.channel != nil && !carriesOnlySummary(s.channel) {
-		return nil, api.Conflict("You cannot change your subscription here, because an admin has changed or disabled the alert channel %q, which sends the weekly summary. Ask an admin to update that channel's recipients.", subscribersChannel)
+		return nil, api.Conflict("You cannot change your weekly summary subscription here, because its alert channel %q was edited or disabled. Ask an admin to add or remove your email address in that channel.", subscribersChannel)
 	}
 	to := s.others
 	if in.Body.Subscribed {

@@ -32,13 +32,13 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 		case wasOff && !isOff:
 			byEntity[id] = []finding{found("frees_callers", "Calls of "+whoMark+" are accepted again.").expected()}
 		case is.observes && !was.observes:
-			lifted := found("lifts_limit", "Budgets, balances and rate limits are no longer enforced for "+whoMark+", or for anything under it. They refuse no calls.")
+			lifted := found("lifts_limit", "Budgets, balances and rate limits are no longer enforced for "+whoMark+", or for anything under it. Calls over a limit are allowed.")
 			byEntity[id] = []finding{lifted.expectedIf(was.Parent == is.Parent)}
 		case was.observes && !is.observes:
 			byEntity[id] = []finding{found("stops_callers", "Limits are enforced again for "+whoMark+", and for everything under it. Calls over a limit are refused.").expected()}
 		}
 		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
-			detail := "The plan " + is.plan + " of " + whoMark + " continues, and each renewal counts as sold. To stop the renewals, cancel the plan."
+			detail := "The plan " + is.plan + " of " + whoMark + " will keep renewing after archiving, and each renewal is recorded as a sale. To stop the renewals, cancel the plan."
 			p.note(found("goes_on", detail), fsm.Spender{Entity: id})
 		}
 	}
@@ -81,7 +81,7 @@ func (p *run) countHiddenKeys(ctx context.Context, before, after *rulesInEffect)
 	}
 	if hidden > 0 {
 		w := client.WriteWarning{Code: "stops_callers", OfCallers: true}
-		p.warn(w, "Personal keys that are refused at once, because their owner no longer has a role in the key's team: %d.", hidden)
+		p.warn(w, "Members who lose their role in a team can no longer use their personal keys in that team. Keys that stop working immediately: %d.", hidden)
 	}
 }
 
@@ -129,9 +129,9 @@ func (p *run) warnOfLostAccess(ctx context.Context) {
 		switch {
 		case t.Method != http.MethodDelete:
 		case t.kind == "trust":
-			p.warn(stops, "Calls with the tokens of trust %s are refused at once.", t.id)
+			p.warn(stops, "Calls that use a token from the trusted issuer %s will be refused immediately.", t.id)
 			if keys := p.childKeysOf(t.id); len(keys) > 0 {
-				p.warn(stops, "Child keys that were created with the trust's tokens are revoked: %s.", countAndNames(keys, p.readsAll(ctx, "key:read")))
+				p.warn(stops, "API keys that were created with this issuer's tokens will be revoked: %s.", countAndNames(keys, p.readsAll(ctx, "key:read")))
 			}
 		case t.kind == "mcp_server":
 			p.warn(stops, "Calls to the tools of MCP server %s are refused at once.", t.id)
@@ -161,7 +161,7 @@ func (p *run) warnOfReceivers(ctx context.Context) {
 	}
 	var channels, sinks []string
 	p.real.Machine().View(func(v *fsm.View) { channels, sinks = api.ReceiversSetBy(ctx, v, p.account, p.id) })
-	const format = "%s will keep sending data to destinations that this member chose: %s. Check each destination. If the member controls it, change it or stop sending to it."
+	const format = "%s that this member set up will keep sending data: %s. Check where each one sends its data. If the member controls that destination, change the destination or stop sending to it."
 	if len(channels) > 0 {
 		p.warn(client.WriteWarning{Code: "goes_on"}, format, "Alert channels", strings.Join(channels, ", "))
 	}

@@ -26,7 +26,7 @@ const (
 
 // checkFieldNames refuses a name that is too long to be a field's. field names the list in errors.
 func checkFieldNames(names []string, field string) error {
-	const tooLong = "A field's name has %d %s, and the limit is %d. Name a field such as \"models.block\"."
+	const tooLong = "One of the field names is too long: it has %d %s, and the maximum is %d. Use a name such as \"models.block\"."
 	for _, name := range names {
 		if len(name) > maxFieldNameBytes {
 			return api.InvalidField(field, tooLong, len(name), "bytes", maxFieldNameBytes)

@@ -133,11 +133,11 @@ func (p *run) describeMove(before, after *memberTerms) {
 		case is.capability == "":
 			p.warn(client.WriteWarning{Code: "lifts_limit"}, "After the move, %s has no %s.", who, kind)
 		case is.remaining == 0 && is.showsUsage:
-			p.warn(stops, "Calls of %s are refused at once: nothing remains of their %s, whose limit is %s.", who, kind, p.scope.Amount(is.capability, is.limit))
+			p.warn(stops, "After the move, calls by %s will be refused, because nothing is left of their %s (limit: %s).", who, kind, p.scope.Amount(is.capability, is.limit))
 		}
 	}
 	if after.spent != "" && after.spent != before.spent {
-		p.warn(stops, "Calls of %s are refused at once: nothing remains of the budget of %s.", who, after.spent)
+		p.warn(stops, "After the move, calls by %s will be refused, because %s has no budget left.", who, after.spent)
 	}
 	p.out.Move = append(p.out.Move, api.ShownWords(client.ChangeWords{Setting: "models", From: before.models(), To: after.models()}))
 	if !slices.Equal(before.blocked, after.blocked) || !slices.Equal(before.allowed, after.allowed) {

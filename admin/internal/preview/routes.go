@@ -31,7 +31,7 @@ func New(a *api.API, newSandbox func() *api.API) *Handlers {
 // Register adds the routes to the API.
 func (h *Handlers) Register() {
 	rt := &api.Route{Method: http.MethodPost, Path: "/v1/preview", ID: "preview-write", Tag: "changes", Reads: true, MaxBody: maxRequestBytes,
-		Summary: "Preview a change without making it, with the same permissions and errors as the change itself", Reach: api.OfAny, Needs: api.AnyMember}
+		Summary: "Preview a change without making it. The preview needs the same permissions as the real change, and returns the same errors", Reach: api.OfAny, Needs: api.AnyMember}
 	op, ofWrite := h.Operation(rt), h.Operation(&api.Route{Method: http.MethodPut, Reach: api.OfAll})
 	for _, status := range []int{http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge} {
 		if response := ofWrite.Responses[strconv.Itoa(status)]; response != nil {

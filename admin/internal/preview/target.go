@@ -61,7 +61,7 @@ type target struct {
 func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	op := a.OperationAt(w.Method, w.Path)
 	if op == nil {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q does not accept %s. Send a path such as /v1/accounts/acme/policies/careful.", w.Path, w.Method)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The API has no endpoint %[2]s %[1]q. Check the method and the path. A path looks like /v1/accounts/acme/policies/careful.", w.Path, w.Method)
 	}
 	if string(w.From) == "null" {
 		w.From = nil
@@ -71,10 +71,10 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	given, declared := strings.Split(t.read, "/"), strings.Split(op.Path, "/")
 	isAction := slices.Contains(actions, path.Base(op.Path))
 	if len(declared) < 3 || !slices.Contains(roots, declared[2]) || w.Method == http.MethodPost && !isAction || op.OperationID == "delete-account" {
-		return nil, api.InvalidField(api.JoinPath(field, "path"), "The path %q does not change a setting, so it cannot be previewed or edited. Send a PUT or DELETE request for a resource, such as a policy.", w.Path)
+		return nil, api.InvalidField(api.JoinPath(field, "path"), "The request to %q is not one that can be previewed or sent as a partial edit. Use a PUT or DELETE request for a setting, such as a policy.", w.Path)
 	}
 	if editable := w.Method == http.MethodPut && declared[2] != "prices"; t.isEdit() && !editable {
-		return nil, api.InvalidField(api.JoinPath(field, "only"), "The fields \"only\" and \"from\" work only with the method PUT, and do not work for prices. Leave them out.")
+		return nil, api.InvalidField(api.JoinPath(field, "only"), "This request does not support \"only\" or \"from\". Remove those fields. They work only in PUT requests for resources other than prices.")
 	}
 	if len(w.Only) > 0 && len(w.From) > 0 {
 		return nil, api.InvalidField(api.JoinPath(field, "from"), "Send either \"from\" or \"only\", but not both.")

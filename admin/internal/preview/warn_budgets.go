@@ -94,7 +94,7 @@ func (p *run) compareBudgets(ctx context.Context, was, is *rulesInEffect) {
 func (p *run) refusal(b *fsm.BudgetState) finding {
 	reason := "nothing remains of the " + p.shortName(b) + ", whose limit is " + p.limit(b)
 	if b.Spender().SubjectName() == fsm.SubjectProvider {
-		return found("stops_callers", "Calls skip "+whoMark+" from now on, and are refused if no other provider can serve them: "+reason+".")
+		return found("stops_callers", "Calls skip "+whoMark+" from now on, and are refused unless another provider can serve them. This is because "+reason+".")
 	}
 	return found("stops_callers", "Calls of "+whoMark+" are refused at once: "+reason+".")
 }
@@ -119,7 +119,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 		case b.Current.Credits == nil:
 			all = append(all, p.refusal(b))
 		default:
-			add("stops_callers", p.kind == kindPlan, "Calls of "+whoMark+" are refused at once: the "+p.shortName(b)+" is used up.")
+			add("stops_callers", p.kind == kindPlan, "Calls of "+whoMark+" are refused as soon as this change takes effect, because the "+p.shortName(b)+" is used up.")
 		}
 		return all
 	}
@@ -135,7 +135,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 		add("second_budget", false, "The "+name+" replaces the "+p.shortName(replaced)+". It counts as a new budget, so the usage of "+whoMark+" starts at zero. To keep the usage so far, do not change the time zone or the start date (anchor).")
 	}
 	if old == nil && b.Count.IsUnfinished() {
-		add("counting", false, "The new "+name+" of "+whoMark+" will include the calls already made in this period, so it may be used up at once. There are too many calls to count them in this preview.")
+		add("counting", false, "The new "+name+" of "+whoMark+" includes the calls already made in this period, so it may be used up from the start. This preview cannot tell, because there are too many calls to count.")
 	}
 	prepaid := isPrepaid(&b.Assignment) && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
@@ -147,7 +147,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	case exhausted(b) && !exhausted(old):
 		all = append(all, p.refusal(b).expectedIf(prepaid))
 	case lower != nil && exhausted(lower):
-		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: nothing remains of the "+p.fullName(lower)+", whose limit is "+p.limit(lower)+".")
+		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused, because another budget is used up: the "+p.fullName(lower)+", whose limit is "+p.limit(lower)+".")
 	case raised && exhausted(p.lowerLimit(b, twin, hidden)): // their callers are told as much
 		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused, because a budget higher up in the organization is used up. Ask an admin at a higher level to raise that limit.")
 	case lower != nil:
@@ -255,7 +255,7 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in the time zone %s, which it inherits from a parent or default budget. The account's reports use %s, so their periods will not match the budget's.", name, b.Cadence.Timezone, p.scope.Zone)
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in the time zone %s, but the account's reports use %s, so the budget's periods will not match the reports. The budget inherited its time zone from a parent or default budget.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
 		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {
@@ -272,6 +272,6 @@ func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Bud
 	start, _ := p.sandbox.Machine().ZoneRules().Period(api.DomainCadence(b.Cadence), api.Now())
 	if p.hasCallsSince(ctx, start, change.Text(resource["under"]), b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
-		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero. Calls already made in this period are not counted, because that option is turned off for this default budget.", name, each)
+		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts with zero usage. Calls made earlier in this period are not counted, because this default budget is set not to count earlier usage.", name, each)
 	}
 }

@@ -27,7 +27,7 @@ func (p *run) warnOfLosses(result client.WriteResult, before, after, given objec
 		case p.kind == kindKey && loss.Path == "expires_at": // compareKeys has said it
 		case p.kind == kindBudget && loss.Path == "default":
 			w.Keepable, w.Expected = false, true // that is how an exception is made
-			p.warn(w, "From now on, %s is an exception, and no longer follows the default budget %s.", title, p.scope.Words(loss.From))
+			p.warn(w, "From now on, %s has its own settings. Changes to the default budget %s no longer affect it.", title, p.scope.Words(loss.From))
 		case loss.From.Setting.Tag("rule") != "" && p.explainsList(w, loss.Difference):
 		case loss.Kind == change.LostValue && p.isEdit() && p.names(loss.Path):
 		default:

@@ -110,7 +110,7 @@ func (p *run) checkScope(ctx context.Context, scope []string) {
 		known := false
 		p.box.View(func(v *fsm.View) { known = v.Entity(p.account, id) != nil })
 		if !known {
-			p.warn(matchesNothing, "There is no team, customer or key %q. Check the spelling, because the budget counts only calls that are sent with this ID.", id)
+			p.warn(matchesNothing, "No team, customer or key has the ID %q. Check the spelling. Otherwise, the budget will count only calls that send this exact ID.", id)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (p *run) checkProviders(ctx context.Context, patterns []string) {
 	})
 	for _, pattern := range patterns[:min(len(patterns), maxPatterns)] {
 		if !slices.ContainsFunc(all, func(x *gateway.Provider) bool { return modelname.Match(modelname.Fold(pattern), x.ID) }) {
-			p.warn(matchesNothing, "No stored provider matches %q. Use the provider's ID.", pattern)
+			p.warn(matchesNothing, "%q does not match the ID of any provider added through the console, CLI or API. Check the spelling, and use the provider's ID.", pattern)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func (p *run) checkTools(ctx context.Context, tools []string) {
 	for _, tool := range tools {
 		server, _, _ := strings.Cut(modelname.Fold(tool), "/")
 		if server != "*" && !strings.Contains(server, ":") && !slices.ContainsFunc(servers, func(id string) bool { return modelname.Match(server, id) }) {
-			p.warn(matchesNothing, "No MCP server matches %q. Write it as SERVER/TOOL, such as github/delete_repo.", tool)
+			p.warn(matchesNothing, "The tool %q does not match any MCP server. Write the server's ID, a slash and the tool's name, such as github/delete_repo.", tool)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (p *run) checkMembers(ctx context.Context, members []string) {
 		case strings.HasPrefix(name, "@"):
 			p.warn(matchesNothing, "No email address matches %q. For a whole domain in a policy, write *%s.", name, name)
 		case strings.HasPrefix(name, "mem_"):
-			p.warn(matchesNothing, "%q is a member's ID, but calls name members by email address. Use the address.", name)
+			p.warn(matchesNothing, "%q is a member ID, which does not work here. Use the member's email address instead.", name)
 		case mayList && anybody && !listed && !strings.Contains(name, "*"):
 			p.warn(matchesNothing, "%q is not a member of the account. Check the spelling. This setting applies only to calls that are made under exactly this name.", name)
 		}
@@ -193,9 +193,9 @@ func (p *run) checkSubject(name string) {
 	switch {
 	case inUse:
 	case meant != "":
-		p.warn(matchesNothing, "Bursar has no built-in subject %q, so this setting applies only to calls that send a tag with that name. Did you mean %s?", name, meant)
+		p.warn(matchesNothing, "Bursar treats %q as a custom tag, so this setting applies only to calls that send that tag. Did you mean %s?", name, meant)
 	default:
-		p.warn(client.WriteWarning{Code: matchesNothing.Code, Expected: true}, "Bursar has no built-in subject %q, so this setting applies only to calls that send a tag with that name.", name)
+		p.warn(client.WriteWarning{Code: matchesNothing.Code, Expected: true}, "Bursar treats %q as a custom tag, so this setting applies only to calls that send that tag.", name)
 	}
 }
 

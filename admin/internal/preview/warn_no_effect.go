@@ -75,7 +75,7 @@ func (p *run) overruledLimits(ctx context.Context) (sentences []string) {
 		}
 	})
 	for _, c := range all {
-		advice := "To give one team more, add a limit for that team to the lower default budget."
+		advice := "To give one team a higher limit, edit that default budget and add a separate limit for the team."
 		if c.isTeamLimit {
 			advice = "Raise or delete the lower default budget."
 		}

@@ -63,7 +63,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 		}
 		if losing = append(losing, model); len(losing) <= maxLostPrices {
 			p.warn(client.WriteWarning{Code: "price_lost", Keepable: model == p.id && to != nil},
-				"%s loses the prices %s. That usage will be charged at one of the model's remaining prices, or left unpriced if none applies.", model, change.Some(lost))
+				"%s will no longer have these prices: %s. The usage that they covered will be charged at one of the model's other prices. If none of those applies, the usage will have no price.", model, change.Some(lost))
 		}
 	}
 	if len(losing) > maxLostPrices {

@@ -97,7 +97,7 @@ func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.
 	}
 	if len(lost) > 0 {
 		w := client.WriteWarning{Code: "stops_callers", OfCallers: true, Expected: isEdit} // a shorter list has its own warning
-		p.warn(w, "No provider is left for %s, so such calls are refused.", change.Some(lost))
+		p.warn(w, "After this change, no provider serves %s, so those calls will be refused.", change.Some(lost))
 	}
 }
 

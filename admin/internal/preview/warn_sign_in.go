@@ -52,13 +52,13 @@ func (p *run) warnOfSignInRule(ctx context.Context) {
 			p.warn(w, "%s: %s.", what, countAndNames(names, p.readsAll(ctx, needs)))
 		}
 	}
-	say("Members who must turn on 2FA before they can go on", stopped.withoutFactor, "member:read")
+	say("Members who must turn on 2FA to keep using this account", stopped.withoutFactor, "member:read")
 	say("Members who must sign in with SSO, and have never done so", stopped.withoutSSO, "member:read")
 	say("Members who are locked out, because no identity provider is set up for their email domain", stopped.withoutProvider, "member:read")
 	say("Browser sessions that must sign in again", stopped.sessions, "member:read")
 	say("CLI logins that are signed out, and whose API keys stop working", stopped.logins, "member:read")
 	say("Personal tokens that stop working", stopped.personalTokens, "member:read")
-	say("Access tokens that keep working in the API, but can no longer open the console or relax this sign-in requirement", stopped.accessTokens, "token:read")
+	say("Access tokens that still work in the API, but can no longer be used to sign in to the console or to loosen this sign-in requirement", stopped.accessTokens, "token:read")
 	if embeds > 0 {
 		p.warn(w, "Embed tokens that members have created will stop working (%d in all).", embeds)
 	}
@@ -115,7 +115,7 @@ func countAndNames(names []string, mayRead bool) string {
 func (p *run) warnOfProviderWithoutDomain() {
 	p.box.View(func(v *fsm.View) {
 		if x := people.Of(v).Provider(p.account, p.id); p.kind == "identity_provider" && x != nil && len(x.Domains) == 0 {
-			const format = "Identity provider %s has no email domain, so nobody can sign in with it for the first time. Give it the domain of your members' addresses."
+			const format = "Identity provider %s has no email domain, so only people who have used it before can sign in with it. Add the domain of your members' email addresses to the provider."
 			p.warn(client.WriteWarning{Code: "matches_nothing"}, format, x.ID)
 		}
 	})

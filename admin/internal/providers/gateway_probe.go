@@ -97,7 +97,7 @@ func (h *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*ht
 	}
 	p := api.Conflict("This node cannot reach the gateway at %s. Ask your operator to check that it is running, and that --gateway-url is right.", h.Outside().GatewayURL)
 	if ctx.Err() != nil {
-		p = api.Conflict("The test call did not finish within %v. If it finishes later, it is recorded in the ledger.", trialTimeout)
+		p = api.Conflict("The test call timed out after %v. It may still finish, so check the ledger for it before you retry.", trialTimeout)
 	}
 	return nil, p.WithCause(err)
 }

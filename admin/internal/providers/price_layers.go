@@ -157,7 +157,7 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	out.Index, err = h.View(func(v *fsm.View) error {
 		r := v.LatestPriceOverride(in.Model)
 		if r == nil || r.Override == nil {
-			return api.NotFound("The price of %q was saved, but another request has deleted it since. Set it again if you need it.", in.Model)
+			return api.NotFound("Your price for %q was saved, but another request deleted it right afterward. If you still need the price, set it again.", in.Model)
 		}
 		out.Body = client.PriceOverride{
 			Model: r.Model, Revision: r.Revision, EffectiveAt: api.MomentOrNull(r.EffectiveAt), CreatedAt: api.Moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),

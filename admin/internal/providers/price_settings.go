@@ -80,7 +80,7 @@ func (h *Handlers) putPriceRefresh(ctx context.Context, in *putRefreshInput) (*a
 	case err != nil:
 		return nil, api.InvalidField("url", "%v", err)
 	case u.User != nil || u.RawQuery != "":
-		return nil, api.InvalidField("url", "The URL cannot contain a password or a query string, because it is stored unencrypted. To use such a URL, ask your operator to start the nodes with --prices-url.")
+		return nil, api.InvalidField("url", "Remove the user name, password or query string from this URL, because Bursar would store it unencrypted. If the URL needs them, ask your operator to set it with --prices-url when starting the nodes.")
 	}
 	takesOver := in.Body.TakeOver != ""
 	now := in.Body.Now || takesOver

@@ -221,7 +221,7 @@ func checkGuardrail(account, id string, x *client.Guardrail) (*stored.Guardrail,
 func checkPlainCredential(f *fsm.Faults, text string) {
 	const maxBytes = 8 << 10
 	if len(text) > maxBytes || strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || unicode.IsControl(r) }) {
-		f.Add("credential", "The credential must be the key alone, of at most %d bytes, without spaces or line breaks.", maxBytes)
+		f.Add("credential", "The credential contains spaces or line breaks, or is longer than %d bytes. Enter only the key, without a prefix such as \"Bearer\".", maxBytes)
 	}
 }
 

@@ -83,7 +83,7 @@ func (h *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
 	opens := false
 	h.Machine().View(func(v *fsm.View) { opens = people.Of(v).OpensConsole(who.Token()) })
 	if !opens {
-		return api.Forbidden("This access token cannot open the console, because %s requires 2FA or SSO and the token was created by a member. Sign in with your own email address instead.", message.Account(who.Token().Account))
+		return api.Forbidden("Sign in with your email address instead of this access token. Because %s requires 2FA or SSO, tokens that members created cannot open the console.", message.Account(who.Token().Account))
 	}
 	ctx := h.InBrowser(w, r)
 	b := api.BrowserOf(ctx)

@@ -205,7 +205,7 @@ func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 	_, err = h.View(func(v *fsm.View) error {
 		l := access.Of(v).LoginByRefresh(t.Refresh, api.Now())
 		if l == nil {
-			return api.Conflict("Your login has just ended, or another request has already used the same refresh token. Log in again.")
+			return api.Conflict("Your login is no longer valid. It was ended, or another request renewed it at the same time. Log in again.")
 		}
 		out.Account, out.Email = l.Account, cmp.Or(api.WireOwner(v, l.Account, l.Member), new(client.Owner)).Email
 		out.ExpiresIn = min(access.LoginTokenTTL.Milliseconds(), l.ExpiresAt-l.RefreshedAt) / 1000

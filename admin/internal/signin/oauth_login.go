@@ -156,7 +156,7 @@ func (h *Handlers) denyLogin(ctx context.Context, in *loginRequestInput) (*api.D
 // myLogins returns the caller's logins in the accounts that the caller reaches, newest first.
 func myLogins(v *fsm.View, who *api.Identity) (all []*access.Login, err error) {
 	if who.Person() == nil || who.Session() == nil && who.Login() == nil {
-		return nil, api.Forbidden("Only members have logins, and this request uses an access token. Sign in as a member, in the console or with bursar login.")
+		return nil, api.Forbidden("You cannot view or end logins with an access token. Sign in to the console as a member, or run `bursar login`.")
 	}
 	for _, r := range who.Rights() {
 		all = append(all, access.Of(v).Logins(r.Account, r.ID, api.Now())...)
@@ -191,7 +191,7 @@ func (h *Handlers) deleteLogin(ctx context.Context, in *mineInput) (*api.Done, e
 		return nil, err
 	}
 	if !found {
-		return nil, api.NotFound("You have no such login. It may have already ended.")
+		return nil, api.NotFound("None of your active logins has this ID. The login may have already ended.")
 	}
 	return &api.Done{Index: h.Applied()}, nil
 }

@@ -76,7 +76,7 @@ type forgotInput struct{ Body client.ForgotPassword }
 
 func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*api.Done, error) {
 	if h.Outside().Mail == nil || h.Outside().PublicURL == "" {
-		return nil, api.Conflict("Bursar is not set up to send password reset emails. Ask an operator to reset your sign-in (bursar member reset), or to configure a mail server and the public URL (--smtp-url and --public-url).")
+		return nil, api.Conflict("Bursar is not set up to send password reset emails. Ask an operator to reset your sign-in with `bursar member reset`. To turn these emails on, the operator must set --smtp-url and --public-url.")
 	}
 	email := strings.ToLower(strings.TrimSpace(in.Body.Email))
 	if err := h.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
@@ -184,8 +184,8 @@ func (h *Handlers) ticketHolder(secret string) (p *people.Person) {
 
 var errResetLink = api.NotFound("The reset link is invalid, was already used, or has expired. Request a new one.")
 
-var errResetNeedsPasskey = api.Forbidden("Your password cannot be reset by email. A reset would remove your passkey, which you need because your account requires 2FA. " +
-	"Sign in with the passkey and choose a new password under Profile, or ask an operator to reset your sign-in.")
+var errResetNeedsPasskey = api.Forbidden("You cannot reset your password by email, because that would remove the passkey that your account requires for 2FA. " +
+	"Sign in with the passkey, then choose a new password under Profile. If you no longer have the passkey, ask an operator to reset your sign-in.")
 
 type resetPasswordInput struct{ Body client.PasswordReset }
 

@@ -125,7 +125,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 			return err
 		}
 		if heir != nil {
-			return api.Conflict("The account %q already exists, and %s has full access to it. After this setup, that access would extend to the whole cluster. Remove that access first, or choose another account ID.", x.Account, heir)
+			return api.Conflict("The account %q already exists, and finishing setup with it would give %s full access to the whole cluster. Choose another account ID, or first remove their access to the account.", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {
@@ -179,7 +179,7 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 		return put, nil
 	}
 	if hasLines {
-		return put, api.InvalidField("pseudonyms", "The account %q has already recorded calls with real names, which cannot be changed. Finish the setup without pseudonyms. You can then turn them on for new calls under Settings.", x.Account)
+		return put, api.InvalidField("pseudonyms", "Pseudonyms cannot be turned on during setup, because the account %q has already recorded calls with real names. Finish the setup without pseudonyms, then turn them on under Settings. They will apply only to new calls.", x.Account)
 	}
 	put.Pseudonymize = &fsm.Pseudonymize{Subjects: slices.Concat(covered, missing)}
 	return put, nil

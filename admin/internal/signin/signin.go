@@ -170,7 +170,7 @@ func (h *Handlers) signedInAs(p *people.Person, ends int64) *api.Response[client
 func (h *Handlers) getSession(ctx context.Context, _ *api.Nothing) (*api.Response[client.SignedIn], error) {
 	who := api.Caller(ctx)
 	if who.Session() == nil || who.Person() == nil {
-		return nil, api.NotFound("This request uses a token, so it has no session. GET /v1/me shows whose token it is.")
+		return nil, api.NotFound("There is no sign-in session to show, because you sent this request with a token. To see who the token belongs to, call GET /v1/me.")
 	}
 	return h.signedInAs(who.Person(), who.Session().ExpiresAt), nil
 }

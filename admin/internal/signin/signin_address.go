@@ -103,7 +103,7 @@ func (h *Handlers) checkNewAddress(p *people.Person, email string) (account stri
 			}
 			account = m.Account
 			if other := people.Of(v).MemberByAnyAddress(account, email); other != nil && other.ID != m.ID {
-				return api.Conflict("The address %s already belongs to a member of %s. Choose another, or ask an owner to remove that member and erase their data.", email, message.Account(account))
+				return api.Conflict("The address %s belongs to another member of %s. Use a different address. To free up this one, an owner must remove that member and erase their data.", email, message.Account(account))
 			}
 		}
 		return nil

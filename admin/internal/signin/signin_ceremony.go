@@ -32,7 +32,7 @@ const (
 	maxCeremonyBytes = 3 << 10 // browsers take cookies of 4 KiB
 )
 
-var errCeremony = api.Forbidden("This sign-in was started in another browser, was already used, or has expired. Start again.")
+var errCeremony = api.Forbidden("This sign-in attempt is no longer valid. Start again, and finish in the same browser within 10 minutes.")
 
 func ceremonyField(kind string) string { return "ceremony/" + kind }
 

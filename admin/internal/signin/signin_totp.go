@@ -140,7 +140,7 @@ func (h *Handlers) guessCode(ctx context.Context, p *people.Person, code string,
 	return err
 }
 
-var errAppDiscarded = api.Conflict("Your authenticator app no longer works, because its secret was discarded when the cluster was restored. Use a recovery code, or ask an operator to reset your sign-in.")
+var errAppDiscarded = api.Conflict("Codes from your authenticator app no longer work, because Bursar was restored from a backup. Use a recovery code, or ask an operator to reset your sign-in.")
 
 // proveCode adds to a proof what a code shows, if the person has turned codes on.
 func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof) error {

@@ -138,7 +138,7 @@ func (h *Handlers) returnTo(given string) (string, error) {
 	}
 	to, err := base.Parse(given)
 	if err != nil || len(given) > maxReturnBytes || to.Scheme != base.Scheme || to.Host != base.Host || to.User != nil || strings.ContainsAny(given, "\\\r\n\t") {
-		return "", api.InvalidField("return", "The page to return to after the sign-in is not on this site. Use a path such as /console/.")
+		return "", api.InvalidField("return", "This sign-in link has an invalid return address. Set the parameter return to a path on this site, such as /console/.")
 	}
 	return to.String(), nil
 }

@@ -137,7 +137,7 @@ func (h *Handlers) checkIssuer(ctx context.Context, account, issuer string) erro
 	defer cancel()
 	found, err := oidc.NewProvider(h.outsideContext(ctx), issuer)
 	if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok && e.Discovered != "" {
-		return api.InvalidField("issuer", "The identity provider gives its issuer as %.*q. Enter exactly that, including any trailing slash.", maxIssuerBytes, e.Discovered)
+		return api.InvalidField("issuer", "The issuer that you entered does not match the identity provider's. Enter exactly %.*q, including any trailing slash.", maxIssuerBytes, e.Discovered)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return api.InvalidField("issuer", "The issuer cannot be reached (%v). Check the URL. If it is a private address, ask an operator to allow outbound calls to it (--outbound-allow).", e.Err)
