@@ -160,7 +160,7 @@ func (e *Enforcer) refusedUnheard(unheard []*shipment) {
 		if e.account(e.catalog.Load(), []byte(account)) == nil {
 			account = noAccount
 		}
-		e.rejections.add(account, Rejected{At: e.now(), Account: sh.ev.Account, ID: sh.ev.ID, Code: code, Detail: "A node accepted this event at first, but the cluster rejected it later, so it was not added to the ledger. " + detail})
+		e.rejections.add(account, Rejected{At: e.now(), Account: sh.ev.Account, ID: sh.ev.ID, Code: code, Detail: "This event was accepted at first but rejected later, so its usage was not recorded. " + detail})
 	}
 }
 

@@ -140,7 +140,7 @@ func (g *Gateway) removeResults(c *objectCall) error {
 		case batch == nil || !batch.Unsettled || time.Now().Unix() > batch.Tokens:
 			return g.remove(c)
 		case time.Now().After(end):
-			return badBody("This batch's results have not been charged yet, and deleting them would lose their usage. Retry a minute after the batch has ended.")
+			return badBody("You cannot delete this batch or its results until Bursar has recorded the batch's cost. Wait until a minute after the batch ends, then retry.")
 		}
 	}
 }

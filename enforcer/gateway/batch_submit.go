@@ -299,8 +299,8 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 	}
 	g.log.Warn("it is unknown whether a provider has received a batch: the gateway is looking for it", "provider", at.ID, "account", b.Account, "error", err)
 	c.w.Header().Set("X-Should-Retry", "false") // an SDK would pay for the batch twice
-	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider has not confirmed the batch, but may have received it. "+
-		"The gateway keeps the cost reserved while it checks with the provider. If the provider has the batch, you are charged for it.")
+	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider did not confirm this batch, but may have received it. Do not resend it yet, or you could pay twice. "+
+		"The gateway keeps the cost reserved while it checks with the provider.")
 }
 
 // refusesBatch reports whether a response proves that the provider has not taken a batch. A 503 does not: a proxy

@@ -34,7 +34,7 @@ func (g *Gateway) crossOrigin(w http.ResponseWriter, r *http.Request) (answered 
 	case slices.ContainsFunc(listed, func(o string) bool { return strings.EqualFold(o, origin) }):
 		h.Set("Access-Control-Allow-Origin", origin)
 	default:
-		g.refuse(w, r, dialectOf(r), provider.NotAllowed, "", "This gateway does not accept requests from this origin. Its operator can add it with --gateway-origins.")
+		g.refuse(w, r, dialectOf(r), provider.NotAllowed, "", "This gateway does not accept requests from this website. Ask an operator to add the website's origin to --gateway-origins.")
 		return true
 	}
 	h.Set("Vary", "Origin")

@@ -191,7 +191,7 @@ func (g *Gateway) screenRequest(c *call, reserved route) (masked bool, err error
 		err = request.ReadHeader(c.r.Header.Get, c.r.URL.RawQuery)
 	}
 	if err != nil {
-		return false, badBody("This request is no longer valid after a guardrail masked part of its text: %v", err)
+		return false, badBody("A guardrail masked sensitive text in this request, which made the request invalid. Remove that text and retry. Details: %v", err)
 	}
 	c.request, c.asked, c.bodyBytes = request, request, int64(len(body))
 	return true, nil

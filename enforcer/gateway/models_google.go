@@ -56,7 +56,7 @@ func (g *Gateway) serveGoogleModels(w http.ResponseWriter, r *http.Request) bool
 	case err != nil:
 		g.deny(w, r, provider.Gemini, err)
 	case id != "" && len(items) == 0:
-		g.refuse(w, r, provider.Gemini, provider.NotFound, "model", "The model '"+id+"' is not listed, or this API key may not use it.")
+		g.refuse(w, r, provider.Gemini, provider.NotFound, "model", "The model '"+id+"' was not found, or this API key is not allowed to use it. List the models to see which ones are available.")
 	case id != "":
 		sendJSON(w, items[0])
 	case e.Cloud == KindVertex:

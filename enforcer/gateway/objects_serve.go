@@ -122,7 +122,7 @@ func (g *Gateway) deleteResponse(c *objectCall) error {
 	_ = json.Unmarshal(peek(resp), &state) // without a status it is waited for
 	resp.Body.Close()
 	if state.Status == "queued" || state.Status == "in_progress" {
-		return badBody("The response is still running, and deleting it would lose its usage. Cancel it or wait for its end, then delete it.")
+		return badBody("You cannot delete this response while it is running, because its cost is not recorded yet. Cancel it or wait for it to finish, then retry.")
 	}
 	for end := time.Now().Add(settleWait); c.object != nil && c.object.Unsettled && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(settleLook)

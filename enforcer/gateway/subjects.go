@@ -90,7 +90,7 @@ func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provi
 		}
 	}
 	if len(stated) > client.MaxSubjects {
-		return nil, badBody("The header %s and the request's end user and session add up to more than %d tags. Send fewer.", headerSubjects, client.MaxSubjects)
+		return nil, badBody("This call has more than %[2]d tags, including those that Bursar adds for the end user or session. Send fewer tags in the header %[1]s.", headerSubjects, client.MaxSubjects)
 	}
 	return stated, nil
 }
@@ -122,9 +122,9 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		value, undecoded := url.PathUnescape(encoded)
 		switch _, twice := subjects[name]; {
 		case secretscan.Contains([]byte(pair)) || secretscan.Contains([]byte(value)):
-			return nil, badBody("The header %s contains a Bursar key or token, which must not go into the ledger. Use another value.", headerSubjects)
+			return nil, badBody("The header %s contains a Bursar key or token. Remove the key or token, because this header's values are saved with your usage records.", headerSubjects)
 		case !named || !isSubjectName(name):
-			return nil, badBody("In the header %s, %.64q is not name=value. Send pairs such as task=42, where the name has 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
+			return nil, badBody("The header %s has an invalid tag, %.64q. Write each tag as name=value, such as task=42. A name can have 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
 		case name == "member":
 			return nil, badBody("The header %s cannot name a member. Send the member in %s.", headerSubjects, headerMember)
 		case twice:

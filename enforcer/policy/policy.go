@@ -144,7 +144,7 @@ func ParseRange(text string) (netip.Prefix, error) {
 	}
 	if a := r.Addr(); a.Is4In6() {
 		if r.Bits() < 96 {
-			return r, message.New("%q is an IPv4 range in IPv6 notation, so its prefix length must be at least 96. To match all IPv4 addresses, write 0.0.0.0/0.", text)
+			return r, message.New("%q has too short a prefix for an IPv4 range in IPv6 notation. Write the range in IPv4 notation, such as 10.0.0.0/8, or 0.0.0.0/0 for all IPv4 addresses.", text)
 		}
 		r = netip.PrefixFrom(a.Unmap(), r.Bits()-96)
 	}

@@ -56,7 +56,7 @@ func dataPlane(t *fsm.Token, now int64) (account string, p *problem) {
 		return "", newProblem(codeNoToken, "The token has expired. Create a new service token.")
 	}
 	if t.Role != fsm.RoleService && t.Role != fsm.RoleRoot {
-		return "", newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot call the data plane. Use a service token.")
+		return "", newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot make this request. Use a service token.")
 	}
 	return t.Account, nil
 }

@@ -106,7 +106,7 @@ func (s *server) putResponses(r *request) *problem {
 
 func (s *server) failing(r *request) *problem {
 	if r.account != "" { // the cluster remembers each name for a while, so a tenant must not choose them
-		return newProblem(codeForbidden, "This token is limited to one account. To report on a provider, use a token for all accounts.")
+		return newProblem(codeForbidden, "This token is limited to one account. To report that a provider is failing, use a token for all accounts.")
 	}
 	var q nodeapi.Query
 	if p := r.readJSON(&q); p != nil {

@@ -122,7 +122,7 @@ func (s *server) providerHealth(r *request) *problem {
 	for i := 0; r.account != "" && i < len(in.Items); i++ {
 		x := &in.Items[i]
 		if x.Service != client.ServiceSink { // the operator's page sums up all accounts
-			return newProblem(codeForbidden, "This token is limited to one account. To report on a provider, use a token for all accounts.")
+			return newProblem(codeForbidden, "This token is limited to one account. To send provider health reports, use a token for all accounts.")
 		}
 		x.Account = r.account // the sinks of an account's gateway are that account's
 		x.Own = true

@@ -73,7 +73,7 @@ func (p *requestParser) join(it *enforcer.IngestItem, b *sentBilling) {
 	for i := range b.parts {
 		billing.Parts = append(billing.Parts, b.parts[i].Stored())
 		if b.Stated && hasUSD(billing.Parts[i].Usage) {
-			it.Reject(enforcer.RejectParts, "The field parts[%d].usage.usd cannot be combined with cost_stated, which covers the whole call. Remove one of them.", i)
+			it.Reject(enforcer.RejectParts, "The field parts[%d].usage.usd cannot be combined with cost_stated, because a stated cost covers the whole call. Remove one of the two fields.", i)
 		}
 	}
 	ev.Billing = &billing
@@ -105,9 +105,9 @@ func (p *requestParser) reported(f value) (numbers []fsm.ReportedNumber) {
 	f.fields(func(name []byte, v value) {
 		text := v.numberText()
 		if textProblem(name, client.MaxProviderNameBytes) != "" {
-			p.problem("provider_usage."+printable(name), "The name in %s must have 1 to %d bytes, without control characters.", client.MaxProviderNameBytes)
+			p.problem("provider_usage."+printable(name), "The field %s has an invalid name. Use 1 to %d bytes, without control characters.", client.MaxProviderNameBytes)
 		} else if text == "" {
-			p.problem("provider_usage."+printable(name), "The field %s must be a number of at most %d characters. Name a nested number by its path, such as \"details.cached_tokens\".", client.MaxNumberBytes)
+			p.problem("provider_usage."+printable(name), "The field %s must be a number, at most %d characters long. If you sent an object, send each of its numbers as a separate field, such as \"details.cached_tokens\": 120.", client.MaxNumberBytes)
 		}
 		numbers = append(numbers, fsm.ReportedNumber{Name: string(name), Value: text})
 	})

@@ -122,10 +122,10 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 		p.problem("standing", "The field %s needs reserve_ttl_ms, because it applies only to a reservation.")
 	}
 	if c.Quiet && c.ReserveTTL != 0 {
-		p.problem("quiet", "The field %s cannot be combined with reserve_ttl_ms, because a quiet check only asks whether a call would be allowed, and reserves nothing. Remove one of the two fields.")
+		p.problem("quiet", "The field %s cannot be combined with reserve_ttl_ms, because a quiet check reserves nothing. Remove one of the two fields.")
 	}
 	if c.OutputLimit > 0 && !c.EstimatesOutput() {
-		p.problem("output_limit", "To use the field %s, set usage.output_tokens to an estimate above 0. Do not send usage.usd or usage.tokens, because Bursar calculates them.")
+		p.problem("output_limit", "To use the field %s, set usage.output_tokens to an estimate above 0, and leave out both usage.usd and usage.tokens.")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity
@@ -211,7 +211,7 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 			return
 		}
 		if string(name) != "event_id" || event != nil {
-			p.problem("on_expiry."+printable(name), "The name %s is not a known field, or is given twice.")
+			p.problem("on_expiry."+printable(name), "The field %s is unknown or repeated. Send only event_id and, optionally, estimate, once each.")
 			return
 		}
 		event = p.text("on_expiry.event_id", id, fsm.MaxIDBytes)
@@ -356,7 +356,7 @@ const secretAsEntity = "The value of %s is the secret of an API key. Send it in 
 // usage reads a field that is an object of amounts by capability, and sorts them.
 func (p *requestParser) usage(field string, f value) []enforcer.Usage {
 	if f.kind() != kindObject {
-		p.problem(field, "The field %s must be an object of amounts by metric.")
+		p.problem(field, "The field %s must be an object that maps each metric to an amount, such as {\"input_tokens\":1200}.")
 		return nil
 	}
 	if n := f.len(); n > fsm.MaxCallUsage {
@@ -366,7 +366,7 @@ func (p *requestParser) usage(field string, f value) []enforcer.Usage {
 	start := len(p.amounts)
 	f.fields(func(name []byte, amount value) {
 		if textProblem(name, fsm.MaxIDBytes) != "" {
-			p.problem(field+"."+printable(name), "The metric's ID in %s must have 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
+			p.problem(field+"."+printable(name), "The field %s has an invalid name. Use a metric ID of 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
 			return
 		}
 		n, wrong := amount.amount(&p.number)

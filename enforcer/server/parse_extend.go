@@ -78,13 +78,13 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	case seen&extendTTL == 0:
 		p.problem("ttl_ms", "The field %s is required.")
 	case seen&extendAdd != 0 && len(req.Add) == 0:
-		p.problem("add", "The field %s must name at least one amount.")
+		p.problem("add", "The field %s is empty. Include at least one metric and its amount, such as {\"output_tokens\":300}.")
 	case seen&extendRemove != 0 && len(req.Remove) == 0:
-		p.problem("remove", "The field %s must name at least one amount.")
+		p.problem("remove", "The field %s is empty. Include at least one metric and its amount, such as {\"output_tokens\":300}.")
 	case seen&extendRemove != 0 && req.Grows():
 		p.problem("remove", "The field %s cannot be combined with the fields \"add\", \"as\", \"parts\" or \"begun\". Send it in a separate request.")
 	case seen&extendRemove != 0 && seen&extendStep == 0:
-		p.problem("step", "The field %s is required with the field \"remove\", so that a retry does not remove the amount twice.")
+		p.problem("step", "The field %s is required with \"remove\", so that a retry does not remove the amount twice. Start at 1, and use a higher number for each new change to this reservation.")
 	case seen&extendEstimate != 0 && !req.Grows():
 		p.problem("estimate", "The field %s is allowed only together with one of the fields \"add\", \"as\" or \"parts\".")
 	case seen&extendStep != 0 && seen&extendRemove == 0 && !req.Grows():

@@ -242,7 +242,7 @@ func readEntities(it *enforcer.IngestItem, f value) {
 // eventUsage reads the amounts, ascending by capability.
 func (p *requestParser) eventUsage(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindObject {
-		it.Reject(enforcer.RejectUsage, "The field usage must be an object of amounts by metric.")
+		it.Reject(enforcer.RejectUsage, "The field usage must be an object that maps each metric to an amount, such as {\"input_tokens\":1200}.")
 		return
 	}
 	if n := f.len(); n > fsm.MaxCallUsage {

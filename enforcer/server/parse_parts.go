@@ -136,7 +136,7 @@ func (p *requestParser) callPart(v value, usage bool) (part enforcer.CallPart) {
 		}
 	})
 	if usage && len(part.Usage) == 0 && len(p.problems) == before {
-		p.problem("usage", "The field %s is required. Name at least one amount.")
+		p.problem("usage", "The field %s is required. Include at least one metric and its amount, such as {\"input_tokens\":1200}.")
 	}
 	p.noteOddTier(part.Model)
 	p.oddTier = outer
@@ -167,7 +167,7 @@ func (p *requestParser) needModel(model []byte, c *enforcer.Conditions, parts []
 	}
 	for i := range parts {
 		if len(parts[i].Model) == 0 {
-			p.problem(indexed("parts", i)+".model", "The field %s is required, unless the call has a model.")
+			p.problem(indexed("parts", i)+".model", "The field %s is missing. Set a model on this part, or on the call as a whole.")
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (p *requestParser) subjectsHeader(text []byte) fsm.Subjects {
 		name, encoded, named := bytes.Cut(item, []byte("="))
 		var decoded bool
 		if p.number, decoded = appendUnescaped(p.number[:0], encoded); !named || !decoded {
-			p.problem(headerSubjects, "The header %s must list names with percent-encoded values, such as end_user=u-17,task=42.")
+			p.problem(headerSubjects, "The header %s must be a list of name=value pairs, such as end_user=u-17,task=42. Percent-encode any special characters in the values.")
 			return nil
 		}
 		if len(encoded) == 0 {

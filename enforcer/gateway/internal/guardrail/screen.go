@@ -173,7 +173,7 @@ func (s *Screen) Unsupported(d Direction, why string) error {
 	}
 	for _, g := range s.Guardrails {
 		if g.scans(d) && g.Mode != ModeObserve {
-			return s.refuse(client.CodeGuardrailUnsupported, d, "", "The guardrail %q applies, but cannot scan this %s: %s.", g.ID, d, why)
+			return s.refuse(client.CodeGuardrailUnsupported, d, "", "This %[2]s was refused, because the guardrail %[1]q cannot scan it: %[3]s.", g.ID, d, why)
 		}
 	}
 	return nil
@@ -181,7 +181,7 @@ func (s *Screen) Unsupported(d Direction, why string) error {
 
 // cannotRead ends a stream, of which nothing more can be passed on in any mode.
 func (s *Screen) cannotRead(d Direction, why error) error {
-	return s.refuse(client.CodeGuardrailUnsupported, d, "", "A guardrail applies, but cannot scan this %s: %v.", d, why)
+	return s.refuse(client.CodeGuardrailUnsupported, d, "", "This %s was stopped, because a guardrail cannot scan it: %v.", d, why)
 }
 
 func (s *Screen) refuse(code client.Code, d Direction, reason, format string, a ...any) error {

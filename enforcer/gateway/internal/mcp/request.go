@@ -69,7 +69,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 	case err != nil:
 		return r, err
 	case isResponse == (method != nil) || method != nil && (!isName(r.Method) || id != nil && r.ID == nil):
-		return r, badRequest(codeInvalidRequest, "The body is not a JSON-RPC message. Send a method, with an id that is a string or a number, or a response.")
+		return r, badRequest(codeInvalidRequest, "The body is not a valid JSON-RPC message. Check that it has either a method or a response (result or error), and that any id is a string or a number.")
 	case strings.EqualFold(r.Method, methodCall) && (r.Method != methodCall || r.ID == nil):
 		return r, badRequest(codeInvalidRequest, "This is not a valid tool call. Send the method tools/call in lower case, with an id.")
 	}
@@ -84,7 +84,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 	}
 	if err == nil && r.Method == methodCall {
 		if r.Tool = jsonscan.Text(named[0]); !isName(r.Tool) {
-			err = badRequest(CodeInvalidParams, "params.name must be a tool's name of 1 to %d bytes, without control characters or spaces around it.", maxNameBytes)
+			err = badRequest(CodeInvalidParams, "The tool name in params.name is missing or invalid. Send a name of 1 to %d bytes, with no control characters and no leading or trailing spaces.", maxNameBytes)
 		}
 	}
 	return r, err
@@ -105,7 +105,7 @@ func pick(object []byte, names ...string) (values [5][]byte, err *Error) {
 }
 
 func ambiguous(name string) *Error {
-	return badRequest(codeInvalidRequest, "The message has the field %.64q twice, or with different capitalization, which is ambiguous. Send it once, spelled as in the MCP specification.", name)
+	return badRequest(codeInvalidRequest, "The field %.64q is repeated or has the wrong capitalization. Send it once, spelled as in the MCP specification.", name)
 }
 
 func isID(value []byte) bool {

@@ -32,7 +32,7 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		}
 	}
 	if r.embedding.inputs = len(inputs); len(inputs) == 0 || slices.ContainsFunc(inputs, func(v value) bool { return !v.isString() }) {
-		r.refuse("input", "must be a text or a list of texts. OpenAI's token IDs mean nothing to another model. In LangChain, set check_embedding_ctx_length=False")
+		r.refuse("input", "must be a string or a list of strings. Send text instead of token IDs (in LangChain, set check_embedding_ctx_length=False)")
 		return
 	}
 	form, most := r.target.quirk(quirkEmbeddings), r.target.most(quirkEmbeddingInputs, len(inputs))
@@ -40,7 +40,7 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		most = 1
 	}
 	if len(inputs) > most && r.err == nil { // one call is one request to the provider, with one line in the ledger
-		r.refuse("input", "has %d texts, which is too many. This model accepts %d per request, and the gateway makes at most %d requests for one call. Lower the client's batch size (in LangChain, chunk_size)",
+		r.refuse("input", "has %[1]d texts, which is too many. The gateway can split a call into at most %[3]d batches of %[2]d. Send fewer texts in each call (in LangChain, lower chunk_size)",
 			len(inputs), most, maxBatchParts)
 		if len(inputs) <= most*maxBatchParts {
 			r.err.Batch = most
@@ -97,7 +97,7 @@ func (r *request) writeBedrockEmbeddings(w *writer, inputs []value, dimensions v
 		w.put(`{"inputText":%`, inputs[0])
 		w.optional("dimensions", dimensions)
 	default:
-		r.refuse("model", "must name a Titan Text, Nova or Cohere model. For other embeddings, use InvokeModel")
+		r.refuse("model", "is not a Titan Text, Nova or Cohere model. Choose one of those, or call this model through Bedrock's InvokeModel API")
 	}
 	w.put(`}`)
 }

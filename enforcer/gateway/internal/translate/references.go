@@ -107,7 +107,7 @@ func (r *request) addReference(ref reference) {
 		}
 		r.add(assistant, r.carried(ref.token, nil)...)
 	default:
-		r.refuse("input", "refers to an earlier item by its ID, and the gateway does not store items. To make the client send each item in full, set store to false "+
-			"(in the Vercel AI SDK, providerOptions.openai.store)")
+		r.refuse("input", "refers to an earlier item by ID, which the gateway cannot look up. "+
+			"Set store to false so that your client sends each item in full (in the Vercel AI SDK, providerOptions.openai.store)")
 	}
 }

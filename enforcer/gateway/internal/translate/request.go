@@ -210,7 +210,7 @@ func (r *request) object(field string, v value) value {
 // text returns the content of a value that must be a string.
 func (r *request) text(field string, v value) text {
 	if !v.isString() {
-		r.refuse(field, "lacks a required string. Check it for a value that is missing or has another type")
+		r.refuse(field, "has a required value that is missing or is not a string. Send that value as a string")
 	}
 	return v.text()
 }
@@ -227,7 +227,7 @@ func (r *request) content(v value, readPart func(blocks []block, part value) []b
 }
 
 func (r *request) unknownType(field string, v value) {
-	r.refuse(field, "has the type %q, which cannot be translated. Leave out the items of that type", label(v.get("type")))
+	r.refuse(field, "uses the type %q, which cannot be translated. Remove everything of that type", label(v.get("type")))
 }
 
 // add appends a message to the conversation. System messages before all others are the system prompt.
@@ -235,7 +235,7 @@ func (r *request) add(by role, blocks ...block) {
 	for _, b := range blocks {
 		ofAssistant := b.kind == callBlock || b.kind == thoughtBlock
 		if b.kind != textBlock && (by == system || ofAssistant != (by == assistant)) {
-			r.refuse(r.history, "has content in a message of the wrong role. Only a user message can contain images, files and tool results")
+			r.refuse(r.history, "has a message whose content does not fit its role. Put images, files and tool results in user messages. Put tool calls and reasoning in assistant messages")
 		}
 	}
 	if by == system && len(r.turns) == 0 {
@@ -333,7 +333,7 @@ func (r *request) refuseURL() {
 // storedFile refuses a part that names a file at the client's usual provider.
 func (r *request) storedFile(id value) {
 	if id.set() {
-		r.refuse("file_id", "names a stored file, which another API cannot read. Send the file's content")
+		r.refuse("file_id", "refers to an uploaded file, which that API cannot read. Send the file's content instead of its ID")
 	}
 }
 

@@ -188,7 +188,7 @@ func (responsesClient) readPart(r *request, part value) (b block) {
 		b.text = r.text(r.history, part.get("text"))
 	case "encrypted_content": // of an agent_message. Only OpenAI's models encrypt it: https://github.com/openai/codex/issues/37822
 		if b.text = r.text(r.history, part.get("encrypted_content")); bytes.HasPrefix(b.text.decoded(), []byte("gAAAA")) {
-			r.refuse(r.history, "has a message between agents that OpenAI has encrypted. Run an agent and its subagents at the same provider")
+			r.refuse(r.history, "has an encrypted message from another agent, which only OpenAI can read. Use the same provider for an agent and its subagents")
 		}
 	case "refusal":
 		b.text = r.text(r.history, part.get("refusal"))

@@ -30,7 +30,7 @@ func (r *request) writeStop(w *writer, name string) {
 			}
 			w.put(`%`, sequence)
 		case len(r.stops) == maxOwnStops || len(sequence.word()) > maxOwnStopSize:
-			r.refuse(r.stop.field, "has too many stop sequences, or one that is too long. Beyond the model's own limit, the gateway accepts %d more sequences of up to %d bytes each. Send fewer or shorter sequences", maxOwnStops, maxOwnStopSize)
+			r.refuse(r.stop.field, "has too many stop sequences, or one that is too long. Send fewer sequences, and keep each to at most %[2]d bytes", maxOwnStops, maxOwnStopSize)
 		default:
 			r.stops = append(r.stops, bytes.Clone(sequence.word()))
 		}

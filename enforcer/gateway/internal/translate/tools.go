@@ -127,7 +127,7 @@ func (r *request) readOpenAIChoice(v, named value) {
 		r.choice = toolChoice{mode: chooseNamed, toolName: toolName{namespace: named.get("namespace").str(), own: named.get("name").str()}}
 		r.choice.custom = mode == "custom"
 	default:
-		r.refuse("tool_choice", "can be translated only as auto, none, required or one function")
+		r.refuse("tool_choice", "has a value that cannot be translated. Use auto, none or required, or name a single function")
 	}
 }
 
@@ -259,7 +259,7 @@ func (r *request) quotedArguments(c *toolCall) text {
 
 func (r *request) checkResult(blocks []block) {
 	if slices.ContainsFunc(blocks, func(b block) bool { return b.kind != textBlock && b.kind != mediaBlock }) {
-		r.refuse(r.history, "has a tool result with a block that is not text, an image or a document")
+		r.refuse(r.history, "has a tool result with unsupported content. Send only text, images and documents in tool results")
 	}
 }
 
