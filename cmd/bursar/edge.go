@@ -30,11 +30,11 @@ type edgeFlags struct {
 	HTTPSKey       string   `name:"https-key" help:"Private key of --https-cert." placeholder:"FILE" type:"path"`
 	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For and X-Forwarded-Proto headers are trusted, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
 
-	SpendMetrics string `help:"Who can see spend at /metrics. 'models' shows anyone the spend by model. 'accounts' shows anyone the spend by model and account. 'off' hides it from everyone. By default, only nodes show spend, and the caller needs a token for all accounts." enum:",off,models,accounts" default:""`
+	SpendMetrics string `help:"Who can see spend at /metrics. Use 'models' to make spend by model public, 'accounts' to also make spend by account public, or 'off' to hide spend from everyone. Default: gateways show no spend, and nodes show it only to callers with a token for all accounts." enum:",off,models,accounts" default:""`
 
 	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 
-	FailOpenFor time.Duration `help:"How long the gateway keeps allowing calls while the cluster is unavailable. Only API keys with a recently allowed call can keep calling. Needs --fail-open-usd. Default: all calls are refused." placeholder:"DURATION"`
+	FailOpenFor time.Duration `help:"How long the gateway keeps allowing calls during a cluster outage. Applies only to API keys that recently had a call allowed. Needs --fail-open-usd. Default: all calls are refused during an outage." placeholder:"DURATION"`
 	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum total cost, in dollars, of the calls that this gateway allows during one cluster outage. Needs --fail-open-for." placeholder:"DOLLARS"`
 }
 

@@ -36,7 +36,7 @@ import (
 type gatewayCmd struct {
 	Endpoint      []string      `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
 	GatewayAddr   string        `help:"Address that the gateway listens on." default:"127.0.0.1:7060"`
-	ExtProcAddr   string        `help:"Address that serves Envoy's ext_proc filter, with the gateway's TLS settings. Default: off." placeholder:"HOST:PORT"`
+	ExtProcAddr   string        `help:"Address to listen on for requests from Envoy's ext_proc filter. Uses the gateway's TLS settings. Default: off." placeholder:"HOST:PORT"`
 	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
 	PprofAddr     string        `help:"Serve Go's pprof profiles at /debug/pprof/ on this loopback address. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
 	DataDir       string        `help:"Required. Directory where the gateway records calls in progress, so that no call is lost or counted twice after a crash. Each gateway needs its own directory." placeholder:"DIR" type:"path"`
@@ -51,7 +51,7 @@ type gatewayCmd struct {
 type providerFlags struct {
 	Providers     string   `help:"YAML file of the providers that the gateway calls. Default: a demo provider, plus OpenAI and Anthropic if OPENAI_API_KEY or ANTHROPIC_API_KEY is set." placeholder:"FILE" type:"path"`
 	OutboundAllow []string `help:"Allow outbound requests to this private network, such as 10.0.0.0/8; repeatable. To allow host names that only your HTTPS_PROXY can resolve, give --outbound-allow=unresolved." placeholder:"CIDR"`
-	ProviderAllow []string `help:"Like --outbound-allow, but only for cluster-wide providers. Accounts' own providers, webhooks and log exports cannot reach this network." placeholder:"CIDR"`
+	ProviderAllow []string `help:"Allow requests to cluster-wide providers in this private network, such as 10.0.0.0/8. Unlike --outbound-allow, this does not open the network to the providers, webhooks and log exports that accounts add." placeholder:"CIDR"`
 	callerFlags
 }
 
@@ -200,7 +200,7 @@ func missingDataDir() error {
 	if files, _ := os.ReadDir(journal); err != nil || len(files) == 0 {
 		return message.New(ask)
 	}
-	return message.New("%s The current journal is in %s. Before you start the gateway, move that directory to the path that you give as --data-dir, so that no call is lost.", ask, journal)
+	return message.New("%s An earlier run of the gateway left its journal in %s. To avoid losing those calls, move that directory to your --data-dir path before you start the gateway.", ask, journal)
 }
 
 // usualProviders returns the demo, and the presets of the vendors whose keys are in the environment. own is the gateway's address.

@@ -10,7 +10,7 @@ import (
 // callerFlags say what a gateway's callers may reach.
 type callerFlags struct {
 	GatewayOrigins []string `help:"Web origin whose pages may call the gateway, such as https://app.example.com; repeatable. Default: any origin may call models, but only localhost may call MCP servers." placeholder:"ORIGIN"`
-	GatewayObjects []string `help:"Give an account access to an object at a shared provider, such as a file or vector store. This is needed for objects that were not created through the gateway. Example: acme=vs_123. Use * for any account, or end the ID with * to match a prefix. Repeatable." placeholder:"ACCOUNT=ID"`
+	GatewayObjects []string `help:"Let an account use a file, vector store or other object that was created directly at a shared provider, not through the gateway. Example: acme=vs_123. Use *=vs_123 for every account, or acme=vs_* for every ID that starts with vs_. Repeatable." placeholder:"ACCOUNT=ID"`
 }
 
 func (f *callerFlags) check() (all error) {

@@ -13,7 +13,7 @@ import (
 var firstCommands = []struct{ name, does string }{
 	{"dev", "Try Bursar on a local demo cluster."},
 	{"init", "Write the settings of a new cluster."},
-	{"serve", "Run a node. The first start prints a link to the setup."},
+	{"serve", "Run a node. Prints a setup link on first start."},
 	{"login", "Log in through the browser."},
 	{"provider", "Connect OpenAI, Anthropic or another model API."},
 	{"member", "Invite people, move them between teams, or remove them."},

@@ -21,17 +21,17 @@ import (
 
 // Cmd is `bursar bench`.
 type Cmd struct {
-	Replay benchReplayCmd `cmd:"" help:"Replay a trace of model calls and verify that ledger, balances and trace agree."`
-	Load   benchLoadCmd   `cmd:"" help:"Load-test a cluster and compare its latencies with an objective."`
+	Replay benchReplayCmd `cmd:"" help:"Replay a file of recorded model calls, and check that Bursar's ledger and balances match those calls."`
+	Load   benchLoadCmd   `cmd:"" help:"Load-test a cluster and check whether it meets a latency target."`
 	Diff   benchDiffCmd   `cmd:"" help:"Compare two load reports."`
 	Bare   benchFloorCmd  `cmd:"" hidden:"" help:"Serve the minimal HTTP handler that bench load uses as a baseline."`
 
-	Gateway   benchGatewayCmd   `cmd:"" help:"Measure what the gateway adds to the calls of a company's coding agents."`
+	Gateway   benchGatewayCmd   `cmd:"" help:"Measure the latency and CPU time that the gateway adds to calls from coding agents."`
 	Proxy     benchProxyCmd     `cmd:"" hidden:"" help:"Serve the plain reverse proxy that bench gateway uses as a baseline."`
-	Scale     benchScaleCmd     `cmd:"" help:"Compare a node's performance with a million teams and users and with ten thousand."`
-	Ledger    benchLedgerCmd    `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
+	Scale     benchScaleCmd     `cmd:"" help:"Compare a node's performance at two sizes: 10,000 and 1 million teams and users."`
+	Ledger    benchLedgerCmd    `cmd:"" help:"Measure the performance of a three-node cluster as its ledger grows to 20 million records."`
 	Console   benchConsoleCmd   `cmd:"" help:"Measure the CPU time of the console's requests for a company of 2,000 people."`
-	Customers benchCustomersCmd `cmd:"" help:"Measure a company that sells credits to 2,000 to 200,000 customers."`
+	Customers benchCustomersCmd `cmd:"" help:"Measure performance when you sell credits to many customers (from 2,000 up to 200,000)."`
 	Overload  benchOverloadCmd  `cmd:"" help:"Measure how nodes behave under overload."`
 	Idle      benchIdleCmd      `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
 }

@@ -18,7 +18,7 @@ import (
 
 // benchCustomersCmd is `bursar bench customers`.
 type benchCustomersCmd struct {
-	Customers []int `help:"Numbers of customers to generate. Each number is measured on a new cluster." default:"2000,20000,200000" sep:","`
+	Customers []int `help:"How many customers to generate. Give several numbers to compare sizes; each size gets its own cluster." default:"2000,20000,200000" sep:","`
 	Nodes     int   `help:"Number of nodes in each cluster." default:"3"`
 	Events    int   `help:"Number of events in each measurement." default:"100000"`
 	textOutput
@@ -26,17 +26,21 @@ type benchCustomersCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*benchCustomersCmd) Help() string {
-	return `Starts a cluster on loopback for each size, and signs up customers with monthly credits and a key each. One in a thousand
-is an enterprise with teams and end users. Reports events per second, CPU time per request, memory, startup time, and the share of
-checks that a node decides without asking another node. Needs Linux. 200,000 customers take several minutes, and 3 GB of memory for
-each node. The nodes and their data are removed at the end.`
+	return `Starts a local cluster for each number in --customers, and creates that many customers. Each customer has monthly credits and an
+API key. One customer in a thousand is an enterprise with teams and end users.
+
+Reports events per second, CPU time per request, memory use and startup time. Also reports the share of budget checks that a node
+answers without contacting another node.
+
+Requires Linux. A run with 200,000 customers takes several minutes and needs 3 GB of memory per node. The nodes and their data
+are removed at the end.`
 }
 
 // Validate implements kong's hook.
 func (c *benchCustomersCmd) Validate() error {
 	switch {
 	case runtime.GOOS != "linux":
-		return errors.New("a request's CPU time can be measured on Linux only")
+		return errors.New("this benchmark measures CPU time per request, which works only on Linux; run it on a Linux machine")
 	case c.Nodes < 1 || c.Nodes > sandbox.MaxNodes:
 		return message.New("--nodes %d is out of range. Give 1 to %d.", c.Nodes, sandbox.MaxNodes)
 	case c.Events < 1:

@@ -23,8 +23,8 @@ import (
 
 // benchBudgetFlags are the flags of `bursar bench gateway` for what a small budget buys.
 type benchBudgetFlags struct {
-	Budget []string `help:"Test how well a budget of $1 is enforced, and skip the other measurements. Each test case reports the responses, the provider's bill and the ledger. Choose from: burst (200 calls of 1,000 tokens), streams (the same, streamed), no-limit (as burst, without max_tokens), generous (200 calls of 200 tokens with max_tokens 16000), generous-streams, slow (streams that begin after 6 s), kill (20 callers, and a node that is killed), or all." enum:"burst,streams,no-limit,generous,generous-streams,slow,kill,all" placeholder:"CASE"`
-	Strict bool     `help:"Apply a strict policy to the keys that --budget uses."`
+	Budget []string `help:"Test how well a budget of $1 is enforced, and skip the other measurements. Name the cases to run, or give all. 'burst' sends 200 calls of 1,000 tokens each, and 'no-limit' sends the same calls without max_tokens. 'generous' sends 200 calls of 200 tokens each, with max_tokens 16000. 'streams' and 'generous-streams' are the streamed versions of 'burst' and 'generous'. 'slow' sends streams that begin after 6 seconds. 'kill' kills a node while 20 callers are making calls." enum:"burst,streams,no-limit,generous,generous-streams,slow,kill,all" placeholder:"CASE"`
+	Strict bool     `help:"Run the --budget test with strict enforcement, which limits each call's output tokens to what the remaining budget can pay for."`
 }
 
 // budgetCases returns the chosen cases, and for another gateway the key of each.
@@ -40,11 +40,11 @@ func (c *benchGatewayCmd) budgetCases() (cases, keys []string, err error) {
 	keys = strings.Split(c.OtherKey, ",")
 	switch {
 	case slices.ContainsFunc(cases, isKill):
-		return nil, nil, message.New("--budget kill cannot be used with --other, because another gateway cannot be killed from here. Leave that case out.")
+		return nil, nil, message.New("--budget kill works only with Bursar's own gateway. To test the gateway at --other, remove kill from --budget.")
 	case c.Strict:
-		return nil, nil, message.New("--strict applies only to Bursar's gateway. Leave it out with --other.")
+		return nil, nil, message.New("--strict works only with Bursar's own gateway. To test the gateway at --other, remove --strict.")
 	case len(keys) != len(cases) || slices.Contains(keys, ""):
-		return nil, nil, message.New("--other-key needs one key for each case, %d in all. Give new keys with a budget of $1 each, separated by commas.", len(cases))
+		return nil, nil, message.New("--other-key needs one API key for each --budget case, %d in all. Create new keys on the other gateway with a budget of $1 each, and list them separated by commas.", len(cases))
 	}
 	return cases, keys, nil
 }

@@ -100,7 +100,7 @@ func (e *Engine) ask(ctx context.Context, r *report.Request, visit fsm.ShareFunc
 		if err := rows.Decode(&x); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil || x.Exception != "" || n == maxRows {
-			return fmt.Errorf("ClickHouse's result breaks off at row %d: %v %.*s", n+1, err, maxErrorBytes, x.Exception)
+			return fmt.Errorf("ClickHouse's result could not be read to the end, and stopped at row %d: %v %.*s", n+1, err, maxErrorBytes, x.Exception)
 		}
 		lines, err := x.visit(r, visit)
 		if seen += lines; err != nil {
@@ -108,7 +108,7 @@ func (e *Engine) ask(ctx context.Context, r *report.Request, visit fsm.ShareFunc
 		}
 	}
 	if seen != want {
-		return fmt.Errorf("ClickHouse found %d lines, but %d were expected in the ledger files %s to %s. Check that it can read those files in %s", seen, want, r.Files[0].Name(), r.Files[len(r.Files)-1].Name(), e.files)
+		return fmt.Errorf("ClickHouse read %[1]d ledger lines instead of the expected %[2]d. Check that ClickHouse can read the files %[3]s to %[4]s in %[5]s", seen, want, r.Files[0].Name(), r.Files[len(r.Files)-1].Name(), e.files)
 	}
 	return nil
 }

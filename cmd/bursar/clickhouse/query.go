@@ -102,17 +102,17 @@ func (x *row) visit(r *report.Request, visit fsm.ShareFunc) (lines uint64, err e
 		return lines, err
 	}
 	if len(x.Amounts) != len(x.Capabilities) {
-		return 0, errors.New("a row of ClickHouse's result does not have one amount for each metric")
+		return 0, errors.New("ClickHouse returned an invalid result: in one row, the number of amounts differs from the number of metrics")
 	}
 	e, events := fsm.Event{Account: r.Account, Chain: x.Chain, Member: x.Member, Model: x.Model, At: number(x.First)}, number(x.Events)
 	if _, end := r.Bucket.Period(r.Zone, e.At); number(x.Last) >= end {
-		return 0, fmt.Errorf("ClickHouse and this node disagree about the time zone %s", r.Zone.Name)
+		return 0, fmt.Errorf("ClickHouse's totals cannot be used, because ClickHouse and this node calculate different report periods for the time zone %s", r.Zone.Name)
 	}
 	for i, capability := range x.Capabilities {
 		e.Usage = append(e.Usage, fsm.Quantity{Capability: capability, Amount: number(json.Number(x.Amounts[i]))})
 	}
 	if errors.Is(err, strconv.ErrRange) {
-		return 0, &fsm.Error{Code: fsm.CodeConflict, Message: "A total in this report is too large to calculate. Ask for shorter time buckets or smaller groups."}
+		return 0, &fsm.Error{Code: fsm.CodeConflict, Message: "A total in this report is too large to calculate. Split the report into shorter periods or smaller groups."}
 	}
 	if !r.ByChain {
 		e.Chain = []string{r.Account}

@@ -9,7 +9,7 @@ import (
 
 // ArchiveFlags say where the ledger's archive is.
 type ArchiveFlags struct {
-	Archive string `help:"Store the ledger's segment files at s3://BUCKET/PREFIX or file:///DIR. Use the same location on all nodes, and a separate one for each cluster. Default: each node's disk." placeholder:"URL"`
+	Archive string `help:"Where to archive the ledger's files: s3://BUCKET/PREFIX or file:///DIR. Give all nodes of a cluster the same location, and do not share it with another cluster. Default: each node's disk." placeholder:"URL"`
 	backup.S3Options
 }
 

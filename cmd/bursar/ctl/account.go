@@ -27,7 +27,7 @@ type accountCmd struct {
 	Unfreeze accountUnfreezeCmd `cmd:"" help:"Unfreeze an account."`
 
 	Export    accountExportCmd    `cmd:"" help:"Write an account's ledger, statements, audit trail and configuration into a directory."`
-	Delete    accountDeleteCmd    `cmd:"" help:"Delete a frozen account. It is purged after a grace period."`
+	Delete    accountDeleteCmd    `cmd:"" help:"Delete an account, which you must freeze first. Its data is permanently removed after a grace period."`
 	Undelete  accountUndeleteCmd  `cmd:"" help:"Cancel a deletion whose purge has not begun."`
 	Deletions accountDeletionsCmd `cmd:"" help:"List deleted accounts and the progress of their purge."`
 }
@@ -49,7 +49,7 @@ var accountColumns = []column[client.Account]{
 type accountCreateCmd struct {
 	Account  string `arg:"" help:"ID of the account."`
 	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
-	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
+	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the account's ledger has its first entry." placeholder:"ZONE"`
 
 	Pseudonymize []string `env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names. Default: member,end_user." placeholder:"SUBJECT"`
 	AdminFlags
@@ -106,7 +106,7 @@ func (c *accountArg) do(ctx context.Context, k *kong.Context, call func(*client.
 
 type accountSignInCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Require string `required:"" enum:"oidc,second-factor,nothing" help:"How members must sign in. Use oidc to require SSO, second-factor to require 2FA, a passkey or SSO, or nothing to remove the requirement." placeholder:"HOW"`
+	Require string `required:"" enum:"oidc,second-factor,nothing" help:"How members must sign in. 'oidc' requires SSO. 'second-factor' accepts any of 2FA, a passkey or SSO. 'nothing' removes the requirement." placeholder:"HOW"`
 	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation at a terminal, even if the requirement locks members out."`
 	AdminFlags
 }
@@ -126,7 +126,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect each call's end user, session and thread automatically. The end user is read from the request body, and the session and thread from a coding agent's headers. This is on for new accounts. In calls with a Bursar-Subjects header, only end users who have a budget are detected."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect each call's end user from its request body, and its session and thread from a coding agent's headers. This is on for new accounts."`
 
 	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as an alternative to the Bursar-Member header; '' for none." placeholder:"HEADER"`
@@ -136,7 +136,7 @@ type accountSetCmd struct {
 
 	AlignBudgets *bool `negatable:"" env:"-" help:"Deprecated: this flag has no effect. New budgets already use the account's time zone and count the usage from earlier in the current period."`
 
-	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check that names only unknown entities, such as a misspelled customer ID. By default, the check is allowed with a warning. Checks made with an API key are not affected."`
+	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check if none of the teams, customers or other entities that it names exists, as with a misspelled ID. By default, such a check is allowed with a warning. Checks made with an API key are not affected."`
 
 	Pseudonymize []string `list:"adds" env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail from now on, as in --pseudonymize=member,end_user. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
 	AdminFlags
@@ -166,7 +166,7 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
 		}
 		if c.AlignBudgets != nil && !*c.AlignBudgets {
-			s.printWarnings("--no-align-budgets has no effect: new budgets use the account's time zone and count earlier usage. To change that for one budget, add --timezone UTC or --no-backfill when you create the budget.")
+			s.printWarnings("--no-align-budgets has no effect. New budgets use the account's time zone and count usage from earlier in the current period. When you create a budget, add --timezone UTC to use UTC, or --no-backfill to leave out earlier usage.")
 		}
 		if c.RefuseUnknownEntities != nil {
 			columns = append(columns, column[client.Account]{title: "REFUSE UNKNOWN ENTITIES", cell: func(a client.Account) string { return yes(a.RefuseUnknownEntities != nil) }})
@@ -272,7 +272,7 @@ func (c *clusterScrubCmd) Run(ctx context.Context, k *kong.Context) error {
 			_, err = fmt.Fprintln(s.Out, "The nodes have nothing to wipe from their disks. Nobody has erased personal data or purged an account yet.")
 			return err
 		}
-		fmt.Fprintf(s.Out, "Personal data was last erased, or an account purged, at %s (Raft log index %d).\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)
+		fmt.Fprintf(s.Out, "The most recent request to erase personal data or purge an account was at %s (Raft log index %d).\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)
 		return table(s, scrubColumns).list(scrub.Nodes, nil)
 	})
 }

@@ -41,8 +41,9 @@ type accountExportCmd struct {
 
 // Help is shown below the flags' summary.
 func (*accountExportCmd) Help() string {
-	return `Writes the ledger, the finalized statements, the audit trail, and account.yaml, which bursar apply loads into another
-cluster. It writes no secrets. Freeze the account first, or later calls will be missing from the export.`
+	return `Exports the account's ledger, finalized statements, audit trail and configuration. Secrets are not included.
+To load the configuration into another cluster, run bursar apply with the exported account.yaml.
+Freeze the account before you export it, or later calls will be missing from the export.`
 }
 
 // accountExport is an export under way, and its manifest in the end.
@@ -71,7 +72,7 @@ func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if !account.Frozen {
-			fmt.Fprintf(k.Stderr, "Account %s is not frozen, so it can still make calls, which this export will not include.\n", visible(c.Account))
+			fmt.Fprintf(k.Stderr, "Account %s is not frozen, so any new calls will be missing from this export. For a complete export, run bursar account freeze, then export again.\n", visible(c.Account))
 		}
 		e := &accountExport{Account: c.Account, NotApplied: []string{}, s: s, dir: c.Directory, withCluster: c.Cluster}
 		if err := e.writeAll(ctx, account, NewProgress(k.Stderr)); err != nil {

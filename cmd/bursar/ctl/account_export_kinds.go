@@ -237,7 +237,7 @@ func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
 		return nil
 	}
 	if t.Unsafe != "" {
-		b.notApplied("trusted issuer %s, because its settings are unsafe: they could accept a stranger's token", t.ID)
+		b.notApplied("trusted issuer %s, because its settings could let in a token from outside your organization", t.ID)
 		return nil
 	}
 	o := objectIn(b.form, *t)

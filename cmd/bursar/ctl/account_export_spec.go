@@ -138,10 +138,10 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
 		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // it creates the account
 		guardrails["pseudonymize"] = own["pseudonymize"]
-		b.writePart(exportGuardrails, guardrails, "the guardrails that have secrets: set the environment variables that %s uses, and apply that file first")
+		b.writePart(exportGuardrails, guardrails, "guardrails that have secrets; to restore them, set the environment variables used in %s, then apply that file before account.yaml")
 	}
 	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")
-	b.writePart(exportServices, services, "the settings in %s ("+apart+"): set the environment variables that this file uses, and apply it too")
+	b.writePart(exportServices, services, "the settings in %s ("+apart+"); to restore them, set the environment variables used in that file, then apply the file")
 	b.writePart(exportMembers, parts[exportMembers], "members and their roles: apply %s to invite them")
 	if b.leftMembers > 0 {
 		e.notApplied("members (%d) who are suspended, or who have roles only through groups or in archived teams", b.leftMembers)
@@ -277,7 +277,7 @@ func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error 
 	}
 	for _, c := range result.changes {
 		for _, f := range c.Fields {
-			e.notApplied("%s %s: %s is now %s, but the file would set it to %s", c.Kind, c.Name, f.Field, cmp.Or(f.From, "the default"), cmp.Or(f.To, "the default"))
+			e.notApplied("the current settings of %s %s: %s is %s in the account, but %s in the file", c.Kind, c.Name, f.Field, cmp.Or(f.From, "the default"), cmp.Or(f.To, "the default"))
 		}
 	}
 	return nil

@@ -132,7 +132,7 @@ func (c *channelDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelRotateCmd struct {
 	channelRef
-	Overlap time.Duration `help:"How long webhook requests are still signed with the old secret as well as the new one, such as 24h. Default: no overlap." placeholder:"DURATION"`
+	Overlap time.Duration `help:"How long to keep signing webhook requests with both the old and the new secret, such as 24h. Default: the old secret stops being used immediately." placeholder:"DURATION"`
 	AdminFlags
 }
 

@@ -26,7 +26,7 @@ type applyCmd struct {
 	File     string    `short:"f" required:"" help:"Configuration file to apply, in YAML or JSON. For a very large configuration, use NDJSON (.ndjson or .jsonl), which has no size limit. Use - to read standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
 	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
-	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. If the file leaves out a whole entity or section, nothing is removed from that entity or section. To remove other kinds of items too, list them, as in --prune=channels."`
+	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. Items are removed only from the entities and sections that the file includes. To remove other kinds of items too, name them, as in --prune=channels."`
 	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
 	ExitCode bool      `env:"-" help:"With --dry-run: exit with code 4 if there is anything to create, change or prune."`
 	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the line number to use." default:"1" placeholder:"N"`
@@ -77,7 +77,7 @@ func (c *applyCmd) Validate() error {
 	case c.Prune.on && c.Lines:
 		return message.New("--prune does not work with an NDJSON file. Use a YAML or JSON file.")
 	case c.FromLine > 1 && !c.Lines:
-		return message.New("--from-line works only with an NDJSON file. Name it .ndjson or .jsonl, or add --lines.")
+		return message.New("--from-line works only with an NDJSON file. If your file is NDJSON, add --lines, or rename the file to end in .ndjson or .jsonl.")
 	}
 	return nil
 }

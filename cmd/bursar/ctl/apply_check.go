@@ -70,8 +70,8 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 	known, setting := c.references(ctx, k.key), change.OfType(reflect.TypeOf(entries[0]))
 	for _, entry := range entries { // a parent may come after its child
 		if g, ok := entry.(*client.Guardrail); ok && c.marks.cannotCreate(g) && known.lacks(g.ID) {
-			const format = "This guardrail cannot be created, because the file lacks its full URL or its secrets. Without the guardrail, calls would not be scanned. " +
-				"Add the missing values to this file, or first apply the file %s from your export."
+			const format = "This guardrail cannot be created, because its full URL or its secrets are missing from the file. " +
+				"Add the missing values, or first apply %s from your account export."
 			c.add(c.in()+"guardrail "+g.ID, message.New(format, exportGuardrails))
 		}
 		if id := idOf(entry); id != "" {

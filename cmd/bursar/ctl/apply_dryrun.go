@@ -343,7 +343,7 @@ func (d *dryRun) report(s *Conn, others []*otherGroup) error {
 	printRemovals(s.Out, s.warnings, d.removals)
 	printOthers(s.warnings, others)
 	if d.secrets > 0 {
-		fmt.Fprintf(s.Out, "Stored secrets cannot be read back, so the file's secrets (%d) were not compared with them.\n", d.secrets)
+		fmt.Fprintf(s.Out, "The secrets in the file (%d in total) were not checked for changes, because stored secrets cannot be read back.\n", d.secrets)
 	}
 	counts := fmt.Sprintf("%d to create, %d to change", created, len(d.changes)-created)
 	if len(d.removals) > 0 {

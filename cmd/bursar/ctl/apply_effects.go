@@ -80,8 +80,8 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 			unseen -= len(last)
 		}
 		if unseen > 0 {
-			const format = "The effect of %d of the removals could not be previewed. They may lift a limit or block calls, so check them before you apply the file. " +
-				"Previews need a token with write access, and cover only the last %d removals."
+			const format = "Bursar could not preview %d of the removals. Check the removals yourself before you apply the file, because they may lift a limit or block calls. " +
+				"To get a full preview, use a token with write access, and remove at most %d items at a time."
 			d.previews.print([]client.WriteWarning{{Detail: fmt.Sprintf(format, unseen, maxCombined)}})
 		}
 	}

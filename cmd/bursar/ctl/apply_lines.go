@@ -133,7 +133,7 @@ func (r *lineReader) at(err error) error {
 		return err
 	}
 	if errors.Is(err, bufio.ErrTooLong) {
-		err = message.New("This line is longer than the limit of %d bytes.", maxConfigurationLine)
+		err = message.New("This line is longer than the limit of %d bytes. Check that each JSON object is on its own line.", maxConfigurationLine)
 	}
 	return UsageError{fmt.Errorf("line %d: %w", r.line, err)}
 }

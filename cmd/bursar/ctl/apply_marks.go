@@ -172,7 +172,7 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 	created := slices.DeleteFunc(slices.Clone(due), func(entry any) bool { return !isMarked(entry) })
 	isOfCustomers := slices.Contains([]string{"assignments", "defaults", "keys"}, k.key)
 	if len(created) > 0 && w.accountExisted && isOfCustomers {
-		const format = "warning: these %s are in the file but not in the cluster, so they are created: %s. A customer may have deleted or renamed them on purpose. If so, remove them from the file.\n"
+		const format = "warning: applying this file creates these %s: %s. They may be missing from the cluster because a customer deleted or renamed them. If so, remove them from the file.\n"
 		fmt.Fprintf(w.s.warnings, format, k.plural(), visible(change.Some(mapped(created, name))))
 	}
 	w.done.count(k, len(entries)-len(due))

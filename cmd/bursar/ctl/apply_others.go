@@ -364,6 +364,6 @@ func printOthers(w io.Writer, groups []*otherGroup) {
 		fmt.Fprintln(w, "note:", visible(line))
 	}
 	if more := len(groups) - maxOtherGroups; more > 0 {
-		fmt.Fprintf(w, "note: more lists of items that are not in the file (%d) are not shown here. To see them all, add -o json.\n", more)
+		fmt.Fprintf(w, "note: more items exist that are not in the file (notes not shown: %d). To see the rest, add -o json.\n", more)
 	}
 }

@@ -117,7 +117,7 @@ func (s *Conn) discountEntries(ctx context.Context, _ string) ([]discountEntry, 
 
 func (c *fileCheck) discount(_ context.Context, where string, d *discountEntry) {
 	if d.Name == "" {
-		c.add(where, message.New("A discount needs a name that says whose prices it lowers, in the form SELLER or SELLER/MODEL, such as anthropic."))
+		c.add(where, message.New("This discount has no name. Set name to the vendor whose prices are discounted, such as anthropic. To discount only some models, use VENDOR/MODEL."))
 	}
 	_, err := price.ParsePercent(d.Percent)
 	c.add(where+": percent", err)

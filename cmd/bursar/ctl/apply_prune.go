@@ -113,7 +113,7 @@ func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *co
 	}
 	printRemovals(k.Stderr, k.Stderr, removals)
 	c.rehearse(ctx, s, doc, removals)
-	question := fmt.Sprintf("Apply the file, and remove what is listed above (%d)?", len(removals))
+	question := fmt.Sprintf("Apply the file, and remove the items listed above (%d in total)?", len(removals))
 	if err := confirm(k, c.Yes || len(removals) == 0, question); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ const (
 	keptOperators = "set by the operator, so never pruned"
 	keptSetup     = "created by the first-time setup, so never pruned"
 	keptInUse     = "in use, so not pruned"
-	keptNamesake  = "not pruned, because an older item has the same name"
+	keptNamesake  = "--prune keeps these duplicates, because the file lists an item with the same name"
 )
 
 // keeps decides about a stored object that the file lacks. isListed: the file lists its entity.
@@ -122,7 +122,7 @@ func (v *survey) keepsPolicy(ctx context.Context, p *client.Policy) string {
 	bound := v.bindingsOf(ctx, p.ID)
 	governsOthers := p.Default && !v.listed[v.account]
 	if governsOthers || slices.ContainsFunc(bound.Entities, func(id string) bool { return !v.listed[id] }) {
-		return "bound to entities that the file does not list"
+		return "not pruned, because they apply to entities that the file does not list"
 	}
 	for _, key := range bound.Keys {
 		if holder := v.tree.get(ctx, key); !holder.Archived && !v.listed[text(holder.Parent)] {

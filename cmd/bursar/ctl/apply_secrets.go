@@ -84,7 +84,7 @@ func maskURLs(stored any) {
 
 // skipMasked warns of an entry that is new and lacks its secrets, as when an export is applied to an empty cluster.
 func (w *fileWriter) skipMasked(k *kind, name string) {
-	const format = "warning: %s %s is not created, because the file lacks its whole URL or its secrets. Add the missing values to the file. For an example, see %s in an account export.\n"
+	const format = "warning: %s %s was not created, because its full URL or its secrets are missing from the file. Add the missing values, and apply the file again. For an example, see %s in an account export.\n"
 	fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), exportServices)
 }
 

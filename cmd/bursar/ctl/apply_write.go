@@ -68,7 +68,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			continue
 		}
 		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
-			const format = "warning: %s %s was not changed, because the file gives it a new address without its secrets. To change the address, give the secrets again in the same file. For an example, see %s in an account export.\n"
+			const format = "warning: %s %s was not changed, because a new address requires the secrets again. Add the secrets to this entry, and apply the file again. For an example, see %s in an account export.\n"
 			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), k.fileOfSecrets())
 			w.differs(k, stored[name], entry, entry)
 			continue

@@ -55,7 +55,7 @@ func outcome(e client.AuditEntry) string {
 
 type auditListCmd struct {
 	Account string `help:"Only for this account."`
-	Action  string `help:"Only this action or action prefix, such as assignment.put or entity."`
+	Action  string `help:"Show only this action, such as budget.put, or all actions on one kind of object, such as entity."`
 	Actor   string `help:"Only actions by this token, member, key, provider or node." placeholder:"ID"`
 	Target  string `help:"Only actions on the object with this ID. With --account, a member's email also works." placeholder:"ID"`
 	Outcome string `help:"Only this outcome: ok or refused." enum:"ok,refused," default:""`
@@ -107,6 +107,6 @@ func (c *auditListCmd) findMember(ctx context.Context, s *Conn, name *string) er
 			}
 		}
 	}
-	fmt.Fprintf(s.warnings, "warning: %s is looked up only among the current members of --account; to find a former member, give their ID\n", visible(*name))
+	fmt.Fprintf(s.warnings, "warning: %s was not found as a member, so the results may be incomplete. For a current member, give their account with --account. For a former member, use their ID instead of their email.\n", visible(*name))
 	return nil
 }

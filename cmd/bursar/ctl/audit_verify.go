@@ -21,7 +21,7 @@ import (
 type auditExportCmd struct {
 	File    string `arg:"" help:"File to write; - is standard output." placeholder:"FILE"`
 	Account string `help:"Only the trail of this account."`
-	Format  string `help:"File format: ndjson, which audit verify --trail reads, or ocsf, for a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
+	Format  string `help:"File format: ndjson or ocsf. Use ndjson to check the file with bursar audit verify --trail. Use ocsf to import it into a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
 	From    moment `help:"Export only the entries at or after this time. If this leaves out the start of the audit trail, bursar audit verify cannot check the export." placeholder:"TIME"`
 	Force   bool   `help:"Overwrite the file if it exists." env:"-"`
 	AdminFlags
@@ -69,7 +69,7 @@ type auditVerifyCmd struct {
 	Account    string `help:"Only the trail of this account."`
 	Checkpoint string `help:"Also compare the account's audit trail with this checkpoint file from bursar audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
 	Trail      string `help:"Verify this exported audit trail (from bursar audit export --account) instead of the trail on the cluster." placeholder:"FILE" type:"existingfile" env:"-"`
-	Key        string `help:"Public key that verifies the checkpoint, as bursar audit key prints it, or a file with that key. Default: fetched from the cluster." placeholder:"KEY" env:"-"`
+	Key        string `help:"Public key to verify the checkpoint with. Give the output of bursar audit key, or a file that contains that output. Default: the key is fetched from the cluster." placeholder:"KEY" env:"-"`
 	AdminFlags
 }
 
@@ -94,7 +94,7 @@ func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 		if key == "" {
 			var err error
 			if key, err = s.AuditKey(ctx); err != nil {
-				return message.New("Give the public key with --key, because it could not be read from a node: %w", err)
+				return message.New("The public key could not be fetched from the cluster: %w\nIf you saved the key earlier, pass it with --key.", err)
 			}
 			fmt.Fprintf(k.Stderr, "The public key came from the node, where an attacker could have replaced it. For a stronger check, save the output of bursar audit key with your checkpoint, and pass it as --key next time.\n")
 		}
@@ -157,7 +157,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 			return fmt.Errorf("%s: %w", c.Checkpoint, err)
 		}
 		if account != "" && account != point.Account {
-			return UsageError{message.New("The checkpoint %s belongs to account %s, not %s.", c.Checkpoint, visible(point.Account), visible(account))}
+			return UsageError{message.New("The checkpoint %[1]s belongs to account %[2]s, but you are verifying account %[3]s. Use a checkpoint of %[3]s, or give --account %[2]s.", c.Checkpoint, visible(point.Account), visible(account))}
 		}
 		account, checkpoints = point.Account, append(checkpoints, point)
 	}
@@ -168,13 +168,13 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 	case last.AccountSeq == nil:
 		return message.New("The audit trail has no entries.")
 	case account != "" && *last.Account != account:
-		return UsageError{message.New("%s is the audit trail of %s, not of %s.", c.Trail, visible(*last.Account), visible(account))}
+		return UsageError{message.New("The file %[1]s holds the audit trail of account %[2]s, but you are verifying account %[3]s. Set --trail to an export of %[3]s.", c.Trail, visible(*last.Account), visible(account))}
 	case c.Output == OutputJSON:
 		return WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
 	}
 	text := fmt.Sprintf("The audit trail of %s is intact: %d entries.", visible(*last.Account), *last.AccountSeq)
 	for _, p := range checkpoints {
-		text += fmt.Sprintf(" Its first %d entries match the checkpoint of %s.", p.Seq, p.At.Format(time.RFC3339))
+		text += fmt.Sprintf(" The first %d entries match the checkpoint taken at %s.", p.Seq, p.At.Format(time.RFC3339))
 	}
 	_, err = fmt.Fprintln(out, text)
 	return err

@@ -20,7 +20,7 @@ import (
 
 type loginCmd struct {
 	URL         string `arg:"" optional:"" help:"URL of a gateway or the console. Default: the current context's URL."`
-	Account     string `env:"-" help:"Account to log in to. It is preselected in the browser, where you sign in with that account's SSO." placeholder:"ID"`
+	Account     string `env:"-" help:"Account to log in to. The browser opens with this account selected, so you can sign in with its SSO." placeholder:"ID"`
 	GatewayOnly bool   `env:"-" help:"Limit the login to AI calls, with no access to the control plane."`
 	NoBrowser   bool   `help:"Print the link without opening it."`
 }
@@ -65,7 +65,7 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	if !c.NoBrowser && login.OpenBrowser(page) {
 		verb = "Your browser opens this page"
 	}
-	fmt.Fprintf(k.Stderr, "%s. Approve the login if it shows the code %s:\n\n  %s\n\n", verb, visible(flow.UserCode), visible(page))
+	fmt.Fprintf(k.Stderr, "%s. Approve the login only if the page shows the code %s:\n\n  %s\n\n", verb, visible(flow.UserCode), visible(page))
 	made, err := flow.Wait(ctx)
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func writeFacts(k *kong.Context, rows [][2]string) (err error) {
 
 type myLoginCmd struct {
 	List myLoginListCmd `cmd:"" help:"List the programs that are logged in as you."`
-	End  myLoginEndCmd  `cmd:"" help:"Log out one of your programs, and revoke the keys that its login created."`
+	End  myLoginEndCmd  `cmd:"" help:"Log out a program that is logged in as you. Any keys created through that login are revoked."`
 }
 
 var loginColumns = []column[client.Login]{
@@ -323,7 +323,7 @@ func (c *contextSetCmd) Run(ctx context.Context) error {
 		x := cmp.Or(all.Contexts[c.Name], &login.Context{})
 		switch {
 		case x.Login != nil && (c.Admin != "" || c.TokenFile != "" || c.Account != nil):
-			return UsageError{message.New("The context %s belongs to a login, so its cluster, account and token cannot be changed. To use other values, create a context with another name.", c.Name)}
+			return UsageError{message.New("You cannot change the cluster, account or token of the context %s, because it was created by bursar login. To use other values, create a context with another name.", c.Name)}
 		case c.Name == "" || x.Admin == "" && c.Admin == "":
 			return UsageError{message.New("A new context needs a name and the cluster's address (--admin URL).")}
 		case c.Admin != "":

@@ -285,7 +285,7 @@ type myCodesOffCmd struct{ personFlags }
 
 func (c *myCodesOffCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.as(ctx, k, func(s *Conn, _ string) error {
-		code, err := askSecret(k, "Next 2FA code from the app, or a recovery code: ")
+		code, err := askSecret(k, "Wait for a new 2FA code in your app and enter it, or enter a recovery code: ")
 		if err != nil {
 			return err
 		}

@@ -120,5 +120,5 @@ func accessTokensOf(ctx context.Context, s *Conn, member string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "The following access tokens, which this person created, are revoked too, so any backend that uses one stops working: " + strings.Join(names, ", ") + "."
+	return "The access tokens that this person created are also revoked. Any backend that uses one of these tokens will stop working: " + strings.Join(names, ", ") + "."
 }

@@ -57,10 +57,10 @@ type trustSetCmd struct {
 	Audience    string            `needed:"" env:"-" help:"Audience that the token's aud claim must include." placeholder:"TEXT"`
 	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
 	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of an API key. A call made with one of the issuer's JWTs is treated as if it had used this key." placeholder:"key_…"`
-	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"Name of the JWT claim that holds a member's email address, such as email. Calls with the token then count as that member's." placeholder:"NAME"`
+	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"Name of the JWT claim that holds a member's email address, such as email. Each call is treated as made by the member with that address." placeholder:"NAME"`
 	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the team or project in which the member has a role." placeholder:"ID"`
 	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"Tag calls with the value of a claim, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
-	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
+	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys. Use this if Bursar cannot fetch the keys from the issuer. Give - to read from standard input." placeholder:"FILE"`
 	AdminFlags
 	changeFlags[client.Trust]
 }
@@ -198,7 +198,7 @@ func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error
 			return k.ID, nil
 		}
 	}
-	return "", UsageError{message.New("The trusted issuer's API key is neither in the file nor in the cluster. Give it as ENTITY/NAME, or by its ID (key_…).")}
+	return "", UsageError{message.New("The API key named for this trusted issuer was not found in the file or in the cluster. Check the key's name, written as ENTITY/NAME, or use the key's ID (key_…).")}
 }
 
 func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {

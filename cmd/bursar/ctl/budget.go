@@ -22,7 +22,7 @@ type assignmentCmd struct {
 	Get    assignmentGetCmd    `cmd:"" help:"Show a budget."`
 	Delete assignmentDeleteCmd `cmd:"" help:"Delete a budget. The ledger is kept."`
 
-	Overspend overspendCmd `cmd:"" help:"Explain why a budget was overspent in this period. For each cause, show how much more the calls cost than was reserved for them, and how far they exceeded the limit."`
+	Overspend overspendCmd `cmd:"" help:"Explain why a budget was overspent in this period. Lists each cause, such as calls that cost more than estimated, with the amount spent over the limit."`
 }
 
 // assignmentRow is an assignment, with the capability that says how to write its amounts.
@@ -108,12 +108,12 @@ type assignmentSetCmd struct {
 
 	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or a length such as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
 	Mode     string     `enum:"cap,allocated" default:"cap" help:"Kind of budget: cap or allocated. A cap is an independent limit. An allocated budget is a share of a parent entity's budget or credits."`
-	Scope    []string   `names:"-" help:"Count only the calls that are also charged to all of these entities. For example, on a user's budget, --scope search limits what the user spends in the project search." placeholder:"ENTITY"`
+	Scope    []string   `names:"-" help:"Count a call only if it is also charged to every entity listed here. For example, add --scope search to a user's budget to limit that user's spending in the project named search." placeholder:"ENTITY"`
 	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
 	Subject  subject    `names:"-" help:"Apply only to one member, end user, session or tag, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	Backfill bool       `negatable:"" help:"Make a new budget count the usage from earlier in the current period. Default: on, unless the budget never resets."`
 
-	GuaranteeAllocations *bool `negatable:"" help:"Set aside the amounts that this budget allocates to child entities (--mode allocated). Everyone else can then spend only the unallocated rest. Default: on, once the first amount is allocated."`
+	GuaranteeAllocations *bool `negatable:"" help:"Keep each share of this budget (created with --mode allocated) for the entity that received it. Other calls can spend only what is not allocated. Default: turned on when you allocate the first share."`
 
 	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags

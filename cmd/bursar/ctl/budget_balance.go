@@ -60,7 +60,7 @@ func resets(t *time.Time) string {
 
 type balanceListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Leases  bool   `help:"Also show each node's lease: the part of the budget that the node may spend without asking the other nodes."`
+	Leases  bool   `help:"Also show how much of each budget is set aside for each node to spend."`
 	assignmentFilterFlags
 	AdminFlags
 }

@@ -31,7 +31,7 @@ func (s *Conn) resolveCadence(ctx context.Context, account string, want client.C
 	}
 	if i := change.MeantCadence(want, existing, aligned, anchorIn); i >= 0 {
 		if meant := existing[i]; want.Anchor != nil && at(anchorIn(meant.Timezone)) != at(meant.Anchor) { // release 0.5.0 read the date in UTC
-			fmt.Fprintf(s.warnings, "warning: the existing budget keeps its original start time, %s, so it does not reset at midnight in %s. To correct this, delete the budget and create it again.\n",
+			fmt.Fprintf(s.warnings, "warning: this budget already exists and does not reset at midnight in %[2]s, because it keeps its original start time, %[1]s. To make it reset at midnight, delete the budget and create it again.\n",
 				at(meant.Anchor), meant.Timezone)
 		}
 		return existing[i]

@@ -88,7 +88,7 @@ type rateFlags struct {
 	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop calculating this metric from each call's dollar cost. Undoes --per-usd."`
 }
 
-var errNoUsualRate = message.New("--model-rate needs --per-usd, which sets the rate of all other models.")
+var errNoUsualRate = message.New("--model-rate sets a rate for only some models. Add --per-usd to set the rate for all other models.")
 
 func (f *rateFlags) fromCost() (*client.FromCost, error) {
 	if f.NotDerived && len(f.ModelRate) > 0 {
@@ -128,7 +128,7 @@ func parseFeatureRates(texts []string) (*map[string]string, error) {
 	for _, text := range texts {
 		at := strings.LastIndexByte(text, '=') // an id may have one
 		if at <= 0 {
-			return nil, UsageError{message.New("--feature-rate %q must give a metric and its price, such as images=10.", text)}
+			return nil, UsageError{message.New("--feature-rate %q is not in the form FEATURE=RATE. Give the feature and its price, such as images=10.", text)}
 		}
 		feature := text[:at]
 		if _, isKnown := rates[feature]; isKnown {

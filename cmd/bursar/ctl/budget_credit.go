@@ -22,7 +22,7 @@ type creditCmd struct {
 	End       creditEndCmd       `cmd:"" help:"Stop renewing a grant. Its remaining credits last until the end of its current period."`
 	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, for example after a chargeback, even if they were already spent. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
-	Refund    creditRefundCmd    `cmd:"" help:"Refund the credits that a call used. The provider's cost stays in the ledger. Running the command twice refunds the call only once."`
+	Refund    creditRefundCmd    `cmd:"" help:"Refund the credits that a call used. The call's provider cost remains on record. Repeating the command does not refund the call again."`
 	Statement creditStatementCmd `cmd:"" help:"Show a month's credit statement: opening balance, granted, used, expired, voided, debited and closing balance. Add --by to show revenue and margin instead."`
 }
 
@@ -60,14 +60,14 @@ type creditGrantCmd struct {
 	Amount string `arg:"" help:"Amount of credits to grant, such as 1000 or 25.00."`
 
 	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment ID. Repeating the grant with the same ID changes nothing." placeholder:"ID"`
-	Priority int           `default:"50" help:"Priority of the grant, from 0 to 100. Grants with a lower number are spent first. Grants with the same number are spent in order of expiry, and then of age."`
+	Priority int           `default:"50" help:"Priority of the grant, from 0 to 100. Grants with a lower number are spent first. In a tie, the grant that expires soonest is spent first, then the oldest."`
 	Until    moment        `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
-	For      time.Duration `xor:"until" help:"How long the credits last from now or from --as-of, such as 8760h." placeholder:"DURATION"`
+	For      time.Duration `xor:"until" help:"How long until the credits expire, such as 8760h for a year. Counted from now, or from --as-of if you give it." placeholder:"DURATION"`
 	Renews   string        `help:"Renew the grant each period, such as month or 30d: unused credits expire, and the amount is granted again." placeholder:"PERIOD"`
 	Anchor   moment        `help:"With --renews: a date or time on which the grant renews. For example, 2027-01-15 renews a monthly grant on every 15th. Default: the start of each calendar period." placeholder:"TIME"`
 	Timezone string        `help:"With --renews: the IANA time zone of the renewals. Default: UTC." placeholder:"ZONE"`
 	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. Give 0 for free credits. Default: unknown." placeholder:"PRICE"`
-	AsOf     moment        `env:"-" help:"Original time of the grant. Use this when you re-enter a grant that was lost by restoring a backup." placeholder:"TIME"`
+	AsOf     moment        `env:"-" help:"When the grant was originally made. Use this to re-enter a grant that is missing after you restore a backup." placeholder:"TIME"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }
@@ -88,7 +88,7 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 		g.Renews = new(client.ParseCadence(c.Renews))
 		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()
 	} else if c.Timezone != "" || c.Anchor.orNil() != nil {
-		return UsageError{message.New("--anchor and --timezone say when a grant renews. Add --renews, or leave them out.")}
+		return UsageError{message.New("--anchor and --timezone apply only to a grant that renews. Add --renews, or remove --anchor and --timezone.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true, adds: true})
@@ -255,7 +255,7 @@ var creditStatementColumns = []column[creditStatementRow]{
 type creditStatementCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-12. Default: this month."`
-	By      string `help:"Show revenue, model cost and margin, with losses first, grouped by customer, plan, grant, feature, model, subject:NAME or metadata:KEY." placeholder:"GROUP"`
+	By      string `help:"Show revenue, model cost and margin for each group, with losses listed first. Group by customer, plan, grant, feature, model, subject:NAME or metadata:KEY." placeholder:"GROUP"`
 	assignmentFilterFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -267,7 +267,7 @@ func (c *creditStatementCmd) Run(ctx context.Context, k *kong.Context) error {
 	f := c.filter()
 	inMoney := c.By != "" || c.Output == outputCSV
 	if inMoney && f.Subject != "" {
-		return UsageError{message.New("--subject cannot be combined with --by or -o csv. Leave it out to get a row for each end user.")}
+		return UsageError{message.New("--subject cannot be combined with --by or -o csv. Remove --subject, then look for the end user's row in the full report.")}
 	}
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		if inMoney {

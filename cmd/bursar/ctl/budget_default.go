@@ -20,10 +20,10 @@ type defaultCmd struct {
 	Team   defaultTeamCmd   `cmd:"" help:"Override a default budget's limit for each member of one team."`
 	List   defaultListCmd   `cmd:"" help:"List an account's default budgets."`
 	Get    defaultGetCmd    `cmd:"" help:"Show a default budget."`
-	Delete defaultDeleteCmd `cmd:"" help:"Delete a default budget and the individual budgets that it created. Budgets that were set individually are kept, and so is the ledger."`
+	Delete defaultDeleteCmd `cmd:"" help:"Delete a default budget and all budgets that were created from it automatically. Budgets that you set yourself and usage records are kept."`
 	Values defaultValuesCmd `cmd:"" help:"List the end users, sessions or tag values that a default budget covers, with their usage."`
 	Admit  defaultAdmitCmd  `cmd:"" help:"Apply a default budget to an end user who has not made a call yet, so that you can grant them credits in advance. This also works for a session or tag value."`
-	Forget defaultForgetCmd `cmd:"" help:"Delete the budgets that a default budget created for one end user, session or tag value, including any limits set individually."`
+	Forget defaultForgetCmd `cmd:"" help:"Remove one end user, session or tag value from a default budget. This deletes their budgets, including any limits that you set just for them."`
 
 	Simulate defaultSimulateCmd `cmd:"" help:"Help choose a limit: show the median and 95th percentile of past usage, and who would have reached a proposed limit."`
 }
@@ -148,9 +148,9 @@ type defaultSetCmd struct {
 	Max      int           `help:"Maximum number of end users, sessions or tag values that this default budget can cover. Default: 100,000." placeholder:"N"`
 	IdleDays int           `help:"Delete the budgets of an end user, session or tag value after this many days without spend. Default: 35." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"The most that team leads may raise a budget by in each period, such as usd=50; repeatable. Requires --type or --subject=member." placeholder:"METRIC=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"Maximum amount that team leads can add to a budget in each period, such as usd=50. Requires --type or --subject=member. Repeatable." placeholder:"METRIC=AMOUNT"`
 
-	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget, and set limits above it, on the Bursar pages that you embed in your product."`
+	CustomerManaged bool  `negatable:"" help:"Let customers change this default budget on the Bursar pages that you embed in your product. They can also set individual limits that are higher than the default."`
 	Backfill        *bool `negatable:"" env:"-" help:"Make each new budget count the usage from earlier in the current period. Default: on. To turn it off, give --no-backfill when you create the default budget."`
 	AdminFlags
 	changeFlags[client.Default]

@@ -64,7 +64,7 @@ func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimul
 	}
 	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of the %d who made calls.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
 	if out.Exempt > 0 {
-		fmt.Fprintf(s.Out, "Another %d spent more than the limit, but this default budget would not apply to them.\n", out.Exempt)
+		fmt.Fprintf(s.Out, "Another %d exceeded this limit but would be exempt, for example because they have a limit of their own.\n", out.Exempt)
 	}
 	if len(out.Items) == 0 {
 		return nil

@@ -15,7 +15,7 @@ import (
 // budgetRef names a budget in a command: by its id, or by who has it.
 type budgetRef struct {
 	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" help:"The budget's owner: an entity such as a team, a key ID, a member's email, or a subject such as end_user:u-17. A budget ID from bursar budget list also works."`
+	Assignment string `arg:"" help:"The budget's owner, or a budget ID from bursar budget list. The owner can be an entity such as a team, a key ID, a member's email, or an end user, session or tag such as end_user:u-17."`
 
 	Metric string `env:"-" help:"If the owner has several budgets, choose the one with this metric, such as usd." placeholder:"METRIC"`
 	Period string `env:"-" help:"If the owner has several budgets, choose the one with this period, such as day." placeholder:"PERIOD"`
@@ -49,7 +49,7 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	}
 	switch {
 	case len(all) == 0 && use.credits:
-		return client.Capability{}, message.New("%q has no budget that can hold credits. Give it a plan, or create a budget for it that never resets. To check the name, run: %s", ref.Assignment, input.Command("budget list %s", ref.Account))
+		return client.Capability{}, message.New("No budget that can hold credits was found for %[1]q. Put %[1]q on a plan, or give them a budget that never resets. To check the name and see the existing budgets, run: %[2]s", ref.Assignment, input.Command("budget list %s", ref.Account))
 	case len(all) == 0:
 		return client.Capability{}, message.New("No matching budget was found for %s. To see the budgets that you may read, run: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) > 1:

@@ -14,10 +14,10 @@ import (
 // budgetOptions are the flags of a budget wherever it is written: for an entity, a key, a policy or a default. They
 // are for the budgets of the same command. Each command embeds them with a prefix for their variables.
 type budgetOptions struct {
-	Timezone        string `option:"cadence.timezone" env:"TIMEZONE" help:"IANA time zone in which the budget resets, such as Europe/Berlin. Default: the time zone of the budget being changed or replaced, or else the account's." placeholder:"ZONE"`
+	Timezone        string `option:"cadence.timezone" env:"TIMEZONE" help:"IANA time zone in which the budget resets, such as Europe/Berlin. By default, an existing budget keeps its time zone, and a new budget uses the account's." placeholder:"ZONE"`
 	Anchor          moment `option:"cadence.anchor" env:"ANCHOR" help:"A date or time on which the budget resets, in the budget's time zone. For example, 2027-01-15 resets a monthly budget on every 15th. Default: unchanged, or the start of each calendar period for a new budget." placeholder:"TIME"`
 	Hard            bool   `option:"enforcement" env:"HARD" xor:"enforcement" help:"Hard limit: refuse calls at the limit (the default)."`
-	Soft            bool   `option:"enforcement" env:"SOFT" xor:"enforcement" help:"Soft limit: allow calls past the limit, and mark the overage."`
+	Soft            bool   `option:"enforcement" env:"SOFT" xor:"enforcement" help:"Soft limit: allow calls past the limit, and flag them as over budget."`
 	AlertThresholds []int  `option:"alert_thresholds" list:"whole" env:"ALERT_THRESHOLDS" help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
 	CarryOver       string `option:"carry_over.max" env:"CARRY_OVER" help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
 	Debt            bool   `option:"carry_over.debt" env:"DEBT" help:"Deduct any amount spent over the limit from the next period's budget."`

@@ -83,7 +83,7 @@ func requestTable(ctx context.Context, s *Conn) printer[client.Request, requestR
 
 type requestCreateCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
+	Assignment string `arg:"" optional:"" help:"ID of the budget to raise. To find it, run bursar member home or bursar key balance. Default: whichever of your own budgets has the least left."`
 	Amount     string `arg:"" optional:"" help:"Extra amount to request, such as 250.00."`
 	More       string `name:"amount" help:"Extra amount to request, as an alternative to the amount argument." env:"-" placeholder:"AMOUNT"`
 	Capability string `help:"Metric of the budget to raise, such as usd. Needed only if you have budgets in several metrics, or cannot view the budget." default:"usd" env:"-"`
@@ -94,7 +94,7 @@ type requestCreateCmd struct {
 
 func (c *requestCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if (c.Amount == "") == (c.More == "") {
-		return UsageError{message.New("Give the amount exactly once, such as --amount 5.")}
+		return UsageError{message.New("Give the amount to request, either with --amount (such as --amount 5) or as an argument, but not both.")}
 	}
 	until, err := c.time()
 	if err != nil {
@@ -129,7 +129,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 		return capability, err
 	}
 	if err != nil {
-		return client.Capability{}, message.New("Name the budget to raise, because your own budgets could not be read: %w", err)
+		return client.Capability{}, message.New("Give the ID of the budget to raise. Bursar could not look up your budgets to choose one for you: %w", err)
 	}
 	var least *int64
 	for _, b := range home.Budgets {

@@ -43,7 +43,7 @@ func (f *callFlags) usage(ctx context.Context, s *Conn) (client.Usage, error) {
 		if !f.Raw {
 			c, err := s.capability(ctx, id)
 			if errors.Is(err, client.ErrForbidden) {
-				return nil, UsageError{message.New("The amounts cannot be converted, because your token does not have permission to read the metric %s. Add --raw, and give each amount as a whole number in the metric's smallest unit.", id)}
+				return nil, UsageError{message.New("Your token does not have permission to look up the unit of the metric %s. Retry with --raw, and give each amount as a whole number in its smallest unit, such as nano-dollars for usd.", id)}
 			}
 			if err != nil {
 				return nil, err
@@ -70,7 +70,7 @@ type checkCmd struct {
 
 // Help is shown below the flags' summary.
 func (*checkCmd) Help() string {
-	return "The exit code is 0 if the call is allowed and 1 if not. Without --reserve nothing changes."
+	return "The exit code is 0 if the call is allowed and 1 if not. The check does not affect any budget unless you add --reserve."
 }
 
 // ErrDenied makes a refused check exit with 1. The reasons have been printed.
@@ -133,7 +133,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	}
 	for _, w := range d.Warnings {
 		if w.Code == string(client.CodeModelUnpriced) {
-			fmt.Fprintf(s.Out, "warning: %s: the model has no price, so the hard budget of %s cannot count the call\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: this model has no price, so the call does not count toward the hard limit of %s. An operator can set a price with bursar prices set.\n", w.Code, visible(w.Entity))
 			continue
 		}
 		if w.Code == string(client.CodeEntityUnknown) {
@@ -141,7 +141,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == client.WarningEntityForeign {
-			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which is not part of the paying customer. A call can be charged to only one customer.\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which belongs to a different customer than the one paying for the call. Name only one customer's entities in each call.\n", w.Code, visible(w.Entity))
 			continue
 		}
 		dec := s.decimals(ctx, w.Capability).Decimals

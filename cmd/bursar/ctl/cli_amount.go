@@ -78,7 +78,7 @@ func (s *Conn) warnOfThousands(where, limit string, decimals int) {
 		return
 	}
 	read := strings.TrimSuffix(strings.TrimRight(limit, "0"), ".")
-	fmt.Fprintf(s.warnings, "warning: %s: %s is read as %s. If that is what you meant, write %s. If the point separates thousands, write %s.\n",
+	fmt.Fprintf(s.warnings, "warning: %s: %s is read as %s, because a dot marks decimals. If you meant thousands, write %[5]s. Otherwise, write %[4]s to avoid this warning.\n",
 		where, limit, read, read, strings.Replace(limit, ".", "_", 1))
 }
 

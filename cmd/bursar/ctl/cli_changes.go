@@ -172,7 +172,7 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	for _, x := range preview.Resources {
 		if onlyCreates && x.Action == "create" && isGiven(t.edit.k, "keep") { // its name may be mistyped
-			detail := fmt.Sprintf("The %s %s did not exist, so it is created. If you meant to change an existing one, check the spelling.", change.Noun(x.Resource), x.Name)
+			detail := fmt.Sprintf("The %s %s does not exist yet, so this command creates it. If you meant to change an existing one, check the spelling.", change.Noun(x.Resource), x.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}
@@ -268,7 +268,7 @@ func withSampleNote(warnings []client.WriteWarning, isSample bool) []client.Writ
 		return warnings
 	}
 	hasSurprise := slices.ContainsFunc(warnings, func(w client.WriteWarning) bool { return !w.Expected })
-	return append(warnings, client.WriteWarning{Detail: "Only a sample was checked, so more may be affected.", Expected: !hasSurprise})
+	return append(warnings, client.WriteWarning{Detail: "This change affects too many items to check them all, so these warnings may be incomplete.", Expected: !hasSurprise})
 }
 
 // print writes each warning once. What a write is usually for is said only at a terminal.

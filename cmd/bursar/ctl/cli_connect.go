@@ -188,7 +188,7 @@ func (s *Conn) capability(ctx context.Context, id string) (client.Capability, er
 		return c, nil
 	}
 	if s.Admin == nil {
-		return client.Capability{}, UsageError{message.New("%s is not a built-in metric, such as usd, tokens or requests.", id)}
+		return client.Capability{}, UsageError{message.New("%s is not a built-in metric. Use a built-in one, such as usd, tokens or requests.", id)}
 	}
 	all, err := client.Collect(s.Capabilities(ctx))
 	if err != nil {

@@ -107,7 +107,7 @@ func (l *commandLine) credentials(ctx context.Context, endpoints []string, t *To
 		if t.Token == "" && t.TokenFile == "" {
 			err = message.New("%w Or log in with bursar login URL.", err)
 			if other, _ := l.chosen(); c == nil && other != nil && other.Login != nil {
-				err = message.New("%w\nYour login is for %s. To use it, unset BURSAR_ADMIN and leave out --admin.", err, other.Admin)
+				err = message.New("%w\nYou are logged in to a different address, %s. To use that login, unset BURSAR_ADMIN and leave out --admin.", err, other.Admin)
 			}
 		}
 		return nil, "", nil, UsageError{err}
@@ -129,7 +129,7 @@ func (c *namedContext) gatewayToken(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if l.Entity == "" {
-		return "", message.New("Your login to %s cannot make AI calls, because none of your roles allowed them when you logged in. Ask an admin for a role that allows personal keys, then log in again.", c.Account)
+		return "", message.New("You cannot make AI calls in %s, because you did not have that permission when you logged in. Ask an admin for a role that allows personal keys, then log in again.", c.Account)
 	}
 	return l.AccessToken, nil
 }
@@ -151,7 +151,7 @@ func (c *namedContext) explain(err error) error {
 	if c == nil || c.Login == nil || !errors.Is(err, client.ErrUnauthorized) {
 		return err
 	}
-	return message.New("%w It was revoked, or your membership is suspended.\nRun: %s", login.ErrEnded, input.Command("login %s", c.Login.URL))
+	return message.New("%w Either the login was revoked, or your membership is suspended.\nTo log in again, run: %s", login.ErrEnded, input.Command("login %s", c.Login.URL))
 }
 
 // WithDefaultAccount returns a command line with the context's account in its place, if it lacks one. A login

@@ -21,7 +21,7 @@ import (
 type changeFlags[T any] struct {
 	Keep    bool          `env:"-" xor:"keep" help:"Change only the settings that you give, and keep the rest. This is the default."`
 	Replace bool          `env:"-" xor:"keep,remove" help:"Replace the stored settings: any setting that you leave out of this command is cleared."`
-	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Name of a setting to clear, such as budget, or of one item to remove from a list, such as budget=usd/day; repeatable." placeholder:"FIELD[=ITEM]"`
+	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Clear a setting, or remove one item from it. For example, '--remove budget' removes all budgets, and '--remove budget=usd/day' removes only that one. Repeatable." placeholder:"FIELD[=ITEM]"`
 }
 
 // removeFlag has the values of --remove, and knows the resource that they are about.
@@ -291,7 +291,7 @@ func (t *changeTransport) checkRepeats(r *http.Request, put client.Write, given 
 	if preview := t.preview(r, client.PreviewRequest{Write: put}); t.answered && len(preview.Changes) == 0 {
 		return nil
 	}
-	return message.New("There is nothing to change. To clear the settings that you have left out, run:\n  %s", commandWith(t.edit.k, "--replace"))
+	return message.New("You did not give any settings, so nothing was changed. If you meant to clear the existing settings, run:\n  %s", commandWith(t.edit.k, "--replace"))
 }
 
 func asUsageError(err error) error {

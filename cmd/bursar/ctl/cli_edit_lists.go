@@ -134,7 +134,7 @@ func (e *edit) refuseOmissions(all []omission) error {
 			removed = append(removed, "--remove="+left.flag.Name+"="+item)
 		}
 	}
-	const format = "%s, so nothing was changed.\nTo add to the stored list, run:\n  %s\nTo remove what you left out, run:\n  %s"
+	const format = "%s, so nothing was changed.\nTo keep the existing items and add yours, run:\n  %s\nTo remove the items that you left out, run:\n  %s"
 	return message.New(format, strings.Join(said, ", and "), commandWith(e.k, repeated...), commandWith(e.k, removed...))
 }
 
@@ -149,7 +149,7 @@ func (e *edit) checkLastItems(after change.Object) error {
 		}
 		emptyMeansAll := e.setting.Find(path).Tag("rule") == "allow" || flag.Tag.Get("list") == "selects"
 		if left, _ := change.At(after, path).([]any); emptyMeansAll && len(left) == 0 {
-			return message.New("--remove %s would leave the list empty, and an empty list matches everything. To remove the restriction altogether, use --remove %s.", text, name)
+			return message.New("--remove %s would remove the last item in the list, which would lift the restriction entirely. If that is what you want, use --remove %s instead.", text, name)
 		}
 	}
 	return nil

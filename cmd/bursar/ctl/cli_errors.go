@@ -97,17 +97,17 @@ func hint(err error) string {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "The change may have taken effect anyway: check before you retry."
 	case errors.Is(err, io.ErrUnexpectedEOF) && !answered:
-		return "The response was cut off. The node's log says why, for example which ledger segment it cannot read."
+		return "The response was cut off. Check the node's log for the cause."
 	case errors.Is(err, client.ErrUnavailable) && !answered:
-		return "Is a node listening at that address? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
+		return "Check that Bursar is running at that address. To use a different address, set --admin (BURSAR_ADMIN) or --endpoint (BURSAR_ENDPOINT)."
 	case answered && (p.Code == "http_404" || p.Reason == "path_unknown"):
-		return "Is that the right port? By default, --admin (the control plane) uses port 7080, and --endpoint (the data plane) uses port 7070."
+		return "Check the port in the address. The default port is 7080 for --admin, and 7070 for --endpoint."
 	case answered && p.Reason == "key_unknown":
-		return "Name a key by its ID (key_…), which bursar key list shows."
+		return "Use the key's ID, which starts with key_. To find the ID, run bursar key list."
 	case errors.Is(err, client.ErrUnauthorized):
-		return "Set BURSAR_TOKEN or --token-file to a valid access token (bt_…). An API key (bk_…) is for the gateway."
+		return "Give a valid access token (bt_…) in BURSAR_TOKEN or with --token-file. API keys (bk_…) do not work for this command."
 	case answered && p.Reason == "token_role":
-		return "Use an access token with the right role: root or admin to make changes, auditor to read, service to check budgets and report usage, or backup to take backups."
+		return "Retry with an access token that has the role you need:\n  To make changes: root or admin\n  To read: auditor\n  To check budgets and report usage: service\n  To take backups: backup"
 	}
 	return ""
 }

@@ -51,7 +51,7 @@ func (s *subjects) Decode(ctx *kong.DecodeContext) error {
 	}
 	object, err := json.Marshal(token.Value) // of a file of flags
 	if err != nil || json.Unmarshal(object, s) != nil {
-		return message.New("Subjects must be names with text values, such as {end_user: u-17}, not %v.", token.Value)
+		return message.New("%v is not a valid set of subjects. Give each subject a name and a text value, such as {end_user: u-17}.", token.Value)
 	}
 	return nil
 }

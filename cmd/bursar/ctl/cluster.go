@@ -19,13 +19,13 @@ import (
 
 type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the cluster's nodes and their status."`
-	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. A running node first finishes its calls, and returns the unspent budget that was set aside for it (its leases)."`
-	Forfeit   clusterForfeitCmd   `cmd:"" help:"Clear the budget that is still set aside for a failed node (its leases). You choose whether to count it as spent or to make it available again. Use this only if the node's disk is permanently lost."`
+	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node from the cluster. If the node is running, it first finishes its calls and returns any unspent budget that was set aside for it."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Resolve the budget that is still set aside for a failed node: count it as spent (--charge), or make it available again (--free). Use this command only if the node's disk is permanently lost."`
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have finished wiping erased personal data and purged accounts from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Reset the cluster's time to match the nodes' clocks, after a wrong clock has moved it into the future."`
 
-	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Let billing periods close again after you restore a backup. First resend the usage events that are newer than the backup. With --balances, customers also get back credits that were lost in the restore."`
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"After you restore a backup, billing periods are kept open. Resend the usage events that are newer than the backup, then run this command so that the periods can close. Add --balances to give customers back any credits lost in the restore."`
 }
 
 type nodeRow struct {
@@ -104,7 +104,7 @@ func troubleText(c *client.Cluster) (s string) {
 		}
 	}
 	if c.Leader == nil && up <= voters/2 {
-		s += fmt.Sprintf("\nNo quorum: %s reaches %d of %d voting nodes, and %d are needed. Restart or reconnect the nodes that are down.\n", visible(c.Node), up, voters, voters/2+1)
+		s += fmt.Sprintf("\nToo few nodes are reachable for a quorum: %s can reach %d of the %d voting nodes, but needs %d. Restart or reconnect the nodes that are down.\n", visible(c.Node), up, voters, voters/2+1)
 	}
 	return s
 }
@@ -114,7 +114,7 @@ func shortText(s *client.SegmentCopies) string {
 	if s == nil || s.Short == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nLedger files (segments) with too few copies: %d of %d. Files with no reachable copy: %d. Before you stop or remove a node, run bursar doctor.\n", s.Short, s.Total, s.Unavailable)
+	return fmt.Sprintf("\nThere are too few copies of %d of the %d ledger files, and %d of those cannot be read at all right now. Run bursar doctor before you stop or remove a node.\n", s.Short, s.Total, s.Unavailable)
 }
 
 // restoreText says that the cluster is a drill, and what a restore has left to do.
@@ -129,7 +129,7 @@ func restoreText(c *client.Cluster) (s string) {
 		s += "\nA restore has paused the deletion of old ledger lines in these accounts: " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume it, run bursar retention set for each account.\n"
 	}
 	if until := c.PeriodsHeldUntil; until != nil {
-		s += "\nBecause a backup was restored, customers' billing periods stay open until " + until.Format(time.RFC3339) + ". Once you have resent the usage events, run bursar cluster resume-periods.\n"
+		s += "\nBecause a backup was restored, customers' billing periods stay open until " + until.Format(time.RFC3339) + ". Resend the usage events that are newer than the backup, then run bursar cluster resume-periods.\n"
 	}
 	return s
 }
@@ -160,7 +160,7 @@ type clusterRemoveCmd struct {
 	Node string `arg:"" help:"ID of the node."`
 	Yes  bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 
-	AcceptLoss bool `env:"-" help:"Remove the node even if it may hold the only copies of some older ledger lines. The command first lists what could be lost."`
+	AcceptLoss bool `env:"-" help:"Remove the node even if some older ledger records could be lost with it. The command first shows what is at risk."`
 	AdminFlags
 }
 
@@ -207,7 +207,7 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 		case !slices.ContainsFunc(state.Members, isLeaving):
 			return nil
 		case first:
-			fmt.Fprintf(k.Stderr, "%s no longer votes, and will stop once its calls have ended. You can interrupt this command safely.\n", visible(c.Node))
+			fmt.Fprintf(k.Stderr, "%s is leaving the cluster, and will stop once its calls have finished. If you do not want to wait, you can safely press Ctrl+C.\n", visible(c.Node))
 		}
 		asked = state.Node
 		pause.For(ctx, time.Second)
@@ -216,7 +216,7 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 
 type clusterForfeitCmd struct {
 	Node   string `arg:"" help:"ID of the node."`
-	Charge bool   `xor:"what" required:"" help:"Assume that the node spent all the budget that was set aside for it. Use this if you are not sure what it spent. Prepaid credits are not charged: they become available again."`
+	Charge bool   `xor:"what" required:"" help:"Count the budget that was set aside for the failed node as spent. Choose this if you do not know how much the node spent. No prepaid credits are deducted."`
 	Free   bool   `xor:"what" required:"" help:"Make the budget that was set aside for the node available again. Use this if you know that the node did not spend it."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
@@ -231,7 +231,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 		if i := slices.IndexFunc(state.Members, func(m client.ClusterNode) bool { return m.ID == c.Node }); i >= 0 {
 			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i]))
 		}
-		if err := confirm(k, c.Yes, fmt.Sprintf("Clear the budget that was set aside for node %s?", c.Node)); err != nil {
+		if err := confirm(k, c.Yes, fmt.Sprintf("Apply this change to the budget that was set aside for node %s?", c.Node)); err != nil {
 			return err
 		}
 		return s.ForfeitNode(ctx, c.Node, c.Charge)
@@ -250,7 +250,7 @@ func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *Conn, m client.C
 			released[capability] = rest
 		}
 	}
-	return fmt.Sprintf("Summed over all budgets:\n  counted as used, without a ledger line: %s\n  released: %s\n", text(charged), text(released))
+	return fmt.Sprintf("Total effect on your budgets:\n  Counted as spent (will not appear in the ledger): %s\n  Made available again: %s\n", text(charged), text(released))
 }
 
 // Help is shown below the flags' summary.
@@ -283,7 +283,7 @@ type clusterResetTimeCmd struct {
 }
 
 func (c *clusterResetTimeCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("This machine's time is %s. Set the cluster's time back to the present?", time.Now().UTC().Format(time.RFC3339))); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("The time on this machine is %s. Set the cluster's time back to the current time?", time.Now().UTC().Format(time.RFC3339))); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.ResetTime(ctx, time.Now()) })

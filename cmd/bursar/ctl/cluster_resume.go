@@ -31,13 +31,13 @@ func (c *clusterResumePeriodsCmd) Run(ctx context.Context, k *kong.Context) erro
 			return err
 		}
 		if slices.ContainsFunc(files, func(o *balanceFile) bool { return o.Account == f.Account }) {
-			return UsageError{message.New("--balances %s is the second file for account %s. Give only the latest one.", name, visible(f.Account))}
+			return UsageError{message.New("You gave more than one --balances file for account %[2]s, including %[1]s. Give only the most recent file for that account.", name, visible(f.Account))}
 		}
 		files = append(files, f)
 	}
 	return c.With(k, func(s *Conn) error {
 		if len(files) == 0 {
-			s.printWarnings("no balances were compared, so a customer may have fewer credits than before the restore; to compare them, add --balances")
+			s.printWarnings("customers may have lost credits in the restore; to check and give those credits back, run this command with --balances and a file of their earlier balances")
 		} else if err := c.compare(ctx, s, files); err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (c *clusterResumePeriodsCmd) summary(compared int, all []client.BalanceDiff
 	}
 	text := fmt.Sprintf("Balances compared: %d. Balances whose lost credits were given back: %d. Balances higher than before the restore: %d. Balances that need your attention: %d.", compared, short, gained, open)
 	if c.DryRun {
-		text += " This was a dry run: nothing was granted or resumed."
+		text += " This was a dry run, so no credits were actually given back, and billing periods were not resumed."
 	}
 	return text
 }
@@ -130,7 +130,7 @@ func readBalanceFile(name string) (*balanceFile, error) {
 	defer in.Close()
 	f, err := decodeBalanceFile(in)
 	if err != nil {
-		return nil, UsageError{message.New("--balances %s: %w\nGive the whole output of one `bursar balance list ACCOUNT -o json`.", name, err)}
+		return nil, UsageError{message.New("--balances %s: %w\nUse a file with the complete output of `bursar balance list ACCOUNT -o json` for one account.", name, err)}
 	}
 	f.name = name
 	return f, nil
@@ -145,7 +145,7 @@ func decodeBalanceFile(in io.Reader) (*balanceFile, error) {
 		return nil, message.New("The file has more than one JSON object.")
 	}
 	if f.Account == "" || f.Credits == nil {
-		return nil, message.New("The file does not name an account, or does not list its credits. It may be from Bursar 0.9 or earlier.")
+		return nil, message.New("The file is missing the account ID or the list of credits. It may have been saved by Bursar 0.9 or earlier.")
 	}
 	return f, nil
 }

@@ -24,7 +24,7 @@ type Commands struct {
 	MCPServer  mcpServerCmd  `cmd:"" name:"mcp-server" group:"Configure:" help:"MCP servers: the tools that gateways serve, and their prices."`
 	Guardrail  guardrailCmd  `cmd:"" group:"Configure:" help:"Guardrails: services that scan prompts and responses."`
 	Sink       sinkCmd       `cmd:"" group:"Configure:" help:"Log export: where copies of AI calls are sent."`
-	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Import vendors' bills, and reconcile daily with OpenAI and Anthropic."`
+	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Import vendors' bills, and compare your recorded costs with OpenAI's and Anthropic's cost reports every day."`
 	Channel    channelCmd    `cmd:"" group:"Configure:" help:"Alert channels: webhooks, Slack and email."`
 	Prices     pricesCmd     `cmd:"" group:"Configure:" help:"The price book: what models cost."`
 	Retention  retentionCmd  `cmd:"" group:"Configure:" help:"How long ledger lines are kept."`
@@ -43,7 +43,7 @@ type Commands struct {
 	Alert     alertCmd     `cmd:"" group:"Report and operate:" help:"Alerts about budget thresholds, exhausted budgets, keys and statements."`
 	Refusals  refusalsCmd  `cmd:"" group:"Report and operate:" help:"Show the most recently refused calls, and why each was refused."`
 	Audit     auditCmd     `cmd:"" group:"Report and operate:" help:"The audit trail: who changed what."`
-	Erase     eraseCmd     `cmd:"" group:"Report and operate:" help:"Erase a member's or end user's personal data. Amounts and ledger hashes are kept."`
+	Erase     eraseCmd     `cmd:"" group:"Report and operate:" help:"Erase a member's or end user's personal data. The amounts that they spent stay in the ledger."`
 	Cluster   clusterCmd   `cmd:"" group:"Report and operate:" help:"The cluster's nodes: show their status, remove one, or recover from a failure."`
 
 	Run         runCmd         `cmd:"" group:"Call:" help:"Run a command through the gateway with a budget of its own, and print what it cost."`
@@ -51,7 +51,7 @@ type Commands struct {
 	Ingest      ingestCmd      `cmd:"" group:"Call:" help:"Record usage events."`
 	Reservation reservationCmd `cmd:"" group:"Call:" help:"Reservations: budget set aside for calls in progress."`
 
-	Login      loginCmd      `cmd:"" group:"Sign in:" help:"Log in through the browser, for AI calls and these commands."`
+	Login      loginCmd      `cmd:"" group:"Sign in:" help:"Log in through your browser, so that you can make AI calls and run bursar commands."`
 	Logout     logoutCmd     `cmd:"" group:"Sign in:" help:"End your login."`
 	Whoami     whoamiCmd     `cmd:"" group:"Sign in:" help:"Show who you are signed in as, and on which cluster."`
 	PrintToken printTokenCmd `cmd:"" group:"Sign in:" help:"Print a short-lived token that lets an agent or an SDK make AI calls as you."`

@@ -21,7 +21,7 @@ type entityCmd struct {
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
 	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of one customer or all customers, with their overage."`
 	Paid      entityPaidCmd      `cmd:"" help:"Record or list what a customer paid for each billing period."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. If an old and a new policy have matching budgets, the usage so far is kept."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show or replace an entity's policies. If the new policies have a budget with the same metric, period and models as before, its usage carries over."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants, so that their calls are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
@@ -43,7 +43,7 @@ type entitySetCmd struct {
 	Parent   string            `help:"Parent entity. Default: the account's root."`
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Custom key-value pairs to store with the entity." placeholder:"KEY=VALUE"`
-	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Do not enforce the limits of this entity and its descendants; only record what they would have refused."`
+	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Allow calls that exceed the limits of this entity and its descendants, and record which calls would have been refused."`
 	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants. This overrides --observe on a parent entity."`
 	AdminFlags
 	changeFlags[client.Entity]
@@ -56,7 +56,7 @@ func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			entity.Observe = &c.Observe
 		}
 		if c.Type == "" {
-			s.changes.edit.incomplete = message.New("To create or replace an entity, give its type after its ID, such as team or customer.")
+			s.changes.edit.incomplete = message.New("The entity's type is missing. Add a type, such as team or customer, after the entity's ID.")
 		}
 		stored, err := s.PutEntities(ctx, c.Account, []client.Entity{entity})
 		return table(s, entityColumns).list(stored, err)

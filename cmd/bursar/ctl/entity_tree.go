@@ -25,15 +25,15 @@ const maxDrawnRows = 500
 
 type treeCmd struct {
 	Account        string   `arg:"" help:"ID of the account."`
-	Rows           string   `help:"Use entities to list every entity with how much it can spend, or budgets to list every budget. Default: entities in a terminal, and budgets in JSON or piped output." enum:"entities,budgets," default:"" placeholder:"ROWS"`
+	Rows           string   `help:"What to list: 'entities' shows each entity and how much it can spend, and 'budgets' shows each budget. Default: entities, or budgets if the output is JSON or piped." enum:"entities,budgets," default:"" placeholder:"ROWS"`
 	EntityTypes    []string `help:"Only entities of these types." placeholder:"TYPE"`
 	Capabilities   []string `help:"Only these metrics." placeholder:"METRIC"`
 	Search         string   `help:"Only entities with this text in their ID or name." placeholder:"TEXT"`
 	Subtree        string   `help:"Only this entity and its descendants." placeholder:"ENTITY"`
 	Depth          *int     `help:"How many levels to show below --subtree or the account's root. Default: all." placeholder:"N"`
 	MinUtilization string   `help:"Only rows with at least this utilization, such as 0.8 or 80%." placeholder:"RATIO"`
-	Scope          string   `help:"Which budgets to show: all, scoped or unscoped. A scoped budget counts only the calls that are also charged to another entity, such as one user's calls in one project." enum:"all,unscoped,scoped" default:"all"`
-	SortBy         string   `help:"List by utilization, used, limit, id or created_at instead of drawing the tree." enum:"utilization,used,limit,id,created_at," default:"" placeholder:"FIELD"`
+	Scope          string   `help:"Which budgets to show: all, scoped or unscoped. A scoped budget covers only part of an entity's calls, such as a user's calls in one project." enum:"all,unscoped,scoped" default:"all"`
+	SortBy         string   `help:"Show a sorted list instead of a tree. Sort by utilization, used, limit, id or created_at." enum:"utilization,used,limit,id,created_at," default:"" placeholder:"FIELD"`
 	Order          string   `help:"Sort order: asc or desc." enum:"asc,desc," default:"" placeholder:"ORDER"`
 	Limit          int      `help:"Maximum rows; 0 for all." default:"0" placeholder:"N"`
 	AdminFlags

@@ -17,7 +17,7 @@ type guardrailCmd struct {
 	Set    guardrailSetCmd    `cmd:"" help:"Create or change a guardrail. It takes effect when you add it to a policy."`
 	List   guardrailListCmd   `cmd:"" help:"List an account's guardrails, without their credentials."`
 	Get    guardrailGetCmd    `cmd:"" help:"Show a guardrail."`
-	Test   guardrailTestCmd   `cmd:"" help:"Test a guardrail by sending its service a harmless text from a node."`
+	Test   guardrailTestCmd   `cmd:"" help:"Test a guardrail by sending harmless sample text to its service."`
 	Health guardrailHealthCmd `cmd:"" help:"Show the errors and latency of an account's guardrails in the last hour."`
 	Delete guardrailDeleteCmd `cmd:"" help:"Delete a guardrail that no policy uses."`
 }
@@ -45,12 +45,12 @@ type guardrailRef struct {
 type guardrailSetCmd struct {
 	guardrailRef
 	Type             string `enum:"http,bedrock" default:"http" help:"The service's API: http (LiteLLM's generic guardrail API) or bedrock (ApplyGuardrail)." placeholder:"TYPE"`
-	URL              string `name:"url" help:"For http: the exact URL to call. For bedrock: an endpoint to use instead of the region's." placeholder:"URL"`
+	URL              string `name:"url" help:"With --type http, the full URL of the guardrail service. With --type bedrock, an optional URL to use instead of the AWS region's default endpoint." placeholder:"URL"`
 	Region           string `help:"For bedrock: the AWS region." placeholder:"NAME"`
 	GuardrailID      string `name:"guardrail-id" help:"For bedrock: the guardrail's ID or ARN." placeholder:"ID"`
 	GuardrailVersion string `help:"For bedrock: the guardrail's version number, or DRAFT." placeholder:"VERSION"`
 	Scan             string `enum:"requests,responses,both" default:"requests" help:"What the guardrail scans: requests, responses or both." placeholder:"WHAT"`
-	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do when the service flags a text. With enforce, the text is blocked or masked, as the service decides. With redact, blocked text is replaced with a notice, and the call continues. With observe, nothing is changed." placeholder:"MODE"`
+	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"What to do with text that the service flags. 'enforce' blocks or masks the text, as the service decides. 'redact' replaces blocked text with a notice and lets the call continue. 'observe' lets the text through unchanged." placeholder:"MODE"`
 	FailOpen         bool   `help:"Allow calls unscanned while the service is failing."`
 	TimeoutMS        int64  `name:"timeout-ms" help:"How long to wait for the service, in milliseconds. Default: 5000." placeholder:"MS"`
 	Params           string `names:"params" help:"For http: a JSON object to send as additional_provider_specific_params." placeholder:"JSON"`

@@ -35,8 +35,8 @@ var mcpServerColumns = []column[client.MCPServer]{
 
 // secretFlags give the secrets of an MCP server or a guardrail.
 type secretFlags struct {
-	CredentialFile string            `names:"credential" help:"File with the credential; - reads standard input. If you omit this flag and the URL is unchanged, the stored credential is kept." placeholder:"FILE"`
-	Header         map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
+	CredentialFile string            `names:"credential" help:"File that holds the credential. Use - to read it from standard input. Omit this flag to keep the stored credential, unless you are changing the URL." placeholder:"FILE"`
+	Header         map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. To read the value from an environment variable, write 'NAME=$VARIABLE'. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders      bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 }
 

@@ -77,7 +77,7 @@ func serviceHealthColumns(title string) []column[client.ServiceHealth] {
 }
 
 type mcpServerHealthCmd struct {
-	Account string `help:"Show only this account's requests, to both its own and shared MCP servers. Default: all accounts' requests to the shared servers." placeholder:"ID"`
+	Account string `help:"Show results for this account's requests only. Without this flag, the results cover all accounts, but only the MCP servers that they share." placeholder:"ID"`
 	AdminFlags
 }
 

@@ -37,9 +37,9 @@ type sinkSetCmd struct {
 	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 (no calls) to 1 (all)." default:"1"`
-	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses in the logs, and people's real names instead of their pseudonyms."`
+	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses in the logs. This also shows people's real names instead of pseudonyms."`
 
-	Encoding string `enum:"protobuf,json," default:"" help:"For otlp: protobuf or json. Default: the stored encoding, or else protobuf." placeholder:"NAME"`
+	Encoding string `enum:"protobuf,json," default:"" help:"Encoding for --type otlp: protobuf or json. If omitted, an existing export keeps its encoding and a new one uses protobuf." placeholder:"NAME"`
 	AdminFlags
 	changeFlags[client.Sink]
 }

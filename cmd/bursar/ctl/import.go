@@ -27,23 +27,27 @@ type importCmd struct {
 
 type importLiteLLMCmd struct {
 	Account     string   `arg:"" help:"ID of the account to import into. It is created if it does not exist."`
-	Files       []string `arg:"" help:"LiteLLM's config.yaml or a ConfigMap with it, and the responses of its list endpoints, in any order; - reads standard input."`
+	Files       []string `arg:"" help:"Files to import, in any order: LiteLLM's config.yaml (or a ConfigMap that contains it) and the saved responses from LiteLLM's list endpoints. Use - for standard input."`
 	DryRun      bool     `help:"Only show what would be imported, and which LiteLLM settings Bursar does not support."`
-	NoProviders bool     `help:"Do not import providers, guardrails and MCP servers, for example if LiteLLM will keep calling them."`
+	NoProviders bool     `help:"Skip providers, guardrails and MCP servers. Use this if your calls will still go through LiteLLM."`
 
-	SharedProviders bool `help:"Also import LiteLLM deployments that authenticate with the machine's own cloud credentials. Every account in the cluster can then call them."`
+	SharedProviders bool `help:"Also import LiteLLM deployments that sign in with the server's own cloud identity. Every account in the cluster will be able to use these deployments."`
 	AdminFlags
 }
 
 // Help is shown below the flags' summary.
 func (*importLiteLLMCmd) Help() string {
-	return `Save the responses of /key/list?return_full_object=true, /user/list and /customer/list (every page), /team/list,
-/organization/list, /project/list and /budget/list, then:
+	return `First, save the response from each of these LiteLLM endpoints to a file:
+
+  /key/list?return_full_object=true, /user/list, /customer/list (save every page)
+  /team/list, /organization/list, /project/list, /budget/list
+
+Then preview the import, using an admin token for all accounts:
 
   bursar import litellm acme config.yaml export/*.json --dry-run
 
-Every row is checked before anything is written, and keys are enabled last. The import adds what is missing and
-changes nothing that exists, so it can be run again. It needs an admin token for all accounts.
+Every row is checked before anything is written, and keys are enabled last. You can safely run the import again:
+it only adds what is missing.
 `
 }
 

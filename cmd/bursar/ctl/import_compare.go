@@ -88,7 +88,7 @@ func (m *migration) compare(ctx context.Context) error {
 	if wanted := m.plan.EndUserHeader; account.EndUserHeader == nil {
 		m.userHeader = wanted
 	} else if wanted != "" && !strings.EqualFold(wanted, *account.EndUserHeader) {
-		m.note(litellm.Unlimited, "the account", "already reads end users from the header %s, so %s is ignored; see `bursar account set --end-user-header`", *account.EndUserHeader, wanted)
+		m.note(litellm.Unlimited, "the account", "already identifies end users by the header %s, so LiteLLM's header %s is ignored. To switch headers, use `bursar account set --end-user-header`", *account.EndUserHeader, wanted)
 	}
 	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders, m.compareGuardrails, m.compareMCPServers, m.comparePrices} {
 		if err := step(ctx); err != nil {
@@ -132,10 +132,10 @@ func (m *migration) compareKeys(ctx context.Context) error {
 		case !ok:
 			m.newKeys = append(m.newKeys, k)
 		case match.Account != m.account:
-			m.problem(k.Where, "is key %s of account %s already; the same secret cannot be used in two accounts", match.Key, match.Account)
+			m.problem(k.Where, "already exists as key %s in account %s, and a key cannot belong to two accounts. Remove the key from the files that you are importing", match.Key, match.Account)
 		default:
 			if m.keys[k.SHA256] = have[match.Key]; k.Disabled && have[match.Key].Status == string(access.Active) {
-				m.note(litellm.Unlimited, k.Where, "is blocked in LiteLLM, but active here: run `%s`", input.Command("key disable %s %s", m.account, match.Key))
+				m.note(litellm.Unlimited, k.Where, "is blocked in LiteLLM, but still active in Bursar. To disable it, run `%s`", input.Command("key disable %s %s", m.account, match.Key))
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (m *migration) compareEntities(ctx context.Context) error {
 	m.entities = lacks
 	for _, e := range m.plan.Entities {
 		if have[e.ID].Archived {
-			m.problem("entity "+e.ID, "is archived; unarchive it, or take it out of the export")
+			m.problem("entity "+e.ID, "is archived in Bursar. Restore it with `bursar entity unarchive`, or remove it from the files that you are importing")
 		}
 	}
 	types, err := client.Collect(m.EntityTypes(ctx))
@@ -186,7 +186,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 			continue
 		}
 		if id != usual {
-			m.note(litellm.Changed, "entity type "+usual, "does not allow the parent types that LiteLLM's hierarchy needs, so the type %s is used instead", id)
+			m.note(litellm.Changed, "entity type "+usual, "cannot be nested the way it is in LiteLLM, so the imported entities get the type %s instead", id)
 		}
 		for i := range m.entities {
 			if m.entities[i].Type == usual {
@@ -195,7 +195,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 		}
 		return
 	}
-	m.problem("entity type litellm-"+usual, "does not allow the parent types that LiteLLM's hierarchy needs; change it to allow any parent")
+	m.problem("entity type litellm-"+usual, "cannot be nested the way your LiteLLM setup needs. Allow any parent for this type with `bursar entity-type set`, then import again")
 }
 
 // ownBalances returns the account's budgets in usd that an import could have made, by litellm.Identity.
@@ -220,7 +220,7 @@ func (m *migration) compareBudgets(ctx context.Context) error {
 	for i, b := range m.allBudgets() {
 		if balance, ok := have[litellm.Identity(b.Assignment)]; ok {
 			if count.Existing++; inUse(balance) && b.Spent > 0 && balance.Raised == 0 {
-				m.note(litellm.Unlimited, b.Where, "the amount already spent in LiteLLM is not imported, because the budget is already in use in Bursar")
+				m.note(litellm.Unlimited, b.Where, "the amount spent in LiteLLM is not imported, because Bursar is already counting spend against this budget")
 			}
 		} else if i < len(m.plan.Budgets) { // those of a key are made only with the key
 			m.budgets = append(m.budgets, b)
@@ -290,15 +290,15 @@ func (m *migration) compareProviders(ctx context.Context) error {
 		switch old, ok := have[p.ID]; {
 		case !ok:
 		case !old.AliasesOnly:
-			m.note(litellm.Unlimited, where, "already exists without aliases_only, and is left unchanged. Keys can therefore call models that are not in config.yaml, which LiteLLM did not allow. "+
-				"If an earlier version of Bursar imported it, delete the imported providers and policies, and import again")
+			m.note(litellm.Unlimited, where, "already exists and is left unchanged. It does not have --aliases-only set, so keys can call models that are not in LiteLLM's config.yaml. "+
+				"If this provider was imported by an earlier version of Bursar, delete the imported providers and policies, then import again")
 		case old.BaseURL != p.BaseURL || !maps.Equal(old.Aliases, p.Aliases) || old.Priority != p.Priority || old.Weight != p.Weight || !slices.Equal(old.APIs, p.APIs):
-			m.note(litellm.Ignored, where, "already exists with different settings (address, priority, weight, APIs or aliases), and is left unchanged. "+
-				"Calls for a model that this provider does not list may go to another provider. To use LiteLLM's settings, delete the provider and import again")
+			m.note(litellm.Ignored, where, "already exists with a different address, priority, weight, APIs or aliases, and is left unchanged. "+
+				"Calls may therefore go to a different provider than they did in LiteLLM. To use LiteLLM's settings, delete this provider and import again")
 		}
 	}
 	if len(others) > 0 {
-		m.note(litellm.Unlimited, "the cluster", "has providers for all accounts (%s). Through these providers, keys can call models that are not in config.yaml, which LiteLLM did not allow",
+		m.note(litellm.Unlimited, "the cluster", "has providers that every account can use (%s). Through them, imported keys can call models that LiteLLM did not allow",
 			strings.Join(others, ", "))
 	}
 	return err
@@ -316,7 +316,7 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 		old, ok := have[g.ID]
 		isSame := secreturl.MayBeSame(old.URL, g.URL) && sameJSON(old.Params, g.Params)
 		if ok && len(old.Providers) > 0 && !containsAll(old.Providers, g.Providers) {
-			m.problem("guardrail "+g.ID, "already exists for other providers, so calls to the imported providers would not be scanned. Use `bursar guardrail set` to add the providers %s", strings.Join(g.Providers, ", "))
+			m.problem("guardrail "+g.ID, "already exists, but would not scan calls to all of the imported providers. Add the providers %s to it with `bursar guardrail set`, then import again", strings.Join(g.Providers, ", "))
 		} else if ok && !isSame {
 			m.note(litellm.Ignored, "guardrail "+g.ID, "exists with another address or other parameters, and is left unchanged; change it with `bursar guardrail set`")
 		}
@@ -349,8 +349,8 @@ func (m *migration) compareMCPServers(ctx context.Context) error {
 	})
 	if unlimited >= 0 && len(lacks) > 0 {
 		m.mcpServers, m.counts[len(m.counts)-1].New = nil, 0
-		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "already exists in Bursar without LiteLLM's limits on MCP tools. The new MCP servers are not imported, because this key could call all their tools. "+
-			"Add the servers with `bursar mcp-server set`, and limit the keys with `bursar policy set --allow-tool`")
+		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "already exists in Bursar without its LiteLLM tool limits, so it could call every tool on the new MCP servers. These servers are therefore not imported. "+
+			"Limit your keys' tools with `bursar policy set --allow-tool`, then add the servers with `bursar mcp-server set`")
 	}
 	return err
 }

@@ -24,7 +24,7 @@ type keyCmd struct {
 	Rotate   keyRotateCmd   `cmd:"" help:"Rotate a key's secret. The new one is printed only once."`
 	Disable  keyDisableCmd  `cmd:"" help:"Disable a key until it is enabled again."`
 	Enable   keyEnableCmd   `cmd:"" help:"Enable a disabled key."`
-	HandOver keyHandOverCmd `cmd:"" help:"Turn a member's personal key into a shared key of its team or project, so that it keeps working after they leave."`
+	HandOver keyHandOverCmd `cmd:"" help:"Turn a member's personal key into a shared team or project key, so that the key keeps working after the member leaves."`
 	Move     keyMoveCmd     `cmd:"" help:"Charge a shared key to another team or project from now on."`
 	Revoke   keyRevokeCmd   `cmd:"" help:"Revoke a key permanently, on every node."`
 	Balance  keyBalanceCmd  `cmd:"" help:"Show the remaining budgets of the key in BURSAR_KEY."`
@@ -136,7 +136,7 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		key, err = s.CreateKey(ctx, c.Account, key)
 		if key.RotationRenews && expires != nil {
-			fmt.Fprintf(s.warnings, "warning: a policy makes this secret expire earlier, at %s; rotate the key before then\n", at(key.ExpiresAt))
+			fmt.Fprintf(s.warnings, "warning: this key expires at %s, earlier than you requested, because a policy limits key lifetimes. To keep using the key, rotate it before then.\n", at(key.ExpiresAt))
 		}
 		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(key, err)
 	})
@@ -147,7 +147,7 @@ type keyListCmd struct {
 	Entity  string `help:"Only keys of this entity."`
 
 	Outliving bool   `env:"-" help:"Only keys that stay valid for longer than their policies allow (see bursar policy set --max-key-days)."`
-	IdleDays  uint16 `env:"-" help:"Only active keys that are older than this many days and were not used in that time." placeholder:"DAYS"`
+	IdleDays  uint16 `env:"-" help:"Only active keys that have not been used for at least this many days." placeholder:"DAYS"`
 	AdminFlags
 }
 
@@ -305,7 +305,7 @@ func (c *keyMoveCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type keySearchCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	Hint    string `arg:"" optional:"" help:"The last four characters of the secret, or the shortened secret as bursar key list shows it. If omitted, you are prompted for the whole secret, or it is read from standard input."`
+	Hint    string `arg:"" optional:"" help:"Last four characters of the secret, or the shortened secret from bursar key list. To search by the whole secret, omit this argument and enter the secret at the prompt or on standard input."`
 	AdminFlags
 }
 
@@ -322,7 +322,7 @@ func (c *keySearchCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 			return err
 		}
 		if len(found) == 0 {
-			return message.New("No matching key was found among those that you may see in account %s.", c.Account)
+			return message.New("No matching key was found in account %s. The search covers only keys that you have permission to see.", c.Account)
 		}
 		return table(s, keyColumns).all(func(yield func(client.Key, error) bool) {
 			for _, key := range found {

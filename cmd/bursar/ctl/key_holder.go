@@ -83,7 +83,7 @@ func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, 
 	case c.Gateway == "":
 		return "", UsageError{message.New("The gateway's address is unknown. To set it, run: %s", input.Command("context set %s --gateway-url URL", c.name))}
 	case given && f.gateway() != known:
-		return "", UsageError{message.New("Your login is for the gateway %s, not %s. Unset BURSAR_GATEWAY_URL and leave out --gateway-url, or log in to that other gateway.", known, f.gateway())}
+		return "", UsageError{message.New("You are logged in to the gateway %[1]s, but this command is set to use %[2]s. Log in to %[2]s, or remove --gateway-url and BURSAR_GATEWAY_URL to use your current login.", known, f.gateway())}
 	}
 	f.GatewayURL, f.login = c.Gateway, c
 	return c.gatewayToken(ctx)
@@ -148,9 +148,9 @@ func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allo
 }
 
 type keyBalanceCmd struct {
-	Line  bool   `help:"Print only the dollar budget with the least remaining, on one line, for a status bar." env:"-"`
-	Model string `help:"With --line: consider only the budgets that apply to this model. Default: the model in use, when Claude Code runs this command for its status line." env:"-" placeholder:"MODEL"`
-	InRun bool   `help:"With --line: also show what the current run has cost so far. This flag is set automatically for programs that you start with bursar run." env:"BURSAR_IN_RUN"`
+	Line  bool   `help:"Print a one-line summary for a status bar. It shows the dollar budget with the least money left." env:"-"`
+	Model string `help:"With --line: consider only the budgets that apply to this model. In a Claude Code status line, this defaults to the current model." env:"-" placeholder:"MODEL"`
+	InRun bool   `help:"With --line: also show the cost so far of the current bursar run session. Inside bursar run, this flag is set automatically." env:"BURSAR_IN_RUN"`
 	keyHolderFlags
 }
 

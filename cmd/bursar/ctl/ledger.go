@@ -19,17 +19,17 @@ type ledgerCmd struct {
 	List         ledgerListCmd         `cmd:"" help:"List an account's ledger, newest first."`
 	Export       ledgerExportCmd       `cmd:"" help:"Write a ledger to a file: Parquet, CSV or NDJSON."`
 	Rejected     ledgerRejectedCmd     `cmd:"" help:"List rejected events, which are not in the ledger."`
-	Unattributed ledgerUnattributedCmd `cmd:"" help:"List unknown team, customer and other entity IDs found in usage events, with the total usage of each."`
+	Unattributed ledgerUnattributedCmd `cmd:"" help:"List the team, customer and other entity IDs that appear in usage events but do not exist in Bursar. Shows the total usage for each ID."`
 	Void         ledgerVoidCmd         `cmd:"" help:"Cancel a usage event by adding a ledger line that reverses it."`
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Correct a usage event's amounts by adding a correction to the ledger."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Recalculate the cost of past usage events from the price book, and add corrections to the ledger."`
 	Book         ledgerBookCmd         `cmd:"" help:"Add a manual entry to the ledger, to record a fee or a refund, or to move spend between teams or people."`
 	Entries      ledgerEntriesCmd      `cmd:"" help:"List manual entries, newest first."`
 	Reverse      ledgerReverseCmd      `cmd:"" help:"Reverse a manual entry."`
-	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the segment files that hold an account's older ledger lines."`
-	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Give up on a ledger file that is permanently lost. This makes the rest of the ledger readable again."`
+	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the files that store an account's older ledger lines."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Mark a ledger file as permanently lost, so that the rest of the ledger can be read again."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print SQL views for querying the ledger's archive in ClickHouse or DuckDB."`
-	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
+	Verify       LedgerVerifyCmd       `cmd:"" help:"Check the ledger's integrity, and report any balances, totals or statements that do not match the ledger."`
 }
 
 // ledgerListCmd shows lines. Its --output has the formats that the server streams, too.
@@ -45,7 +45,7 @@ type ledgerListCmd struct {
 	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
 	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
-	Basis        string  `help:"Filter by how usage was measured: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool    `help:"Oldest first."`
 	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
 	Parts        bool    `help:"For a call that used several models, show each model's usage below the call's total. Only for table output."`
@@ -206,7 +206,7 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 				fmt.Fprintf(s.Out, "%s did not respond, so the events that it rejected are not listed.\n", n.Node)
 				continue
 			}
-			fmt.Fprintf(s.Out, "Node %s has been counting rejected events since %s.\n", n.Node, at(n.Since))
+			fmt.Fprintf(s.Out, "The counts for node %s cover events rejected since %s.\n", n.Node, at(n.Since))
 		}
 		return nil
 	})

@@ -31,9 +31,9 @@ const (
 // billRange is the flags that say what an import replaces.
 type billRange struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
-	From    moment `help:"First day of the range. For an import, the default is the file's first day." env:"-" placeholder:"DATE"`
-	To      moment `help:"End date of the range (exclusive). For an import, the default is the day after the file's last day." env:"-" placeholder:"DATE"`
-	Report  string `help:"ID that groups the imports of one recurring bill. If you have several workspaces with a vendor, give each its own ID. Default: the vendor's name." env:"-" placeholder:"ID"`
+	From    moment `help:"First day to import or clear. Imports default to the first day in the file." env:"-" placeholder:"DATE"`
+	To      moment `help:"Day after the last day to import or clear. Imports default to the day after the last day in the file." env:"-" placeholder:"DATE"`
+	Report  string `help:"Name for this recurring bill. Use the same name each time you import it. If you have several workspaces with one vendor, use a different name for each. Default: the vendor's name." env:"-" placeholder:"ID"`
 	DryRun  bool   `help:"Preview the result without changing anything. The preview includes the total cost and any budgets that would be exceeded."`
 	AdminFlags
 }
@@ -113,7 +113,7 @@ func encodeVendorFile(name string) (string, error) {
 	case len(file) == 0:
 		return "", message.New("The file %s is empty.", name)
 	case len(file) > maxUploadBytes:
-		return "", message.New("%s is larger than %d MiB, or %d MiB when compressed. Export fewer days.", name, maxVendorFileBytes>>20, maxUploadBytes>>20)
+		return "", message.New("%s is too large to import. The limit is %d MiB, and the file must compress to %d MiB or less. Export fewer days at a time from the vendor.", name, maxVendorFileBytes>>20, maxUploadBytes>>20)
 	}
 	return base64.StdEncoding.EncodeToString(file), nil
 }
@@ -225,7 +225,7 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 func (s *Conn) warnOfBooking(stops []client.StoppedBudget, warnings []string) {
 	for _, b := range stops {
 		who := visible(cmp.Or(b.Member, b.Entity))
-		fmt.Fprintf(s.warnings, "warning: These costs exhaust a budget, so calls from %s are refused. They have used %s of their %s budget (period: %s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
+		fmt.Fprintf(s.warnings, "warning: With these costs, %[1]s has used %[2]s of a %[3]s budget (period: %[4]s). Further calls under this budget will be refused.\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
 	}
 	for _, text := range warnings {
 		fmt.Fprintf(s.warnings, "warning: %s\n", visible(text))

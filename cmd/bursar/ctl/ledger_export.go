@@ -38,7 +38,7 @@ type ledgerExportCmd struct {
 	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
 	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
 	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
-	Basis        string  `help:"Filter by how usage was measured: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string  `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
 	To           moment  `help:"Only before this time." placeholder:"TIME"`
 	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
@@ -57,7 +57,7 @@ type ExportReport struct {
 func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 	format := cmp.Or(c.Format, strings.TrimPrefix(strings.ToLower(filepath.Ext(c.File)), "."))
 	if !slices.Contains([]string{formatParquet, outputCSV, outputNDJSON}, format) {
-		return UsageError{message.New("The file name %s does not show which format to write. Add --format parquet, csv or ndjson.", c.File)}
+		return UsageError{message.New("Cannot tell the format from the file name %s. Add --format with parquet, csv or ndjson.", c.File)}
 	}
 	if err := NotThere(c.File, c.Force); err != nil {
 		return err

@@ -91,7 +91,7 @@ func resendLedger(ctx context.Context, s *Conn, sender *eventSender, in io.Reade
 
 func (r *ledgerResend) survey(l *client.LedgerLine) error {
 	if l.Seq == 0 || l.EventID == "" || l.Kind == "" || l.At.IsZero() {
-		return message.New("A ledger line needs seq, event_id, kind and at. Export the file again with `bursar ledger list -o ndjson`.")
+		return message.New("This ledger line is missing a required field (seq, event_id, kind or at). Export the file again with `bursar ledger list -o ndjson`.")
 	}
 	return r.corrections.Add(l)
 }
@@ -107,10 +107,10 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != fsm.KindUsage:
-		r.skip(l.EventID, "Only calls can be resent, and this line is of the kind %s. If you restored a backup from before %s, the line is missing and you must enter it again by hand.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "This line cannot be resent, because it is not a call (its kind is %s). If the backup that you restored is older than %s, enter the line again by hand.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
-		r.skip(l.EventID, "This line does not need to be resent. It is a provisional charge for an expired reservation, and the call's actual usage is sent instead.")
+		r.skip(l.EventID, "No action is needed. This was a temporary charge, and the call's actual usage is sent instead.")
 		return nil
 	case correction != nil && correction.Void:
 		r.mu.Lock()
@@ -177,7 +177,7 @@ func (r *ledgerResend) nameTheRest(ctx context.Context) {
 		}
 		switch agrees := r.ledgerAgrees(ctx, c); {
 		case r.cannotRead:
-			r.skip(c.ID, "This call's %s cannot be resent. If it is missing from the restored ledger, %s", what, repeat)
+			r.skip(c.ID, "This call's %s cannot be resent. Check whether the restored ledger includes that change. If not, %s", what, repeat)
 		case !agrees:
 			r.skip(c.ID, "The ledger has the call, but its %s is missing. To restore it, %s", what, repeat)
 		case c.Void:

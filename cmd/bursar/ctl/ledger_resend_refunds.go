@@ -35,7 +35,7 @@ func (r *ledgerResend) noteRefund(l *client.LedgerLine, c *resend.Correction) {
 
 // nameLateRefunds names the calls that were refunded after their plan's period had ended.
 func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
-	const remedy = "Refunded calls are resent with the refund already deducted. As a result, the revenue report may show less overage for that billing period than you invoiced. Check the period after it closes again, and add any difference to its total: "
+	const remedy = "Refunded calls are resent with the refund already deducted, so the revenue report may show less overage than you invoiced. Check each affected billing period after it closes again. If its overage is too low, add the difference to the period's total, and record the new total with `bursar entity paid ACCOUNT CUSTOMER --at TIME_OF_CALL --total AMOUNT`. "
 	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
 	needsRemedy := false
 	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {
@@ -52,7 +52,7 @@ func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
 		for _, call := range r.refunded[entity] {
 			endsBetween := func(p client.PeriodTotal) bool { return p.End.After(call.calledAt) && !p.End.After(call.refundedAt) }
 			if slices.ContainsFunc(periods, endsBetween) {
-				fmt.Fprintf(r.progress, "Warning: call %s of %s at %s was refunded after its period had ended.\n",
+				fmt.Fprintf(r.progress, "Warning: Call %s, made by %s at %s, was refunded after the call's billing period had ended.\n",
 					visible(call.id), visible(entity.ID), call.calledAt.Format(time.RFC3339))
 				needsRemedy = true
 			}

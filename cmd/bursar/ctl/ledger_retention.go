@@ -15,7 +15,7 @@ import (
 type retentionCmd struct {
 	Show     retentionShowCmd     `cmd:"" help:"Show how long an account's ledger lines are kept, which lines were already deleted, and the ledger's size on disk."`
 	Set      retentionSetCmd      `cmd:"" help:"Set how many days an account's ledger lines are kept. Older lines are deleted, but only after their statement has been finalized."`
-	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and confirm that you have a copy of its lines."`
+	Exported retentionExportedCmd `cmd:"" help:"Verify an exported ledger file, and mark its lines as exported. If your retention settings require an export, old lines are deleted only after this step."`
 }
 
 // retentionRow is what a table shows.
@@ -42,7 +42,7 @@ var retentionColumns = []column[retentionRow]{
 
 func showRetention(s *Conn, account string, r client.Retention, err error) error {
 	if r.Paused {
-		fmt.Fprintln(s.warnings, "Retention has been paused since a backup was restored. No ledger lines are dropped until you run bursar retention set.")
+		fmt.Fprintln(s.warnings, "Automatic deletion of old ledger lines is paused because a backup was restored. To resume it, run bursar retention set.")
 	}
 	return tableOf(s, retentionColumns, func(r client.Retention) retentionRow { return retentionRow{r, account} }).one(r, err)
 }
@@ -67,7 +67,7 @@ type retentionSetCmd struct {
 func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		if c.Days == 0 && !c.ForEver {
-			s.changes.edit.incomplete = message.New("Say how long to keep the ledger, with --days or --for-ever.")
+			s.changes.edit.incomplete = message.New("Choose how long to keep ledger lines. Add --days with a number of days, or --for-ever to keep all lines.")
 		}
 		want := client.Retention{RequireExport: c.RequireExport}
 		if !c.ForEver {
@@ -104,7 +104,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 	case found.Lines == 0:
 		return message.New("%s has no ledger lines.", c.File)
 	case found.Account != c.Account:
-		return UsageError{message.New("%s has the ledger of %s, not of %s.", c.File, visible(found.Account), visible(c.Account))}
+		return UsageError{message.New("%s was exported from account %s, but you specified account %s. Check the file name and the account ID.", c.File, visible(found.Account), visible(c.Account))}
 	}
 	return c.With(k, func(s *Conn) error {
 		now, err := s.Admin.Retention(ctx, c.Account)
@@ -112,7 +112,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if done := max(now.ExportedThrough, now.DroppedThrough); found.FirstSeq > done+1 {
-			return message.New("%s begins at line %d, but only lines up to %d are recorded as exported. Export again from line %d.", c.File, found.FirstSeq, done, done+1)
+			return message.New("%[1]s starts at ledger line %[2]d, but you have not confirmed an export of all earlier lines. Export the ledger again without --from, so that the file includes line %[4]d onward.", c.File, found.FirstSeq, done, done+1)
 		}
 		r, err := s.MarkExported(ctx, c.Account, client.ExportMark{ThroughSeq: found.LastSeq, Hash: nonEmpty(found.Head)})
 		return showRetention(s, c.Account, r, err)

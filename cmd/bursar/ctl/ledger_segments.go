@@ -56,9 +56,9 @@ type LedgerSQLCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*LedgerSQLCmd) Help() string {
-	return `The view bursar_ledger has one row for each archived ledger line. The view bursar_ledger_models splits each line's cost by model.
-Amounts in the usd column are in nano-dollars.
-ClickHouse or DuckDB reads the archive directly, so it needs its own access to it. Bursar does not have to be running.`
+	return `The SQL creates two views: bursar_ledger has one row for each archived ledger line, and bursar_ledger_models splits each line's cost by model.
+Amounts in the usd column are in nano-dollars (billionths of a dollar).
+Give ClickHouse or DuckDB read access to the archive. Queries read the archive directly, so Bursar does not have to be running.`
 }
 
 // The views have the same columns in both engines. %s stands for the table function that reads the files.

@@ -18,7 +18,7 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string      `arg:"" help:"ID of the account."`
-	By         []dimension `aliases:"group-by" help:"Group usage by an entity type, such as team, or by one of: entity, entity_type, key, member, spender (the member, or else the key), provider, priced_feature, subject:NAME (a tag), metadata:KEY. You can also add model and metric, as in --by team,model." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
+	By         []dimension `aliases:"group-by" help:"How to group usage. Choose an entity type, such as team, or one of: entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME (a tag), metadata:KEY. The value spender groups by member, or by key for calls that have no member. You can also group by model and metric, alone or with your choice, as in --by team,model." enum:"entity,entity_type,key,member,spender,provider,priced_feature,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Show totals per minute, hour, day or month, in the account's time zone. Totals per minute cover the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only usage charged to this entity. Add --by entity to also see each entity below it." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
@@ -29,13 +29,13 @@ type usageCmd struct {
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"Only usage in one billing period of the customer given in --entity: 'current' or 'previous'." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
-	Exact      bool        `help:"Do not round the times in --from and --to, for example to whole days. Table output never rounds them, even without this flag." env:"-"`
+	Exact      bool        `help:"Use the exact times in --from and --to, instead of rounding them to whole hours, days or months. Not needed for table output." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 	level string // the entity type that --by has named
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, and rounds --from and --to to whole hours. Its amounts are in dollars, unless you choose another metric with --capability." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"Output format: table, json or csv. CSV always includes all rows, and shows dollars unless you choose another metric with --capability. For CSV, --from and --to are rounded to whole hours." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 
@@ -68,7 +68,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{err}
 	}
 	if c.Output == outputCSV && c.Limit != 0 {
-		return message.New("--limit cannot be combined with -o csv, which always has all rows.")
+		return message.New("CSV output always includes all rows. Remove --limit, or use -o table or -o json.")
 	}
 	if c.Output != outputCSV { // there the first grouping is divided by the second
 		slices.Sort(c.By)

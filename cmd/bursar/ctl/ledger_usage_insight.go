@@ -31,20 +31,20 @@ func (c *usageCmd) checkReport(hasEvery bool) error {
 	case !c.Cache && (c.Misses != 0 || slices.Contains(c.By, "cause")):
 		return message.New("--misses and --by cause work only with --cache.")
 	case isReport && cutsHours:
-		return message.New("--cache and --why cannot be combined with --period or --exact. Use --from and --to.")
+		return message.New("--period and --exact do not work with --cache or --why. Choose the date range with only --from and --to.")
 	case !c.Why && hasBase:
 		return message.New("--base-from and --base-to work only with --why.")
 	case isReport && (hasEvery || c.Capability != "" || c.Output == outputCSV):
-		return message.New("--cache and --why cannot be combined with --every, --capability or -o csv. Both reports show only dollar totals for the whole date range.")
+		return message.New("--every, --capability and -o csv do not work with --cache or --why. Remove them to see the report, which shows dollar totals for the whole date range.")
 	case c.Cache && (len(c.By) > 1 || c.EntityType != ""):
-		return message.New("--cache takes at most one --by, and no --entity-type.")
+		return message.New("The --cache report can be grouped by only one value, and not by entity type. Use a single value, such as --by model, and leave out --entity-type.")
 	case c.Why && (len(c.By) > 0 || c.Limit != 0):
-		return message.New("--why cannot be combined with --by or --limit. Narrow it with --entity, --member or --model.")
+		return message.New("--by and --limit do not work with --why. To narrow the report, use --entity, --member or --model instead.")
 	}
 	return nil
 }
 
-const nothingSpent = "Nothing was spent with these filters in that time."
+const nothingSpent = "No spend matches this date range and these filters."
 
 var causeWords = map[string]string{
 	"idle":     "the cache expired during a pause",
@@ -105,7 +105,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if x.PendingLines > 0 {
-		fmt.Fprintf(s.warnings, "warning: %d ledger lines have not been analyzed yet; retry shortly\n", x.PendingLines)
+		fmt.Fprintf(s.warnings, "warning: This report may be incomplete, because %d usage records have not been analyzed yet. Retry shortly.\n", x.PendingLines)
 	}
 	if s.Format == OutputJSON {
 		return WriteJSON(s.Out, x)
@@ -119,7 +119,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		_, err := fmt.Fprintf(s.Out, "None of the $%s spent could be analyzed. Cache analysis covers only calls from coding agents, such as Claude Code and Codex.\n", inCents(total.USD))
 		return err
 	}
-	fmt.Fprintf(s.Out, "Cache misses cost about $%s, which is %s of the $%s that was analyzed. Total spend was $%s.\n",
+	fmt.Fprintf(s.Out, "Cache misses cost about $%s, or %s of the spend that Bursar analyzed. The analysis covered $%s of your $%s total spend.\n",
 		inCents(total.ExcessUSD), shareText(total.ExcessUSD, total.JudgedUSD), inCents(total.JudgedUSD), inCents(total.USD))
 	if err := writeTable(s.Out, cacheColumns(cmp.Or(strings.Join(f.GroupBy, ""), "cause")), x.Items); err != nil {
 		return err

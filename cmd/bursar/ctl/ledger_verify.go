@@ -23,20 +23,20 @@ import (
 // LedgerVerifyCmd is `bursar ledger verify`.
 type LedgerVerifyCmd struct {
 	Account string `arg:"" optional:"" help:"ID of the account. Default: all accounts."`
-	DataDir string `help:"Verify the data directory of a stopped node, instead of a running one." placeholder:"DIR" type:"existingdir" xor:"where" env:"-"`
-	Export  string `help:"Verify a file that ledger list --output ndjson has written." placeholder:"FILE" type:"existingfile" xor:"where" env:"-"`
+	DataDir string `help:"Verify the ledger in this data directory, without connecting to a node. Stop the node that uses the directory first." placeholder:"DIR" type:"existingdir" xor:"where" env:"-"`
+	Export  string `help:"Verify an NDJSON file that you exported with 'bursar ledger export' or 'bursar ledger list --output ndjson'." placeholder:"FILE" type:"existingfile" xor:"where" env:"-"`
 	AdminFlags
 }
 
 // Help implements kong's HelpProvider.
 func (*LedgerVerifyCmd) Help() string {
-	return `This command recomputes balances, usage totals and finalized statements from the ledger's lines, and compares them with the stored values.
-It also checks the ledger's hashes, its index, and the event IDs that prevent duplicates. It exits with code 1 if anything differs.
+	return `This command checks that the ledger is intact, and that balances, usage totals and finalized statements match it.
+It exits with code 1 if it finds a problem.
 
 To use --data-dir, stop the node first. The directory is not changed.
 
-With --export, the command checks that no line of the file is missing, duplicated or changed, and prints the totals.
-The export may start at any ledger line, but must include all of the account's lines after that one.`
+With --export, the command checks an exported file for missing, duplicated or changed lines, and prints the file's totals.
+The file can start at any ledger line, but cannot skip any. Export it without filters such as --entity or --model.`
 }
 
 var faultColumns = []column[client.LedgerFault]{
@@ -171,14 +171,14 @@ func (v *Verification) report(found *client.LedgerVerification) error {
 	}
 	fmt.Fprint(v.Out, writeOffNotes(found.WrittenOff))
 	if found.Valid {
-		_, err := fmt.Fprintf(v.Out, "%s: The ledger is sound as of Raft index %d. Checked: %d lines, %d event IDs, %d index rows, %d budgets, %d usage totals, %d statements%s.\n",
+		_, err := fmt.Fprintf(v.Out, "%[1]s: The ledger passed verification. Checked: %[3]d lines, %[4]d event IDs, %[5]d index rows, %[6]d budgets, %[7]d usage totals, %[8]d statements%[9]s.\n",
 			visible(found.Account), found.Index, found.Lines, found.Checked.Events, found.Checked.IndexRows, found.Checked.Budgets, found.Checked.Sums, found.Checked.Statements, creditsChecked(found.Checked)+unchecked(found))
 		return err
 	}
 	if err := writeTable(v.Out, faultColumns, found.Faults); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(v.Out, "%s: The ledger is NOT sound as of Raft index %d. The check found %d faults in %d lines%s.\n", visible(found.Account), found.Index, found.FaultCount, found.Lines, unchecked(found))
+	_, err := fmt.Fprintf(v.Out, "%[1]s: The ledger FAILED verification with %[3]d faults. See the table above. Checked: %[4]d lines%[5]s.\n", visible(found.Account), found.Index, found.FaultCount, found.Lines, unchecked(found))
 	return err
 }
 
@@ -190,7 +190,7 @@ func unchecked(v *client.LedgerVerification) string {
 	}
 	why := "lines that have no hash"
 	if v.DroppedThrough > 0 {
-		why = fmt.Sprintf("lines up to %d, which were deleted after the retention period", v.DroppedThrough)
+		why = fmt.Sprintf("ledger lines that were deleted after the retention period (lines 1 to %d)", v.DroppedThrough)
 	}
 	if len(v.WrittenOff) > 0 {
 		why = "lines that were deleted or written off as lost"

@@ -95,7 +95,7 @@ func CheckExport(ctx context.Context, name string, r io.Reader, step func(bytes 
 	}
 	for _, d := range c.twice {
 		if !c.voided[d.seq] && !c.voided[d.other] {
-			c.fault("double_event", d.seq, d.id, fmt.Sprintf("line %d", d.seq), "only one ledger line for each event", fmt.Sprintf("the same event is also in line %d; void the event, and export again", d.other))
+			c.fault("double_event", d.seq, d.id, fmt.Sprintf("line %d", d.seq), "only one ledger line for each event", fmt.Sprintf("the same event is also in line %d; cancel one of the two with `bursar ledger void`, then export again", d.other))
 		}
 	}
 	if c.last.Hash != nil {
@@ -181,7 +181,7 @@ func (c *exportCheck) link(l, before *client.LedgerLine) {
 		want = err.Error()
 	}
 	if want != *l.Hash {
-		c.fault("line_hash", l.Seq, l.EventID, fmt.Sprintf("line %d, or line %d before it, was changed", l.Seq, l.Seq-1), want, *l.Hash)
+		c.fault("line_hash", l.Seq, l.EventID, fmt.Sprintf("line %d or line %d (one of them was changed)", l.Seq, l.Seq-1), want, *l.Hash)
 	}
 }
 
@@ -234,7 +234,7 @@ func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) err
 		return err
 	}
 	if c.Account != "" && found.Lines > 0 && found.Account != c.Account {
-		return UsageError{message.New("%s has the ledger of %s, not of %s.", c.Export, visible(found.Account), visible(c.Account))}
+		return UsageError{message.New("%s was exported from account %s, but you specified account %s. Check the file name and the account ID.", c.Export, visible(found.Account), visible(c.Account))}
 	}
 	v.Shown.Done()
 	if err := v.printExport(found); err != nil {

@@ -21,16 +21,19 @@ const rowsFolder = "state.rows"
 type ledgerWriteOffCmd struct {
 	Segment string `arg:"" help:"Name of the lost ledger file (segment), as 'bursar ledger segments' lists it."`
 	Reason  string `required:"" env:"-" help:"How the file was lost, for the audit trail." placeholder:"TEXT"`
-	Account string `env:"-" help:"ID of the segment's account. Default: taken from the segment's folder name." placeholder:"ID"`
+	Account string `env:"-" help:"ID of the account that the lost file belongs to. Default: the folder in the file's name." placeholder:"ID"`
 	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 // Help implements kong's HelpProvider.
 func (*ledgerWriteOffCmd) Help() string {
-	return `First try to recover the file from a backup, with bursar restore --segments-only. A write-off cannot be undone.
-Statements that are not yet finalized will leave out the lost lines, and say so. Balances and usage totals still include those lines.
-You need an owner's permissions. The write-off is refused if an intact copy of the file still exists, or if a node is down.`
+	return `A write-off cannot be undone, so first try to recover the file from a backup with bursar restore --segments-only.
+
+To write off a file, you need an owner's permissions, and all nodes must be running. You cannot write off a file that still has an intact copy.
+
+After the write-off, the lost usage still counts in balances and usage totals.
+Statements that are not yet finalized leave that usage out, and include a note about the loss.`
 }
 
 // Run implements kong's command.
@@ -39,7 +42,7 @@ func (c *ledgerWriteOffCmd) Run(ctx context.Context, k *kong.Context) error {
 	if path.Dir(c.Segment) == rowsFolder {
 		account = ""
 	} else if account == "." {
-		return UsageError{message.New("The segment name %s lacks its folder. Give the whole name, as `bursar ledger segments` lists it.", visible(c.Segment))}
+		return UsageError{message.New("The file name %s must include its folder. Run `bursar ledger segments` and copy the full name.", visible(c.Segment))}
 	}
 	if err := confirm(k, c.Yes, fmt.Sprintf("Write off %s?", visible(c.Segment))); err != nil {
 		return err
@@ -61,7 +64,7 @@ func (c *ledgerWriteOffCmd) Run(ctx context.Context, k *kong.Context) error {
 func writeOffNotes(all []client.WriteOff) string {
 	var notes strings.Builder
 	for _, w := range all {
-		fmt.Fprintf(&notes, "Ledger lines %d to %d, of events from %s to %s, were lost and written off, and are not included.\n",
+		fmt.Fprintf(&notes, "Some usage from %[3]s to %[4]s is not included, because its records were lost and written off (ledger lines %[1]d to %[2]d).\n",
 			w.FromSeq, w.ThroughSeq, w.FirstAt.UTC().Format(time.RFC3339), w.LastAt.UTC().Format(time.RFC3339))
 	}
 	return notes.String()

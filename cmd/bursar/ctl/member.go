@@ -26,11 +26,11 @@ type memberCmd struct {
 	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member, so that their personal API keys stop working on every node. Their roles are kept."`
 	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member, so that their personal API keys work again."`
 	EndDate memberEndDateCmd `cmd:"" help:"Set or clear the date on which a member is suspended."`
-	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions, logins and personal tokens, on every node."`
+	SignOut memberSignOutCmd `cmd:"" help:"Sign a member out of this account in the console, terminals and coding agents. Their personal access tokens also stop working for this account."`
 
 	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Sign a member out, and revoke all their personal keys and access tokens. Use this if a laptop is stolen, for example. The person remains a member."`
 
-	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
+	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. Only cluster operators can run this command."`
 	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, including their personal API keys, on every node."`
 }
 
@@ -97,7 +97,7 @@ type memberInviteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Email   string `arg:"" help:"Email address to invite."`
 	Name    string `help:"Name of the person to invite." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"When the invited person's access expires. For an existing member, only the added role expires. A date means the start of that day in the account's time zone." placeholder:"TIME"`
+	EndsAt  moment `env:"-" help:"When the access that you are granting expires. If the person is already a member, their other roles are not affected. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	roleFlags
 	AdminFlags
 }
@@ -149,7 +149,7 @@ func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
 		}
 		return m.ID, nil
 	}
-	return "", message.New("No member %[2]s was found among those that you may see in account %[1]s.", r.Account, r.Member)
+	return "", message.New("%[2]s is not a member of account %[1]s, or you do not have permission to see them. Check the email address with `bursar member list`.", r.Account, r.Member)
 }
 
 // change runs one change of the member that a command names, and prints the member.
@@ -222,7 +222,7 @@ func (c *memberResumeCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type memberEndDateCmd struct {
 	memberRef
-	At    moment `xor:"end" required:"" env:"-" help:"When the member is suspended. A date means the start of that day in the account's time zone." placeholder:"TIME"`
+	At    moment `xor:"end" required:"" env:"-" help:"When to suspend the member. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	Never bool   `xor:"end" required:"" env:"-" help:"Remove the end date."`
 	AdminFlags
 }
@@ -267,7 +267,7 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. Any role that you are not allowed to manage is kept, along with its keys.", c.Account, c.Member)
+	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. If they have roles that you are not allowed to manage, they keep those roles and the related keys.", c.Account, c.Member)
 	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {

@@ -21,7 +21,7 @@ const maxSheetBytes = 8 << 20
 
 type memberImportCmd struct {
 	Account       string `arg:"" help:"ID of the account."`
-	File          string `arg:"" help:"CSV or an .xlsx workbook; - reads standard input."`
+	File          string `arg:"" help:"CSV or .xlsx file to import. Use - to read standard input."`
 	DryRun        bool   `help:"Preview the import without changing anything. Shows who would be invited, moved or left unchanged, and which members are not in the file."`
 	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. Members are always kept if they are managed by SCIM, have temporary access, or have a role other than 'member'."`
 	Reinvite      bool   `env:"-" help:"Create a new invitation link for people in the file who have not accepted yet."`
@@ -30,11 +30,13 @@ type memberImportCmd struct {
 
 // Help is shown below the flags' summary.
 func (*memberImportCmd) Help() string {
-	return `The file can have these column headings: email, name, team (or department), role, cost center. Every row needs an email.
-A new person also needs a team, unless the account has a project named general or you manage only one team.
-An empty cell changes nothing, and a team that does not exist is created. If a row is wrong, nothing is written.
+	return `The file can have these column headings: email, name, team (or department), role, cost center.
+Every row needs an email. Rows for new members also need a team, unless you manage only one team or the account has a project named 'general'.
 
-You can import an export from your user directory unchanged. People who are marked as inactive are treated as if they were not in the file.
+Teams that do not exist yet are created. An empty cell keeps the member's current value.
+If any row is invalid, nothing is imported.
+
+You can import a file exported from your user directory without editing it. People marked as inactive are treated as missing from the file.
 `
 }
 
@@ -49,7 +51,7 @@ func (c *memberImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	if len(file) > maxSheetBytes {
-		return UsageError{message.New("%s is larger than %d MiB. Delete the columns that are not needed, or save it as CSV.", c.File, maxSheetBytes>>20)}
+		return UsageError{message.New("%s is larger than the limit of %d MiB. Delete the columns that you do not need, or save the file as CSV, then retry.", c.File, maxSheetBytes>>20)}
 	}
 	return c.With(k, func(s *Conn) error {
 		x := client.MemberImport{File: base64.StdEncoding.EncodeToString(file), DryRun: c.DryRun, RemoveMissing: c.RemoveMissing, Reinvite: c.Reinvite}

@@ -17,7 +17,7 @@ type memberMoveCmd struct {
 	memberRef
 	From   string `arg:"" help:"ID of the team or project that the member leaves."`
 	To     string `arg:"" help:"ID of the team or project that the member joins."`
-	DryRun bool   `env:"-" help:"Only show the member's limits and models before and after the move."`
+	DryRun bool   `env:"-" help:"Preview how the move would change the member's limits and allowed models, without moving the member."`
 	AdminFlags
 }
 

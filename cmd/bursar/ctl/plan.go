@@ -71,7 +71,7 @@ func (s *Conn) parseAllowance(ctx context.Context, text, where string) (*client.
 		return nil, err
 	}
 	if b.Limit == nil || len(b.Models) > 0 {
-		return nil, UsageError{message.New("%s: An allowance must be a fixed amount, and cannot be limited to certain models. Write it like credits=1000/month.", text)}
+		return nil, UsageError{message.New("%s is not a valid allowance. Give a fixed amount and a period, without any model names, such as credits=1000/month.", text)}
 	}
 	return &client.PlanAllowance{Capability: b.Capability, Amount: *b.Limit, Cadence: b.Cadence}, nil
 }
@@ -82,22 +82,22 @@ const periodEnd = "period-end"
 type entityPlanCmd struct {
 	Account          string    `arg:"" help:"ID of the account."`
 	Entity           string    `arg:"" help:"ID of the customer."`
-	Plan             *string   `arg:"" optional:"" help:"ID of the plan, which is a policy created with --allowance. Omit the plan and all flags to show the customer's current plan."`
+	Plan             *string   `arg:"" optional:"" help:"ID of the plan to put the customer on. A plan is a policy created with --allowance. To see the customer's current plan, omit this argument and all flags."`
 	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
 	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"Billing cycle anchor. For example, 2027-01-15 starts monthly billing periods on the 15th. Changing the anchor starts a full new period. Default: the customer's current anchor, or now for their first plan." placeholder:"TIME"`
-	ExtendTo         moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. Any scheduled plan change moves with it. No extra credits are granted." placeholder:"TIME"`
+	Anchor           string    `names:"anchor" help:"Date that sets the customer's billing cycle. For example, 2027-01-15 starts monthly periods on the 15th. Changing this date ends the current period and starts a full new one. Default: the existing cycle is kept, and a first plan's cycle starts now." placeholder:"TIME"`
+	ExtendTo         moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. The customer gets no extra credits. A plan change scheduled before this time is postponed." placeholder:"TIME"`
 	Then             *string   `names:"then" xor:"then" help:"Plan to switch the customer to later. The switch happens at the end of the billing period, unless you set a time with --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
 	NoThen           bool      `names:"then" xor:"then" help:"Cancel the plan change or cancellation that is scheduled for this customer."`
 	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. Default: 1, or the value of --quantity if the customer has no active plan yet." placeholder:"N"`
 	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
 	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
-	Paused           bool      `negatable:"" help:"Pause the plan: no allowance, renewals or overage. Credit packs can still be spent."`
+	Paused           bool      `negatable:"" help:"Pause the plan. While it is paused, the plan does not renew, and the customer cannot use its included credits or run up overage. They can still spend credit packs."`
 	OverageLimit     string    `names:"overage_limit" help:"Maximum credits that the customer may use beyond their balance in each billing period." placeholder:"AMOUNT"`
 	Price            priceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
 	Used             string    `names:"used" help:"When you give a customer their first plan, count this many credits as already used in the current period." placeholder:"AMOUNT"`
-	AsOf             moment    `names:"as_of" help:"When this change happened in your billing system. The change is ignored if a more recent change has already been applied." placeholder:"TIME"`
+	AsOf             moment    `names:"as_of" help:"Time at which this change happened in your billing system. If Bursar has already applied a more recent change, it ignores this one." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[client.EntityPlan]
 }
@@ -112,9 +112,9 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 	onlyShows := !namesPlan && !asksForChange(k)
 	switch {
 	case c.Plan != nil && c.Cancel:
-		return UsageError{message.New("--cancel cannot be combined with a plan. Leave the plan out, or use --then-cancel to keep it until the period ends.")}
+		return UsageError{message.New("You gave both a plan ID and --cancel. To cancel now, remove the plan ID. To cancel at the end of the billing period, use --then-cancel instead of --cancel.")}
 	case !namesPlan && replaces(k):
-		return UsageError{message.New("--replace needs a plan. Name one, or use --cancel.")}
+		return UsageError{message.New("You used --replace without a plan ID. Add the plan ID after the customer ID, or add --cancel to end the customer's plan.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.EntityPlan(ctx, c.Account, c.Entity)
@@ -125,7 +125,7 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 		onlyRepeatsPlan := c.Plan != nil && *c.Plan == stored.Plan && !asksForChange(k) && !c.Keep
 		mayUndo := stored.Paused || stored.Then != nil
 		if onlyRepeatsPlan && mayUndo {
-			const format = "%s already has this plan, so nothing was changed.\nTo resume it and drop any pending change, run:\n  %s"
+			const format = "%s is already on this plan, so nothing was changed.\nThe plan is paused, or has a scheduled change or cancellation. To keep the customer on this plan and make it active, run:\n  %s"
 			return UsageError{message.New(format, visible(c.Entity), commandWith(k, "--no-paused", "--no-then"))}
 		}
 		if namesPlan {
@@ -179,7 +179,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 		}
 	}
 	if terms.Capability == "" && c.OverageLimit+c.Used != "" {
-		return UsageError{message.New("--overage-limit and --used need a plan with an allowance. This plan has none, or you do not have permission to read it. To see the plans, run `bursar policy list`.")}
+		return UsageError{message.New("To use --overage-limit or --used, choose a plan that includes credits and that you have permission to view. To see the plans, run `bursar policy list`.")}
 	}
 	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
 		return err
@@ -225,7 +225,7 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{message.New("The end of the billing period is not known yet, because you are setting a first plan or a new --anchor. Give the time of the scheduled change with --at.")}
+		return UsageError{message.New("Add --at with a date or time for the scheduled change. You are setting a first plan or a new --anchor, so the end of the billing period is not known yet.")}
 	default:
 		changesAt = &stored.Period.End
 	}

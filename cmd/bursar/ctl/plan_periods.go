@@ -68,7 +68,7 @@ type entityPaidCmd struct {
 func (c *entityPaidCmd) Run(ctx context.Context, k *kong.Context) error {
 	onlyLists := c.Total == "" && c.OverageTotal == ""
 	if onlyLists && !c.At.IsZero() {
-		return UsageError{message.New("--at says which period a payment is for. Add --total or --overage-total.")}
+		return UsageError{message.New("You gave --at without a payment amount. To record a payment, add --total or --overage-total. To list payments, remove --at.")}
 	}
 	return c.With(k, func(s *Conn) error {
 		if onlyLists {

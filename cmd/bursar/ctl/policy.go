@@ -23,7 +23,7 @@ type policyCmd struct {
 	Restrict  policyRestrictCmd  `cmd:"" help:"Restrict a model to the teams that you choose."`
 	List      policyListCmd      `cmd:"" help:"List an account's policies."`
 	Get       policyGetCmd       `cmd:"" help:"Show a policy."`
-	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy and the budgets that it created. It stops applying to all entities and keys."`
+	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy and the budgets that it created. The policy no longer applies to any entity or key."`
 	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with --remove."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
 	Simulate  policySimulateCmd  `cmd:"" help:"Show which past calls would have been refused under proposed policies and budgets."`
@@ -139,7 +139,7 @@ type policySetCmd struct {
 	ConfineObjects      bool `undoes:"share_objects" help:"Keep files, batches and stored responses private to their project (the default), even if another policy shares them."`
 	NoConfineObjects    bool `sets:"share_objects" undoes:"confine_objects" help:"Let keys use the files, batches and stored responses of other projects."`
 
-	NamedEntities string `help:"Whether an API key may charge calls to teams or entities other than its own. 'any' allows this, and 'own' refuses such calls. By default, the call succeeds, but the other team or entity is not charged." placeholder:"own|any"`
+	NamedEntities string `help:"What happens when a call asks to charge a team or entity that its API key does not belong to. With 'any', that team or entity is charged. With 'own', the call is refused. By default, the call succeeds without charging that team or entity." placeholder:"own|any"`
 
 	MaxKeyDays int `help:"Maximum lifetime of new keys and rotated secrets, in days. To find existing keys that last longer, run bursar key list --outliving." placeholder:"DAYS"`
 
@@ -155,7 +155,7 @@ type policySetCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policySetCmd) Help() string {
-	return "When you change a policy, it keeps its existing blocklist items, guardrails, rate limits and budgets, and yours are added. When you change an allowlist, name every existing item: either list it again to keep it, or drop it with --remove."
+	return "On an existing policy, the blocklist items, guardrails, rate limits and budgets that you give are added to the current ones. Allowlists work differently: to change one, repeat each current item that you want to keep, and drop the others with --remove."
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -210,7 +210,7 @@ func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (
 	if len(p.Budgets) > 0 {
 		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
 		if err != nil && !isHidden(err) {
-			return stored, message.New("The time zones of the policy's budgets could not be read: %w", err)
+			return stored, message.New("The policy was not saved, because its current budgets could not be loaded: %w", err)
 		}
 		s.inheritCadences(ctx, account, p.Budgets, stored.Budgets)
 	}
@@ -357,7 +357,7 @@ type refusalsCmd struct {
 	Entity    string  `help:"Only for this entity and all below it."`
 	Key       string  `help:"Only for the key with this ID." placeholder:"key_…"`
 	Code      string  `help:"Only refusals with this code, such as budget_exhausted."`
-	RequestID string  `name:"request-id" help:"Only the refusal of this request: give a gateway call's Bursar-Request-Id header, or a check's request_id." placeholder:"ID"`
+	RequestID string  `name:"request-id" help:"Show only the refusal with this request ID. Find the ID in the gateway's Bursar-Request-Id response header, or in the request_id field of a budget check." placeholder:"ID"`
 	Member    string  `help:"Only for this member."`
 	Subject   subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	To        moment  `help:"Only refusals before this time." placeholder:"TIME"`

@@ -20,7 +20,7 @@ type policyRestrictCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	Model   string   `arg:"" help:"A model or a pattern, such as 'claude-opus-*'."`
 	To      []string `required:"" env:"-" help:"ID of a team or project that may use the model; repeatable. Teams that were already allowed stay allowed." placeholder:"TEAM"`
-	ID      string   `env:"-" help:"ID of the policy. Default: restricted- followed by the model's name." placeholder:"POLICY"`
+	ID      string   `env:"-" help:"ID of the policy. By default, the ID is based on the model's name, such as restricted-claude-opus." placeholder:"POLICY"`
 	AdminFlags
 }
 

@@ -66,28 +66,28 @@ type providerSetCmd struct {
 	Account            string            `help:"Make the provider available only to this account. An account's own providers are tried first. By default, all accounts share the provider." placeholder:"ID"`
 	Kind               string            `needed:"or --preset" enum:",${provider_kinds}" default:"" help:"The provider's API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
 	Preset             string            `names:"preset" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags override the preset." placeholder:"NAME"`
-	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
+	BaseURL            string            `name:"base-url" help:"Base URL of the provider's API. Include /v1 for OpenAI, but not for Anthropic. Optional for cloud providers." placeholder:"URL"`
 	Region             string            `help:"For bedrock and bedrock_mantle: the AWS region. For vertex: the location. For azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project            string            `help:"For vertex: the Google Cloud project. For azure: the resource name, instead of --base-url." placeholder:"NAME"`
 	CredentialFile     string            `names:"credential" help:"File with the provider's API key, or with its cloud credentials as JSON. Give - to read standard input. If omitted, the stored credential is kept. You must give the credential again when you change --kind or --base-url." placeholder:"FILE"`
 	Models             []string          `list:"selects" help:"Models that the provider serves, such as gpt-*. Default: the preset's models, or all models if there is no preset." placeholder:"PATTERN"`
 	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	AliasesOnly        bool              `help:"Use this provider only for model names that match an --alias. For example, the alias groq/*=* matches every name that starts with groq/. If several providers match, the one with the most specific alias is used."`
-	Translate          bool              `help:"Translate Chat Completions, Responses and Messages calls if the provider does not support that API."`
+	Translate          bool              `help:"If a call uses an API that the provider does not support, translate the call to one that the provider does. Works for the Chat Completions, Responses and Messages APIs."`
 	APIs               []string          `name:"apis" list:"selects" help:"APIs that the provider supports: 'chat', 'responses' or both (the default). Applies only to the kinds openai, azure and bedrock_mantle." placeholder:"API"`
 	GPTAPI             string            `name:"gpt-api" enum:",openai,converse" default:"" help:"Which Amazon Bedrock API to use for GPT models: 'openai' (the default for new providers) or 'converse'. Applies only with --translate." placeholder:"API"`
 	WebSockets         []string          `name:"websockets" help:"APIs that the provider also serves over WebSocket: 'responses', 'realtime' or both. Applies only to the kinds openai and azure. Default: none." placeholder:"API"`
 	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"Work around a peculiarity of this provider's API when translating calls; repeatable. Examples: family=kimi-k2, supports_user_after_tool=false." placeholder:"NAME=VALUE"`
 	Priority           int               `help:"Routing order: providers with a lower number are tried first."`
-	Weight             int               `help:"Share of requests among providers with the same priority, from 1 to 1000. Default: 1. If none of these providers has a weight, they are tried in order." placeholder:"N"`
+	Weight             int               `help:"Split requests between providers that have the same priority. A higher weight, from 1 to 1000, gets a larger share. If you set no weights, the providers are tried in order. If you set only some, the others get a weight of 1." placeholder:"N"`
 	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"What to do with the provider's stream when the client disconnects. 'cancel' stops the stream, 'drain' keeps reading it while the budgets allow, and 'finish' reads it to the end. The default is 'drain' for bedrock, bedrock_mantle, vertex and gemini, and 'cancel' for other providers." placeholder:"MODE"`
-	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"Milliseconds without a response after which an attempt has failed, and the next provider is tried. Default: 900000 (15 minutes)." placeholder:"MS"`
-	PricePrefix        string            `help:"Prefix for looking up this provider's prices. With the prefix groq, Bursar looks in the price book for groq/MODEL, and then for MODEL. Default: the provider's ID, and then its --kind." placeholder:"PREFIX"`
-	PriceAs            map[string]string `help:"Charge a model at the prices of this price book entry, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
+	FirstByteTimeoutMS int64             `name:"first-byte-timeout-ms" help:"How long to wait for the provider to start responding before trying the next provider, in milliseconds. Default: 900000 (15 minutes)." placeholder:"MS"`
+	PricePrefix        string            `help:"Prefix of this provider's models in the price book. For example, with groq, Bursar uses the price of groq/MODEL, or the price of MODEL if there is none. By default, Bursar tries the provider's ID as the prefix, and then its --kind." placeholder:"PREFIX"`
+	PriceAs            map[string]string `help:"Charge one model at another model's prices; repeatable. For example, prod-chat=azure/eu/gpt-4o charges calls to prod-chat at the prices of azure/eu/gpt-4o." placeholder:"MODEL=ENTRY"`
 	PriceFactor        string            `help:"Multiply the provider's prices by this factor, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
 	StandInPrices      *bool             `negatable:"" help:"If a model has no price, use the price of the most similar model. The charges are corrected once the model's own price is known. This is on by default if --preset names a hosted provider."`
 	OwnPrices          *bool             `negatable:"" help:"Use only the prices that are set for this provider. Do not fall back to a model's public list price. This is on by default for a new self-hosted provider."`
-	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
+	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. To read the value from an environment variable, write 'NAME=$VARIABLE'. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
 	AdminFlags
@@ -185,7 +185,7 @@ func (c *providerRouteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type providerDeleteCmd struct {
 	ID      string `arg:"" help:"ID of the provider."`
-	Account string `help:"Account that the provider belongs to. Default: the whole cluster." placeholder:"ID"`
+	Account string `help:"Account that the provider belongs to. Omit this flag for a provider that all accounts share." placeholder:"ID"`
 	AdminFlags
 }
 
@@ -215,7 +215,7 @@ func (c *providerHealthCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type providerTestCmd struct {
 	ID      string `arg:"" help:"ID of the provider."`
-	Account string `help:"Account that the provider belongs to. Default: the whole cluster." placeholder:"ID"`
+	Account string `help:"Account that the provider belongs to. Omit this flag for a provider that all accounts share." placeholder:"ID"`
 	AdminFlags
 }
 

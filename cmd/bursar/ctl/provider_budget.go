@@ -163,7 +163,7 @@ func (s *Conn) warnOfUnknownProvider(ctx context.Context, account, id string) {
 	isListed := slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id })
 	wasCalled := slices.ContainsFunc(called, func(h client.ProviderHealth) bool { return h.Provider == id })
 	if !isListed && !wasCalled {
-		fmt.Fprintf(s.warnings, "warning: No provider %s was found among those that you may see. Check the ID, because the budget has no effect unless a gateway has a provider with that ID.\n", id)
+		fmt.Fprintf(s.warnings, "warning: The budget was saved, but the provider %s does not exist or is not visible to you. Check the provider ID. If it is wrong, the budget has no effect.\n", id)
 	}
 }
 

@@ -25,16 +25,16 @@ type pricesCmd struct {
 	Show     pricesShowCmd     `cmd:"" help:"Show all prices of a model."`
 	Set      pricesSetCmd      `cmd:"" help:"Override the prices of a model."`
 	Unset    pricesUnsetCmd    `cmd:"" help:"Remove a model's price override."`
-	Import   pricesImportCmd   `cmd:"" help:"Merge a price map in LiteLLM's format into the imported prices."`
+	Import   pricesImportCmd   `cmd:"" help:"Import prices from a JSON file in LiteLLM's format. By default, previously imported models that are not in the file keep their prices."`
 	Discount pricesDiscountCmd `cmd:"" help:"Set a percentage discount on the list prices of one vendor, such as anthropic, or list the discounts."`
 	Refresh  pricesRefreshCmd  `cmd:"" help:"Turn on daily price updates, or show their source."`
 	Versions pricesVersionsCmd `cmd:"" help:"List the versions of the imported prices, newest first."`
 }
 
 type pricesImportCmd struct {
-	File        string `arg:"" help:"Price map, as LiteLLM's model_prices_and_context_window.json; - reads standard input."`
+	File        string `arg:"" help:"JSON file of prices, in the format of LiteLLM's model_prices_and_context_window.json. Give - to read standard input."`
 	Replace     bool   `help:"Remove imported models that are not in the file, and report how many lose their price."`
-	EffectiveAt moment `help:"Apply the prices to events from this time on. Default: now." placeholder:"TIME"`
+	EffectiveAt moment `help:"Apply the prices to usage from this time on. Default: now." placeholder:"TIME"`
 	AdminFlags
 }
 
@@ -82,7 +82,7 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err = table(s, storedPricesColumns).one(stored, err); err != nil || s.Format == OutputJSON {
 			return err
 		}
-		_, err = fmt.Fprintf(s.Out, "%d removed models no longer have a price. Another %d still get a price from a different entry in the price book.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
+		_, err = fmt.Fprintf(s.Out, "Of the models that were removed, %d now have no price, and %d still get a price from another entry in the price book.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
 		return err
 	})
 }
@@ -237,7 +237,7 @@ func onlyModel(book client.PriceBook) (name string, fields map[string]any, err e
 	for name, fields := range models {
 		return name, fields, nil
 	}
-	return "", nil, message.New("The model's prices cannot be shown, because the server returned an empty response.")
+	return "", nil, message.New("The model's prices cannot be shown, because the server returned none. To see which models have prices, run bursar prices list.")
 }
 
 // priceRows lists the one model of an answer: where it stands, then its prices.

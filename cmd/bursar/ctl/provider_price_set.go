@@ -25,9 +25,9 @@ type pricesSetCmd struct {
 	Cached      string            `help:"USD for a million tokens read from a cache." placeholder:"USD"`
 	CacheWrite  string            `help:"USD for a million tokens written to a cache." placeholder:"USD"`
 	Price       map[string]string `help:"Set any other price, in USD per unit, such as output_cost_per_image=0.04; repeatable. Use the field names of LiteLLM's price map." placeholder:"KEY=USD"`
-	Fact        map[string]string `help:"A property of the model that the gateway needs to translate calls between APIs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
+	Fact        map[string]string `help:"Set a limit or feature of the model, such as max_output_tokens=8192 or supports_reasoning=true; repeatable. The gateway uses these to translate calls between APIs." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	EffectiveAt moment            `help:"Apply the prices to events from this time on. Default: now. If you omit this flag for a model that never had a price, its past events are priced too." placeholder:"TIME"`
+	EffectiveAt moment            `help:"Apply the prices to usage from this time on. By default, they apply from now on, and also to past usage if the model has never had a price." placeholder:"TIME"`
 	AdminFlags
 	changeFlags[struct{}]
 }
@@ -117,7 +117,7 @@ func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string
 			key = cmp.Or(keysOfFlags[text], text)
 		}
 		if !deleteKey(entry, key) {
-			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Name the price by its flag, as in --remove cached. For a price that was set with --price, write --remove price=output_cost_per_image, for example.", text)}
+			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Write it like --remove cached or --remove price=output_cost_per_image. To see the model's prices, run bursar prices show MODEL.", text)}
 		}
 		unschedule(entry, map[string]any{key: nil})
 	}
@@ -194,7 +194,7 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 	}
 	switch {
 	case c.AliasOf != "" && len(given)+len(c.Remove) > 0:
-		errs = append(errs, message.New("--alias-of uses all prices of the other model. Leave out the other flags."))
+		errs = append(errs, message.New("--alias-of uses all of the other model's prices, so you cannot also set or remove prices. Leave out either --alias-of or the other price flags."))
 	case c.AliasOf != "":
 		given["alias_of"] = c.AliasOf
 	case len(given)+len(c.Fact)+len(c.Remove) == 0:

@@ -16,7 +16,7 @@ import (
 
 type pricesDiscountCmd struct {
 	Name    string `arg:"" optional:"" name:"seller" help:"The vendor whose prices are discounted, such as anthropic, or some of its models, such as 'bedrock/claude-opus-*'. Omit it to list the discounts."`
-	Percent string `arg:"" optional:"" help:"Percent off, such as 12.5. 0 ends the discount."`
+	Percent string `arg:"" optional:"" help:"Discount in percent, such as 12.5. Give 0 to remove the discount."`
 	AdminFlags
 }
 
@@ -49,7 +49,7 @@ type pricesRefreshCmd struct {
 	Off    bool   `xor:"source,now,take" env:"-" help:"Stop the refresh. The prices stay as they are."`
 
 	Now      bool   `xor:"now" env:"-" help:"Refresh the prices now. If the daily refresh is off, this also turns it on, with the public price map as its source."`
-	TakeOver string `xor:"take" env:"-" help:"Refresh now, and overwrite imported prices too. 'all' overwrites every imported price, including your own. 'unknown' overwrites only prices whose origin was not recorded." placeholder:"WHICH"`
+	TakeOver string `xor:"take" env:"-" help:"Refresh now, and let this and later refreshes overwrite imported prices. Give 'all' to include the prices that you imported yourself. Give 'unknown' to include only older imports, for which Bursar did not record who imported them." placeholder:"WHICH"`
 	AdminFlags
 }
 
@@ -60,7 +60,7 @@ var refreshColumns = []column[client.PriceRefresh]{
 
 // Help is shown below the flags' summary.
 func (*pricesRefreshCmd) Help() string {
-	return "Without a flag, it shows the current setting. The first refresh starts immediately. Each refresh appears in the audit trail as prices.refresh."
+	return "Run this command without flags to see the current setting. When you turn on the daily refresh, the first refresh starts immediately. Each refresh appears in the audit trail as prices.refresh."
 }
 
 func (c *pricesRefreshCmd) Run(ctx context.Context, k *kong.Context) error {

@@ -16,7 +16,7 @@ type reconcileCmd struct {
 	Account     string   `arg:"" help:"ID of the account."`
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx. Several files are added together; - reads standard input." placeholder:"FILE"`
 
-	Provider     []string `help:"Compare the bill only with this provider's calls; repeatable. If a call's provider is unknown, the call is included when the bill lists its model. Default: all calls." env:"-" placeholder:"ID"`
+	Provider     []string `help:"Compare the bill only with calls to this provider; repeatable. Calls with no recorded provider also count if their model is on the bill. Default: all calls." env:"-" placeholder:"ID"`
 	Map          []string `help:"Map a field to a column of the bill. For example, cost=Amount reads costs from the column Amount. Fields: date, end (the end date), model, cost, currency, or a metric's ID. Not needed for OpenAI, Anthropic, OpenRouter, Azure, AWS, Google or FOCUS files." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"CSV delimiter to try first: ${enum}. If it does not fit the header row, the others are tried." enum:"comma,semicolon,tab" default:"comma"`
 	DateFormat   string   `help:"Format of the bill's dates, such as DD.MM.YYYY. Not needed for ISO 8601 dates." placeholder:"FORM"`
@@ -25,7 +25,7 @@ type reconcileCmd struct {
 	CostUnit     string   `help:"Unit of the costs in the bill: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	Timezone     string   `help:"Time zone of the dates in the provider's bill." default:"UTC" placeholder:"ZONE"`
 
-	Alias  []string `sep:"none" help:"Treat all models that match PATTERN as a single model called NAME, in both the bill and the ledger. If several patterns match a model, the first one is used." placeholder:"PATTERN=NAME"`
+	Alias  []string `sep:"none" help:"Treat all models that match PATTERN as a single model called NAME, in both the bill and the ledger. If a model matches several patterns, the first matching pattern applies." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these patterns, such as gpt-*." placeholder:"PATTERN"`
 	Where  []string `sep:"none" help:"Read only the rows of the bill in which the given column has the given value." placeholder:"COLUMN=VALUE"`
 	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`
@@ -134,7 +134,7 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 		return nil, message.New("--to must be after --from.")
 	}
 	if c.Lines < 0 || c.Lines > 0 && c.Output == outputCSV {
-		return nil, message.New("--lines cannot be negative, and cannot be combined with -o csv.")
+		return nil, message.New("--lines needs a positive number, and table or JSON output. Correct the number or -o, or leave out --lines.")
 	}
 	return rc, nil
 }
@@ -174,7 +174,7 @@ func (rc *comparison) ours(ctx context.Context) error {
 		return err
 	}
 	if _, _, ok := rc.Sheet.Span(); !ok {
-		return UsageError{message.New("The bill has no rows to compare. Check the file, and --from and --to.")}
+		return UsageError{message.New("The bill has no rows to compare. Check that the file has data, and that any --from and --to dates cover the bill's period.")}
 	}
 	if err := rc.Sheet.AddLedger(ctx, remoteLedger{rc}, accountZone(account)); err != nil {
 		return err

@@ -22,9 +22,9 @@ type costReportCmd struct {
 	Run     costReportRunCmd     `cmd:"" help:"Reconcile now and show the result. Exits with code 1 if the ledger and the report differ on any day, or if the run fails."`
 	Show    costReportShowCmd    `cmd:"" help:"Show a reconciliation run by day and model."`
 	History costReportHistoryCmd `cmd:"" help:"List the last 30 runs."`
-	Delete  costReportDeleteCmd  `cmd:"" help:"Delete a cost report with its admin key and runs."`
+	Delete  costReportDeleteCmd  `cmd:"" help:"Delete a cost report, along with its stored admin key and its run history."`
 
-	Import billImportCmd `cmd:"" help:"Import a vendor's bill into the ledger, by person and team: ChatGPT, Claude, Cursor, Copilot or any other."`
+	Import billImportCmd `cmd:"" help:"Import a bill from ChatGPT, Claude, Cursor, Copilot or any other vendor. Its costs are recorded in the ledger by person and team."`
 	Booked billListCmd   `cmd:"" help:"List imported bills, and the last day that each covers."`
 	Clear  billClearCmd  `cmd:"" help:"Reverse the imported costs of a vendor's bill for a range of days."`
 }
@@ -49,9 +49,9 @@ type costReportSetCmd struct {
 	Name         costReportName `embed:""`
 	Kind         string         `needed:"" enum:",openai,anthropic" default:"" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
 	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit this flag to keep the stored key." placeholder:"FILE"`
-	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
-	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. Default: the provider that has the same ID as the report, unless you give --models." placeholder:"ID"`
-	Models       []string       `help:"Also compare calls to these models that did not go through a gateway, but were reported to Bursar directly. Example: gpt-*." placeholder:"PATTERN"`
+	BaseURL      string         `name:"base-url" help:"Base URL of the provider's API. Include /v1 for OpenAI, but not for Anthropic. Default: the provider's public API." placeholder:"URL"`
+	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. If you omit both this flag and --models, the report's ID is used as the provider ID." placeholder:"ID"`
+	Models       []string       `help:"Also compare calls that were reported to Bursar without going through a gateway. Give the models to include, such as gpt-*." placeholder:"PATTERN"`
 	Tolerance    string         `help:"Allowed difference between the ledger's and the report's totals for one day, in dollars. Default: 1.00." placeholder:"USD"`
 	AdminFlags
 	changeFlags[client.CostReport]
@@ -68,7 +68,7 @@ func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type costReportListCmd struct {
-	Account string `help:"Use this account's reports. Default: the reports for the whole cluster." placeholder:"ID"`
+	Account string `help:"List this account's cost reports. Default: the reports for the providers that all accounts share." placeholder:"ID"`
 	AdminFlags
 }
 
@@ -132,7 +132,7 @@ func (c *costReportRunCmd) Run(ctx context.Context, k *kong.Context) error {
 			err = c.Name.show(ctx, s, 0)
 		}
 		if err == nil && r.Status != "matches" {
-			err = message.New("The run of cost report %s ended with the status %q.", r.ID, r.Status)
+			err = message.New("Cost report %s could not be matched with the ledger (status: %q). See the output above for details.", r.ID, r.Status)
 		}
 		return err
 	})

@@ -187,13 +187,13 @@ func finish(ctx context.Context, h *client.Holder, key client.ChildKey) string {
 	defer cancel()
 	note := ""
 	if err := h.RevokeChild(revoke, key.ID); err != nil && !errors.Is(err, client.ErrUnauthorized) {
-		note = fmt.Sprintf("\nbursar: this run's key could not be revoked, and expires at %s: %v", at(key.ExpiresAt), err)
+		note = fmt.Sprintf("\nbursar: this run's temporary API key could not be revoked, so it stays valid until %s. Cause: %v", at(key.ExpiresAt), err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, settleWait)
 	defer cancel()
 	spent, exact, err := settled(ctx, h, key.ID)
 	if spent == nil {
-		return fmt.Sprintf("the cost of this run cannot be read. You can find it in the ledger under key %s. Cause: %v%s", key.ID, err, note)
+		return fmt.Sprintf("the cost of this run could not be retrieved. To see what its calls cost, run bursar ledger list ACCOUNT --key %s. Cause: %v%s", key.ID, err, note)
 	}
 	text := dollars(*spent.Used)
 	if spent.Limit != nil {

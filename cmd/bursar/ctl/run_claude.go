@@ -41,7 +41,7 @@ func cutClaudeSettings(command []string) (rest []string, settings map[string]any
 		if !isSettings {
 			rest = append(rest, argument)
 		} else if settings, err = readClaudeSettings(value); err != nil {
-			return nil, nil, message.New("The --settings of claude must be a JSON object, or a file that has one: %w", err)
+			return nil, nil, message.New("Claude Code's --settings could not be read. Pass a JSON object, or the path of a file that contains one. Cause: %w", err)
 		}
 	}
 	return slices.Concat(rest, command), settings, nil

@@ -116,7 +116,7 @@ func checkMCPServers(servers []string, program string) error {
 		return message.New("--mcp %q is not the ID of an MCP server. To see the IDs, run bursar mcp-server list.", servers[i])
 	}
 	if len(servers) > 0 && !slices.Contains([]string{"claude", "codex", "opencode"}, programName(program)) {
-		return message.New("--mcp works only with claude, codex and opencode. Configure %s to call $BURSAR_GATEWAY_URL/mcp/%s with the bearer token $%s.", visible(programName(program)), servers[0], envKey)
+		return message.New("--mcp works only with claude, codex and opencode. Leave out --mcp, and configure %s yourself: the MCP server's URL is $BURSAR_GATEWAY_URL/mcp/%s, and the bearer token is $%s.", visible(programName(program)), servers[0], envKey)
 	}
 	return nil
 }

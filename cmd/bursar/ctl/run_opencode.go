@@ -51,7 +51,7 @@ var (
 func opencodeModels(ctx context.Context, to runTarget, warnings io.Writer) map[string][]string {
 	apis, err := fetchModelAPIs(ctx, to)
 	if err != nil {
-		fmt.Fprintf(warnings, "bursar: warning: opencode may offer models that this key cannot use: %v\n", err)
+		fmt.Fprintf(warnings, "bursar: warning: the list of allowed models could not be loaded, so opencode may offer models that you cannot use. Cause: %v\n", err)
 		return nil
 	}
 	models, omitted := map[string][]string{}, 0
@@ -65,10 +65,10 @@ func opencodeModels(ctx context.Context, to runTarget, warnings io.Writer) map[s
 		}
 	}
 	if omitted > 0 {
-		fmt.Fprintf(warnings, "bursar: warning: opencode is given at most %d models per provider, so %d are left out\n", maxOpencodeModels, omitted)
+		fmt.Fprintf(warnings, "bursar: warning: opencode will show only the first %d models of each provider (%d left out)\n", maxOpencodeModels, omitted)
 	}
 	if len(models) == 0 {
-		fmt.Fprintln(warnings, "bursar: warning: this key may not use any of the providers' models. Ask an administrator for access to a model.")
+		fmt.Fprintln(warnings, "bursar: warning: your API key has no access to a model that opencode can use. Ask an administrator for access to one.")
 	}
 	return models
 }

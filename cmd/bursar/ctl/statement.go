@@ -28,7 +28,7 @@ type statementCmd struct {
 	List     statementListCmd     `cmd:"" help:"List an account's finalized statements, latest first."`
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
 	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
-	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month's statement. It never changes again; later events go into the next statement."`
+	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month's statement, so that it can no longer change. Usage that is reported late goes on the next statement."`
 	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings, such as seller and buyer details, invoice numbers, currency, markups and tax."`
 	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the name and address that an organization is billed under in statements."`
 }
@@ -54,7 +54,7 @@ func (c *statementListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // documentFlags choose the format of a statement and where to write it.
 type documentFlags struct {
-	Format string   `help:"Output format: table, json, csv, html, pdf or focus." enum:"table,json,csv,html,pdf,focus" default:"table"`
+	Format string   `help:"Output format: table, json, csv, html, pdf or focus (the FinOps FOCUS format)." enum:"table,json,csv,html,pdf,focus" default:"table"`
 	Out    string   `short:"o" help:"File to write; standard output if omitted." placeholder:"FILE"`
 	Force  bool     `env:"-" help:"Overwrite the file if it exists."`
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -161,7 +161,7 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	if err := printPayable(w, s); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\nBased on %d ledger lines, up to line %d. Checksum of these lines (SHA-256): %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
+	_, err := fmt.Fprintf(w, "\nLedger records in this statement: %[1]d. For audits, their SHA-256 checksum is %[3]s\n%[4]s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
 	return err
 }
 
@@ -225,7 +225,7 @@ func printPayable(w io.Writer, s *client.Statement) error {
 type statementShowCmd struct {
 	Account   string `arg:"" help:"ID of the account."`
 	Statement string `arg:"" help:"The month, such as 2026-10."`
-	Entity    string `help:"Show only the part of the statement for this entity, such as an org. Default: every part that you may read." placeholder:"ENTITY" env:"-"`
+	Entity    string `help:"Show only the charges of this organization or other entity. Default: all charges that you have permission to see." placeholder:"ENTITY" env:"-"`
 	documentFlags
 }
 
@@ -275,7 +275,7 @@ func (s *Conn) savedLayout(ctx context.Context, account string, part client.Stat
 type statementPreviewCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
-	From    moment `help:"Preview from this time on, instead of a month." placeholder:"TIME"`
+	From    moment `help:"Start time of a custom period to preview. Use this instead of giving a month." placeholder:"TIME"`
 	To      moment `help:"With --from: preview up to this time, exclusive." placeholder:"TIME"`
 	Entity  string `help:"Preview only the part of the statement that is charged to this entity, such as an organization or a project." placeholder:"ENTITY"`
 	layoutFlags
@@ -342,7 +342,7 @@ func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type statementSettingsCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
-	File    string   `arg:"" optional:"" help:"YAML or JSON file with the settings to change, in the format that this command prints; - reads standard input. If omitted, the settings are shown." placeholder:"FILE"`
+	File    string   `arg:"" optional:"" help:"YAML or JSON file with the settings to change, or - for standard input. Omit the file to print the current settings in the same format." placeholder:"FILE"`
 	Admin   []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	TokenFlags
 	changeFlags[client.InvoiceSettings]
@@ -355,7 +355,7 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	var settings client.InvoiceSettings
 	var named []string
 	if c.File == "" && replaces(k) {
-		return UsageError{message.New("--replace replaces all settings with those in a file. Name the file, or leave out --replace.")}
+		return UsageError{message.New("You gave --replace without a settings file. Name the file that has the new settings, or leave out --replace.")}
 	}
 	if c.File != "" {
 		var err error

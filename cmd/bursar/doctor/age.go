@@ -32,7 +32,7 @@ func checkPriceAge(c Check, layers client.PriceLayers) {
 	builtin, imported := layers.Builtin, layers.Imported
 	switch {
 	case imported != nil && layers.RefreshURL != "":
-		c.age("The refreshed prices", imported.CreatedAt, maxPriceAge, "Run `bursar prices refresh --now`, and read the leader's log.")
+		c.age("The refreshed prices", imported.CreatedAt, maxPriceAge, "Run `bursar prices refresh --now`. If the prices are still old afterward, look for the cause in the leader node's log.")
 	case builtin != nil && builtin.PublishedAt != nil:
 		c.age("The built-in prices", *builtin.PublishedAt, maxPriceAge, fix)
 	case builtin == nil && imported != nil:
@@ -45,7 +45,7 @@ func checkZoneAge(c Check, zones *client.TimeZones) {
 		c.Skip("The node does not report the version of its time zone rules.", "")
 		return
 	}
-	c.age("The time zone rules (version "+zones.Release+")", zones.PublishedAt, maxZoneAge, "Upgrade Bursar. If a country has changed its clocks since that date, budgets in its time zone reset at the wrong hour.")
+	c.age("The time zone rules (version "+zones.Release+")", zones.PublishedAt, maxZoneAge, "Upgrade Bursar to get newer time zone rules. With outdated rules, budgets can reset at the wrong hour.")
 }
 
 // checkTokenExpiries names the access tokens that the alert token.expiring does. It says nothing if there are none.

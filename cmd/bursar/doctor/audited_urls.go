@@ -45,7 +45,7 @@ func checkAuditedURLs(ctx context.Context, r *Report, admin *client.Admin, accou
 			}
 			if len(exposed) > 0 {
 				what := strings.TrimSpace(change.Noun(kind) + " " + strings.Join(exposed, ", "))
-				c.Warn(fmt.Sprintf("Old audit entries show the full URL that %s still uses.", what),
+				c.Warn(fmt.Sprintf("The full URL of %s is visible in old audit log entries, and that URL is still in use.", what),
 					"If the URL contains a secret token, get a new token from the service, and save the new URL.")
 			}
 		}

@@ -41,7 +41,7 @@ func checkBillingDays(ctx context.Context, c Check, admin *client.Admin, account
 		}
 		named++
 		if named > maxOffDayNamed {
-			c.Warn("This list is incomplete. More monthly budgets do not reset on their customer's billing day.", "Fix the budgets listed above, and run `bursar doctor` again.")
+			c.Warn("There are more monthly budgets that do not reset on their customer's billing day, but too many to list.", "Fix the budgets listed above, and run `bursar doctor` again.")
 			return
 		}
 		c.Warn(fmt.Sprintf("The monthly budget %s (%s) of %s resets on the 1st, although %s is billed on a different day.",
@@ -83,7 +83,7 @@ func alignment(account string, b *client.Balance) string {
 	remove := fmt.Sprintf("To make the budget reset on the billing day, run `%s`", input.Command("budget delete %s %s", account, b.Assignment))
 	switch {
 	case b.Default != "" || b.Policy != "":
-		return remove + ". The budget comes from a default budget or a policy, so it is recreated automatically. Its usage is kept."
+		return remove + ". Bursar then recreates the budget automatically, and keeps its usage so far."
 	case b.Subject != "" || len(b.Scope)+len(b.Models) > 0:
 		return remove + " on that day. Then create the budget again."
 	}

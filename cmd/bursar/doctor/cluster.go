@@ -76,7 +76,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			}
 			return r
 		}
-		r.Check("quorum", "").Fail("Up-to-date data cannot be read from the cluster: "+err.Error(), "Run `bursar doctor` again. A majority of the nodes may just have become unreachable.")
+		r.Check("quorum", "").Fail("Up-to-date data cannot be read from the cluster: "+err.Error(), "Run `bursar doctor` again to see which nodes are up. A majority of them may have become unreachable during this check.")
 	}
 	r.Check("quorum", "").Skip("The gateway, providers, prices and backups cannot be checked until a majority of the nodes is up.", "")
 	return r
@@ -110,7 +110,7 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 // checkRestore reports a drill, and what a restore has left to do.
 func checkRestore(r *Report, cluster client.Cluster) {
 	if cluster.Drill {
-		r.Check("drill", "").Warn("This cluster is a restore drill: it does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send real traffic to this cluster. For production, restore without --drill.")
+		r.Check("drill", "").Warn("This cluster was restored with --drill, as a test. It does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send real traffic to this cluster. For production, restore without --drill.")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
 		r.Check("secrets", "").Fail(fmt.Sprintf("Restoring the cluster from a backup discarded %s, such as %s.", count(len(left), "secret"), left[0]), "Run `bursar cluster status` to list them, and enter each one again.")
@@ -120,7 +120,7 @@ func checkRestore(r *Report, cluster client.Cluster) {
 			"Resend the usage events that are newer than the backup, then run `bursar cluster resume-periods`.")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
-		r.Check("retention", "").Warn(fmt.Sprintf("A restore has paused retention for %s, such as %s.", count(len(paused), "account"), paused[0]), "Run `bursar retention set` for each account that `bursar cluster status` lists.")
+		r.Check("retention", "").Warn(fmt.Sprintf("Since the restore from a backup, old usage records are no longer deleted automatically in %s, such as %s.", count(len(paused), "account"), paused[0]), "Run `bursar cluster status` to list the affected accounts. To resume deletion, run `bursar retention set` for each one.")
 	}
 }
 
@@ -135,7 +135,7 @@ func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
 		c.Warn("The nodes run different releases: "+strings.Join(versions, " and ")+".", fix)
 	case ahead >= 0:
 		m := cluster.Members[ahead]
-		c.Warn(fmt.Sprintf("An upgrade is unfinished. The cluster is at version %d, but %s already supports version %d.", cluster.Version, m.ID, *m.Version), fix)
+		c.Warn(fmt.Sprintf("An upgrade is unfinished. Node %[2]s has been upgraded, but the cluster as a whole has not switched to the new version yet.", cluster.Version, m.ID, *m.Version), fix)
 	case len(versions) == 1:
 		c.OK("The nodes run " + versions[0] + ".")
 	default:
@@ -178,7 +178,7 @@ func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
 		case told && good == 0:
 			c.Fail("This node's clock disagrees with the other nodes' clocks.", fix)
 		case n.clockAhead.Abs() > client.MaxClockOffset: // the only sign if all nodes are wrong alike
-			c.Warn(fmt.Sprintf("This node's clock differs from this machine's by %v.", n.clockAhead.Abs().Round(time.Second)), fix)
+			c.Warn(fmt.Sprintf("This node's clock differs by %v from the clock of the machine where you ran `bursar doctor`.", n.clockAhead.Abs().Round(time.Second)), fix)
 		}
 	}
 	if len(r.Findings) == before {
@@ -197,7 +197,7 @@ func checkDistance(c Check, nodes []*nodeState) {
 			}
 		}
 	}
-	message := fmt.Sprintf("The longest round trip is %.1f ms, from %s to %s.", longest.Seconds()*1000, from, to)
+	message := fmt.Sprintf("The slowest network round trip between nodes takes %.1f ms, from %s to %s.", longest.Seconds()*1000, from, to)
 	if longest > enforcer.MaxRoundTrip {
 		c.Warn(message, fmt.Sprintf("Keep the round trip between nodes below %v. Otherwise calls near a budget's limit may fail with status 503.", enforcer.MaxRoundTrip))
 	} else if longest > 0 {

@@ -42,7 +42,7 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			c.Warn(fmt.Sprintf("The account has %s in all.", count(len(twins), "duplicate budget")), "Fix the budgets listed above, and run `bursar doctor` again.")
 		}
 		if !complete {
-			c.Skip(fmt.Sprintf("Only the first %d budgets are checked for duplicates and forfeited credits.", maxBudgetsChecked), "")
+			c.Skip(fmt.Sprintf("This account has too many budgets to check them all. Only the first %d were checked for duplicates and lost credits.", maxBudgetsChecked), "")
 		}
 	}
 }
@@ -113,11 +113,11 @@ func (x twin) String() string {
 
 func (x twin) fix(account string) string {
 	if x.other.Default == "" {
-		return fmt.Sprintf("If the duplicate budget has credits, void them and grant them to the other budget. Then delete the duplicate with `%s`.", input.Command("budget delete %s %s", account, x.other.Assignment))
+		return fmt.Sprintf("If the duplicate budget has credits too, void them there and grant the same amount to the budget that you are keeping. Then delete the duplicate with `%s`.", input.Command("budget delete %s %s", account, x.other.Assignment))
 	}
 	if x.credited.Entity != x.other.Entity {
 		return fmt.Sprintf("Run `%s`.", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("The duplicate comes from the default budget %s. Edit that default budget so that its lifetime limit uses the time zone %s. Or keep the duplicate instead: void the credits, grant them to the duplicate, and delete budget %s.",
+	return fmt.Sprintf("Edit the default budget %[1]s, which created the duplicate: set the time zone of its lifetime limit to %[2]s.",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)
 }

@@ -44,7 +44,7 @@ func checkForfeited(ctx context.Context, c Check, admin *client.Admin, account s
 			continue
 		}
 		if named++; named > maxForfeitsNamed {
-			c.Warn("This list is incomplete. More budgets had credits deducted when a node was lost.", "Return the credits listed above, and run `bursar doctor` again.")
+			c.Warn("There are more budgets that lost credits when a node failed, but too many to list.", "Return the credits listed above, and run `bursar doctor` again.")
 			return
 		}
 		amount := ctl.AmountArgument(owed.amount, decimals[b.Capability])
@@ -55,7 +55,7 @@ func checkForfeited(ctx context.Context, c Check, admin *client.Admin, account s
 			values = append(values, owed.until.UTC().Format(time.RFC3339))
 		}
 		command := input.Command(pattern, values...)
-		c.Warn(fmt.Sprintf("When a node was lost, %s %s were deducted from the balance of %s. No usage was recorded for that amount.", amount, b.Capability, cmp.Or(b.Subject, b.Entity)),
+		c.Warn(fmt.Sprintf("%[3]s was charged %[1]s %[2]s when a node failed, although no usage was recorded for that amount.", amount, b.Capability, cmp.Or(b.Subject, b.Entity)),
 			"Return the credits with `"+command+"`.")
 	}
 }

@@ -22,7 +22,7 @@ func checkGroups(ctx context.Context, r *Report, admin *client.Admin, accounts [
 			if !slices.ContainsFunc(d.Groups, matches) {
 				r.Check("groups", account).Warn(
 					fmt.Sprintf("The group %q is mapped to the role %s in %s, but the SCIM directory has no such group. Nobody gets the role from this mapping.", role.Group, role.Role, role.Entity),
-					"Have the directory send that group, or map the role to a group that `bursar scim show` lists.")
+					"Set your identity provider to sync that group to Bursar. Or map the role to one of the groups that `bursar scim show` lists.")
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, acco
 			c.unread(err)
 		}
 		if keys := effective.RestrictedByTeam; len(keys) > 0 {
-			const format = "These keys are outside their owner's team, but can use only the models and providers that the team allows: %s."
+			const format = "These keys are limited to the models and providers that their owner's team allows, even though the keys do not belong to that team: %s."
 			r.Check("keys", id).OK(fmt.Sprintf(format, strings.Join(keys, ", ")))
 		}
 	}

@@ -16,12 +16,12 @@ const (
 )
 
 // The units in deploy/ give the process copies of its files, which systemd makes at the start.
-const reloaded = "Bursar reloads the files automatically. A restart is needed only if systemd passes them with LoadCredential, as Bursar's own units do."
+const reloaded = "If you use Bursar's systemd units, or your own with LoadCredential, restart Bursar afterward. Otherwise, Bursar loads the new files automatically."
 
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{
 	"peer":    "Run `bursar certs --dir DIR --force NODE --days 3650`, and copy the files to the node. " + reloaded,
-	"peer_ca": "Create a new certificate authority and certificates with `bursar certs`. First add the new authority to every node's --tls-ca. Only then give the nodes their new certificates.",
+	"peer_ca": "Create a new certificate authority and node certificates by running `bursar certs` with a new --dir. Add the new authority to every node's --tls-ca before you install any of the new certificates.",
 	"https":   "Replace the files that --https-cert and --https-key point to. " + reloaded,
 }
 
@@ -43,9 +43,9 @@ func (r *Report) Certificate(subject, use string, end time.Time) {
 
 // Disk judges the free space of a data directory.
 func (r *Report) Disk(subject string, freeBytes uint64) {
-	const fix = "Enlarge the volume that holds --data-dir. Or use `bursar retention set` to delete old ledger lines whose statements are finalized."
+	const fix = "Enlarge the volume that holds --data-dir. Or use `bursar retention set` to keep usage records for fewer days. Records are deleted only after their statement is finalized."
 	c := r.Check("disk", subject)
-	switch message := fmt.Sprintf("The data directory has only %d MiB free. A node stops serving below %d MiB.", freeBytes>>20, node.DiskFreeMin>>20); {
+	switch message := fmt.Sprintf("The data directory has only %d MiB free. The node stops serving requests when less than %d MiB is free.", freeBytes>>20, node.DiskFreeMin>>20); {
 	case freeBytes < node.DiskFreeBack:
 		c.Fail(message, fix)
 	case freeBytes < diskLowBytes:

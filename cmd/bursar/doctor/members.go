@@ -32,7 +32,7 @@ func checkOneCluster(c Check, nodes []*nodeState) {
 		groups = append(groups, fmt.Sprintf("%s has %s", id, strings.Join(names, ", ")))
 	}
 	c.Fail("The nodes belong to different clusters: "+strings.Join(groups, "; ")+".",
-		"Stop the node that has created an empty cluster, and empty its data directory. In its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses. Then start it again.")
+		"Find the node that started a new, empty cluster. Stop that node, and clear its data directory. In its configuration, set `bootstrap-expect` to 0, and set `join` to the other nodes' gossip addresses. Then start the node again.")
 }
 
 // replaces reports whether every node that was asked replaces dead nodes.
@@ -50,8 +50,8 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 	for _, m := range state.Members {
 		answers := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID })
 		if missing := entriesMissing(state, m, answers); missing > 0 {
-			r.Check("nodes", m.ID).Warn(fmt.Sprintf("The node is running, but is %d log entries behind.", missing),
-				"Let the node catch up. If that number does not fall, check that the node can reach the leader, and that its network and disk are fast enough.")
+			r.Check("nodes", m.ID).Warn(fmt.Sprintf("The node is running, but is %d updates behind the rest of the cluster.", missing),
+				"Wait for the node to catch up. If it stays this far behind, check that it can reach the leader node, and that its network and disk are fast enough.")
 		} else {
 			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
 		}
@@ -105,7 +105,7 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Status == "dead" && !m.Voter:
 		c.Fail("The node is down, and is not a voting member of the cluster.", fmt.Sprintf("Start the node again, or run `%s`.", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "dead" && replaces:
-		c.Fail("The node is down.", "Start the node again. If its disk is lost, start a new node with an empty data directory. The new node replaces the old one.")
+		c.Fail("The node is down.", "Start the node again. If its disk is lost, start a new node with an empty data directory, and the cluster will replace the old node automatically.")
 	case m.Status == "dead":
 		c.Fail("The node is down.", fmt.Sprintf("Start the node again. If its disk is lost, run `%s`, and start a node with an empty data directory.", input.Command("cluster remove %s", m.ID)))
 	case m.Status == "drained":
@@ -113,9 +113,9 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case m.Removing:
 		c.OK("The node will be removed once its calls in progress have ended.")
 	case m.Status == "live" && !m.Voter:
-		c.Warn("The node is not a voting member of the cluster yet.", "Let the node catch up. If another node is down, start, replace or remove that node.")
+		c.Warn("The node is not a voting member of the cluster yet.", "Wait for this node to catch up with the cluster. If a different node is down, restart that one, or replace or remove it.")
 	case len(m.InDoubt) > 0 && replaces:
-		c.OK("The removed node had reserved part of some budgets. Those amounts will be released.")
+		c.OK("This node was removed while it had part of some budgets reserved. Bursar will release the reserved amounts automatically.")
 	case len(m.InDoubtLasting) > 0:
 		c.Warn("The removed node had reserved credits, or part of a budget that never resets. Those amounts cannot be spent.", setReplaceAfter+", which releases those amounts.")
 	case len(m.InDoubt) > 0:
@@ -127,7 +127,7 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 func checkLosses(r *Report, lost []client.LostNode) {
 	for _, l := range lost {
 		r.Check("nodes", l.Node).Warn("The node was lost, and "+fsm.Loss{From: l.From, To: l.To}.Gap()+".",
-			"If the node's disk still exists, start the node once so that it delivers those calls. Otherwise compare that day with your providers' bills. This warning ends after three days.")
+			"If you still have the node's disk, start the node once to recover the missing calls. Otherwise, compare that day's spend in Bursar with your providers' bills. This warning clears after three days.")
 	}
 }
 
@@ -157,7 +157,7 @@ func checkHealing(r *Report, nodes []*nodeState) {
 			manual = append(manual, n.name())
 		}
 		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
-			r.Check("bootstrap", n.name()).Warn("If this node loses its disk, it may create a new cluster instead of rejoining this one. It rejoins only if another node contacts it within 5 seconds of starting.",
+			r.Check("bootstrap", n.name()).Warn("If this node loses its disk, it may create a new cluster instead of rejoining the existing one.",
 				"In its configuration, set bootstrap-expect: 0, and set join to the other nodes' gossip addresses.")
 		}
 	}
@@ -182,7 +182,7 @@ func checkDiskSpeed(r *Report, state client.Cluster, nodes []*nodeState) {
 	for _, name := range slices.Sorted(maps.Keys(writes)) {
 		if write := writes[name]; write >= cluster.SlowWrite {
 			r.Check("disk", name).Warn(fmt.Sprintf("The disk is slow: a durable write takes %v.", write.Round(time.Millisecond)),
-				"Check the disk of --data-dir for faults, throttling and other load, and check that the node has enough CPU. Or replace the node.")
+				"Check whether the disk that holds --data-dir is faulty, throttled or busy with other work. Also check that the node has enough CPU. If the disk stays slow, replace the node.")
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (p page) isStopping() bool {
 // failForeign reports a page that did not come from Bursar.
 func (p page) failForeign(c Check, fix string) {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](p.err); untrusted {
-		fix = "Serve a valid certificate for this name, or pass its certificate authority with --ca-file."
+		fix = "Install a certificate that is valid for this host name. If you use a private certificate authority, give that authority's certificate with --ca-file."
 	}
 	if p.err != nil {
 		c.Fail("This address does not respond: "+p.err.Error(), fix)
@@ -156,7 +156,7 @@ func (n *nodeState) check(r *Report) bool {
 		n.readyz.failForeign(c, "Start the node, or set --admin to the node's --admin-addr. Begin the address with https:// if the node has --https-cert.")
 		return false
 	case n.readyz.Header.Get(client.HeaderTime) != "":
-		c.Fail("This address is a node's data plane, not its admin port.", "Set --admin to the node's --admin-addr, which has port 7080 by default.")
+		c.Fail("This address is the node's port for applications (--http-addr), not its admin port.", "Set --admin to the node's --admin-addr, which has port 7080 by default.")
 		return false
 	case n.readyz.isStopping():
 		c.Warn("The node is shutting down, and will stop once its calls in progress have ended.", "Wait until the node has stopped, and start it again unless it is being removed.")
@@ -167,7 +167,7 @@ func (n *nodeState) check(r *Report) bool {
 	}
 	if n.id() == "" {
 		r.Check("metrics", n.name()).Skip("The node's certificates, disk and master key are not checked, because its /metrics does not report them.",
-			"Set --admin to the node's own address. If the node is starting, wait. If it runs an earlier release, upgrade it.")
+			"Check that --admin points directly at the node, that the node has finished starting, and that it does not run an older release of Bursar.")
 		return true
 	}
 	for _, m := range n.metrics["bursar_certificate_expiry_timestamp_seconds"].GetMetric() {

@@ -34,7 +34,7 @@ func checkLateChanges(ctx context.Context, c Check, admin *client.Admin, account
 				}
 				if named[model] {
 					c.Warn(fmt.Sprintf("Calls to the model %q in account %s were charged at an old price. Bursar learned of the new price only after those calls.", model, account),
-						"Run `"+repriceCommand(account, model, change)+"`, which also corrects budgets and credits. Add --dry-run to see the amounts first.")
+						"Run `"+repriceCommand(account, model, change)+"` to correct the cost of those calls, along with the affected budgets and credits. Add --dry-run to see the amounts first.")
 				}
 			}
 		}
@@ -131,7 +131,7 @@ func checkMarkedLines(ctx context.Context, c Check, admin *client.Admin, account
 			if differs {
 				command := input.Command("ledger reprice %s --model %s", account, sum.Model)
 				c.Warn(fmt.Sprintf("Calls to the model %q in account %s were charged without a fee, premium or discount that applies to them.", sum.Model, account),
-					"Run `"+command+"`, which also corrects budgets and credits. Add --dry-run to see the amounts first.")
+					"Run `"+command+"` to correct the cost of those calls, along with the affected budgets and credits. Add --dry-run to see the amounts first.")
 			}
 		}
 	}

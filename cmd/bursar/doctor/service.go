@@ -66,14 +66,14 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 			for _, alias := range p.AliasesWithoutSpare {
 				fix := "Give a second provider the same alias."
 				if alias.Command != "" {
-					fix = "If the alias's prompts may be sent to this second provider, run `" + alias.Command + "`."
+					fix = "If the other provider is allowed to receive these prompts, turn on failover with `" + alias.Command + "`."
 				}
 				c.Warn(alias.Detail, fix)
 			}
 		}
 	}
 	if len(r.Findings) == before {
-		r.Check("providers", "").Skip("No provider is stored in the cluster. Providers that are set in a gateway's file or environment are not tested.",
+		r.Check("providers", "").Skip("No provider was tested, because none is stored in the cluster. This check does not cover providers that are set in a gateway's file or environment.",
 			"Add a provider with `bursar provider set`, or test an account's own providers with --account.")
 	}
 }
@@ -108,7 +108,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	checkMarkedLines(ctx, c, admin, accounts)
 	if layers.UnknownImports > 0 {
 		c.Warn("The daily refresh does not update "+count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown.",
-			"If you have contract prices for some of these models, import those prices again. Then run `bursar prices refresh --take-over unknown`, so that the daily refresh updates the others.")
+			"First import any contract prices for these models again, so that they are not overwritten. Then run `bursar prices refresh --take-over unknown` to include the remaining models in the daily refresh.")
 	}
 	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
 		return admin.Uncertain(ctx, "", time.Now().Add(-day))

@@ -27,7 +27,7 @@ func checkSinks(ctx context.Context, r *Report, admin *client.Admin, accounts []
 			case h.Status != "ok":
 				c.Warn("The log export is failing ("+h.LastError+"). "+dropped, "Check the receiver, and the log export's URL and headers.")
 			case h.Dropped > 0:
-				c.Warn(dropped, "If the receiver was down, you can find the dropped calls in the ledger. If the receiver is slow, lower the sample rate.")
+				c.Warn(dropped, "Check whether the export's destination was down or slow. If it is too slow, export fewer calls by lowering the log export's --sample. The calls themselves are still recorded in the ledger.")
 			}
 		}
 	}

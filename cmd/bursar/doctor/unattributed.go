@@ -74,6 +74,6 @@ func findUnknownCalls(ctx context.Context, admin *client.Admin, account string) 
 }
 
 func (u unknownCalls) String() string {
-	const format = "At least %s in the last %d days named only IDs that do not exist in the account, such as %s. As a result, no customer or team was charged."
+	const format = "At least %s in the last %d days could not be charged to any customer or team. None of the IDs that were sent, such as %s, exist in this account."
 	return fmt.Sprintf(format, count(u.calls, "call"), unattributedDays, strings.Join(u.names, ", "))
 }

@@ -17,7 +17,7 @@ func (c Check) NoPublicURL() {
 
 // NoGatewayURL adds the finding for a gateway that listens on all addresses and has no --gateway-url.
 func (c Check) NoGatewayURL() {
-	c.Warn("No gateway URL is set, so the console shows members the gateway's listening address. Members cannot connect to that address.", "Give every node the gateway's public address as --gateway-url.")
+	c.Warn("No gateway URL is set, so the console shows members a gateway address that they cannot connect to.", "Give every node the gateway's public address as --gateway-url.")
 }
 
 func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
@@ -67,7 +67,7 @@ func checkGatewayURL(ctx context.Context, r *Report, address string) {
 		ready.failForeign(c, fix)
 		return
 	case ready.Header.Get(client.HeaderTime) != "" || hasConsole(ctx, address):
-		c.Fail("This URL leads to another port of a node, not to a gateway.", fix)
+		c.Fail("This URL reaches a Bursar node, but not on the gateway's port.", fix)
 	case whyNot != "":
 		c.Fail("The gateway is not ready: "+whyNot, "Fix that cause. The gateway's log has details.")
 	case ready.TLS == nil && !isLoopback(address):

@@ -33,9 +33,9 @@ func checkWebhooks(ctx context.Context, r *Report, admin *client.Admin, accounts
 }
 
 func checkWebhook(ctx context.Context, c Check, admin *client.Admin, account string, channel *client.Channel) {
-	fix := fmt.Sprintf("Repair the receiver. If you invoice overage from these webhooks, list the billing periods that you missed with `%s`.", input.Command("entity periods %s --since TIME", account))
+	fix := fmt.Sprintf("Fix the endpoint that receives these webhooks. If you use them to invoice overage, find the billing periods that you missed with `%s`.", input.Command("entity periods %s --since TIME", account))
 	if at := channel.DroppedAt; at != nil && time.Since(*at) < lostWebhookAge {
-		c.Warn(fmt.Sprintf("This channel has dropped %s, the latest at %s.", count(int(channel.Dropped), "webhook"), at.Format(time.RFC3339)), fix)
+		c.Warn(fmt.Sprintf("This channel failed to deliver %s, most recently at %s.", count(int(channel.Dropped), "webhook"), at.Format(time.RFC3339)), fix)
 	}
 	ctx, cancel := context.WithTimeout(ctx, budgetsTimeout)
 	defer cancel()

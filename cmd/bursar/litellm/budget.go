@@ -67,7 +67,7 @@ func (p *planner) withTable(r *row) *row {
 			own.Models = table.AllowedModels
 		}
 	} else if r.BudgetID != "" {
-		p.problem(r.where, "This row's budget %.60q is not in the export. Add the response of /budget/list.", r.BudgetID)
+		p.problem(r.where, "This row uses the budget %.60q, which is not in the files that you gave. Save the response of LiteLLM's /budget/list to a file, and include that file in the import.", r.BudgetID)
 	}
 	return &own
 }
@@ -80,7 +80,7 @@ func (p *planner) budgets(r *row) (all []Budget) {
 			return nil
 		}
 		if b.Models = models; len(models) > fsm.MaxModels {
-			p.problem(r.where, "%s applies to a model group that has %d models, but a budget can cover at most %d.", field, len(models), fsm.MaxModels)
+			p.problem(r.where, "%s applies to a group of %d models, which is too many for one budget. Reduce the group to at most %d models, or remove this budget from the row.", field, len(models), fsm.MaxModels)
 		}
 		at := slices.IndexFunc(all, func(o Budget) bool { return Identity(o.Assignment) == Identity(b.Assignment) })
 		if at < 0 {

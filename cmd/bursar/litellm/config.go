@@ -44,7 +44,7 @@ var ownSettings = map[string][]string{
 }
 
 const (
-	useTrust  = "is left out, so callers with a JWT get status 401. Add their issuer with `bursar trust set`"
+	useTrust  = "is not imported, so calls that use a JWT will fail with status 401. To accept those calls, add the JWT issuer with `bursar trust set`"
 	usePolicy = "is left out, so its guardrails scan no calls. Add them to a policy with `bursar policy set --guardrail`"
 )
 
@@ -52,7 +52,7 @@ const (
 var advice = map[string]string{
 	"general_settings.enable_jwt_auth":   useTrust,
 	"general_settings.litellm_jwtauth":   useTrust,
-	"general_settings.store_model_in_db": "means that LiteLLM's database may have more models, guardrails and MCP servers. Only those in config.yaml are imported",
+	"general_settings.store_model_in_db": "lets LiteLLM keep models, guardrails and MCP servers in its database, but only those in config.yaml are imported. To import the others, add them to config.yaml",
 	"policies":                           usePolicy,
 }
 
@@ -80,7 +80,7 @@ func (p *planner) parseConfigs() {
 		top := &setting{where: c.name}
 		replaced, err := input.YAMLLastWins(c.text, top)
 		if err != nil {
-			p.problem(c.name, "This file is not a LiteLLM config.yaml, because the name of a setting is not text.")
+			p.problem(c.name, "This file has a setting whose name is not plain text. Check that the file is your LiteLLM config.yaml, and correct that name.")
 			continue
 		}
 		for _, line := range replaced {
@@ -150,7 +150,7 @@ func (p *planner) mergeConfig() {
 		}
 	}
 	if i := slices.IndexFunc(c.files, func(f *configFile) bool { return !merged[f] }); i >= 0 {
-		p.problem(c.files[i].name, "This file is part of an include cycle. Remove the main file from every include list.")
+		p.problem(c.files[i].name, "This file cannot be imported, because your config files include each other in a loop. Remove your main config.yaml from every include list.")
 	}
 }
 

@@ -204,7 +204,7 @@ func (e *Export) rowsOf(name string, response json.RawMessage) (rows []json.RawM
 	case fields["error"] != nil || fields["detail"] != nil:
 		e.problem(name, "This file is an error response from LiteLLM. Export it again, using LiteLLM's master key.")
 	default:
-		e.problem(name, "This file is not a list of LiteLLM's keys, teams, users, organizations, projects, customers or budgets.")
+		e.problem(name, "This file is not a list of LiteLLM's keys, teams, users, organizations, projects, customers or budgets. Export it again, or leave it out of the import.")
 	}
 	return nil
 }
@@ -238,14 +238,14 @@ func (e *Export) readRow(where string, raw json.RawMessage) {
 		return
 	}
 	if json.Unmarshal(raw, &fields) != nil || kindOf(fields) == "" {
-		e.problem(where, "This row is not a key, team, user, organization, project, customer or budget.")
+		e.problem(where, "This row is not a key, team, user, organization, project, customer or budget. Remove the row, or export the file again.")
 		return
 	}
 	k, r := kindOf(fields), new(row)
 	err := json.Unmarshal(raw, r)
 	id, name := r.identity(k)
 	if r.where = fmt.Sprintf("%s (%s %.60q)", where, k, name); k == kindKey && !isDigest(id) {
-		err = message.New("The field token must be the key's SHA-256 hash, as 64 hex digits.")
+		err = message.New("This key's \"token\" field is not a SHA-256 hash (64 hex digits). Export /key/list again with return_full_object=true.")
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		got, _, _ := strings.Cut(wrong.Value, " ")

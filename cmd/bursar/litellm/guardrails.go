@@ -139,7 +139,7 @@ func (p *planner) genericGuardrail(where string, params *setting) client.Guardra
 	case "", "fail_closed":
 	case "fail_open":
 		if !g.FailOpen {
-			p.note(Unlimited, where, "This guardrail lets calls through after any error from its service, not only when the service is unreachable.")
+			p.note(Unlimited, where, "If this guardrail's service returns any error, Bursar lets the call through. LiteLLM does so only when the service is unreachable.")
 		}
 		g.FailOpen = true
 	default:
@@ -175,7 +175,7 @@ func (p *planner) checkService(where string, faults *fsm.Faults, headers map[str
 // guardrailMode sets what a guardrail scans from LiteLLM's mode: a hook, a list of hooks, or hooks by tags.
 func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail) {
 	if mode == nil || mode.is(yaml.MappingNode) {
-		p.note(Changed, where, "This guardrail's mode is missing or depends on tags, which Bursar does not support. It scans the requests and responses of all calls instead.")
+		p.note(Changed, where, "This guardrail will scan both requests and responses, regardless of tags. To choose what it scans, set its mode to pre_call (requests) or post_call (responses).")
 		dismiss(mode)
 		g.Scan = "both"
 		return
@@ -192,7 +192,7 @@ func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail
 		default:
 			requests = requests || hook != "post_mcp_call"
 			responses = responses || hook != "pre_mcp_call" && hook != "during_mcp_call"
-			p.note(Changed, where, "Bursar cannot limit a guardrail to the mode %.40q, so this guardrail applies to all calls.", hook)
+			p.note(Changed, where, "Bursar does not support the guardrail mode %.40q, so this guardrail will scan every kind of call.", hook)
 		}
 	}
 	switch {
@@ -245,16 +245,16 @@ func (p *planner) bindGuardrails() {
 				scoped.ID = hashedID(scoped.ID)
 			}
 			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)
-			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail. The models get their own copy of this guardrail, with the ID %s.", scoped.ID)
+			p.note(Unlimited, g.where, "This guardrail applies only to the models, keys and teams that list it. Unlike in LiteLLM, callers cannot turn it on in a request. For the models, the import creates a second guardrail, %s, with the same settings.", scoped.ID)
 		default:
 			p.note(Unlimited, g.where, "This guardrail applies only to the keys and teams that list it. Unlike in LiteLLM, a request cannot turn on a guardrail.")
 		}
 	}
 	if len(p.Guardrails) > stored.MaxGuardrails {
-		p.problem(p.config.file, "This file needs %d guardrails, but an account can have at most %d.", len(p.Guardrails), stored.MaxGuardrails)
+		p.problem(p.config.file, "Importing this file would create %d guardrails, but an account can have at most %d. Remove some guardrails from the file.", len(p.Guardrails), stored.MaxGuardrails)
 	}
 	if len(ofAccount) > access.MaxGuardrails {
-		p.problem(p.config.file, "This file has %d guardrails that are set to default_on or attached to models. The import puts them all into one policy, but a policy can have at most %d.", len(ofAccount), access.MaxGuardrails)
+		p.problem(p.config.file, "This file has %d guardrails that are set to default_on or attached to models, but at most %d of these can be imported. Remove some of them from the file.", len(ofAccount), access.MaxGuardrails)
 	}
 	if len(ofAccount) > 0 {
 		p.Bound[p.Account] = p.sharedPolicy(client.Policy{Guardrails: ofAccount}, []string{"guardrails " + strings.Join(ofAccount, " and ")})
@@ -274,7 +274,7 @@ func (p *planner) guardrailsOf(r *row) (ids []string, all bool) {
 		}
 	}
 	if len(ids) > access.MaxGuardrails {
-		p.problem(r.where, "This row lists %d guardrails, but a policy can have at most %d.", len(ids), access.MaxGuardrails)
+		p.problem(r.where, "This row has %d guardrails, but can have at most %d. Remove some from its metadata.guardrails.", len(ids), access.MaxGuardrails)
 	}
 	return ids, all
 }

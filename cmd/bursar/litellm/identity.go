@@ -57,12 +57,12 @@ func (p *planner) useAzureIdentity(x *client.Provider, d *deployment) {
 // share makes a provider that signs in as the machine one of the cluster's. It reports whether the import may.
 func (p *planner) share(x *client.Provider, d *deployment) bool {
 	if p.NoSharedProviders {
-		p.leaveOut(Refused, d.item, "This deployment is left out, because it signs in with the machine's identity. Importing it would let every account in the cluster use that identity. "+
-			"Add --shared-providers to accept that, or give the deployment a credential.")
+		p.leaveOut(Refused, d.item, "This deployment is left out, because it uses the machine's own cloud credentials. To import it, give it its own credential. "+
+			"Or add --shared-providers, which lets every account in the cluster call it with the machine's credentials.")
 		return false
 	}
 	x.ID = p.Account + "-" + x.ID
-	p.note(Changed, d.where, "This deployment signs in with the gateway's workload identity, so it becomes a provider for all accounts. "+
-		"An account that has its own providers tries those first. If the gateway runs on a VM, change the provider's credential type to instance_identity.")
+	p.note(Changed, d.where, "This deployment will use the gateway's own cloud credentials, so every account in the cluster can call it. An account's own providers are tried first. "+
+		"If the gateway runs on a VM, change the imported provider's credential type from workload_identity to instance_identity.")
 	return true
 }

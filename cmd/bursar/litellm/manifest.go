@@ -30,7 +30,7 @@ func (e *Export) readManifests(name string, text []byte) bool {
 		var m manifest
 		err := d.Decode(&m)
 		if err != nil && len(objects) > 0 && !errors.Is(err, io.EOF) {
-			e.problem(name, "The Kubernetes object that follows %s %.60q in this file cannot be read.", objects[len(objects)-1].Kind, objects[len(objects)-1].Metadata.Name)
+			e.problem(name, "The Kubernetes object after the %s %.60q cannot be read. Correct that object's YAML, or remove the object from this file.", objects[len(objects)-1].Kind, objects[len(objects)-1].Metadata.Name)
 			return true
 		}
 		if err != nil {

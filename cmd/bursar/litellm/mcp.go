@@ -57,11 +57,11 @@ func (p *planner) readMCPServers() {
 		p.MCPServers, p.mcpServers = append(p.MCPServers, x), append(p.mcpServers, p.mcpAccess(x.ID, item))
 	}
 	if len(p.MCPServers) > stored.MaxMCPServers {
-		p.problem(p.config.file, "This file has %d MCP servers, but an account can have at most %d.", len(p.MCPServers), stored.MaxMCPServers)
+		p.problem(p.config.file, "This file has %d MCP servers, but an account can have at most %d. Remove some from mcp_servers.", len(p.MCPServers), stored.MaxMCPServers)
 	}
 	if len(p.MCPServers) > 0 {
-		p.note(Refused, p.config.file, "Bursar has no single /mcp for all servers. Clients must call each MCP server at /mcp/ID, and use the tool names that the server defines. "+
-			"Keys that you create outside this import may call every tool. To restrict those keys, use a policy with --allow-tool.")
+		p.note(Refused, p.config.file, "Update your MCP clients to call each server at /mcp/ID, with that server's own tool names. Bursar has no shared /mcp endpoint. "+
+			"Keys that are not part of this import can call every tool, unless you restrict them with `bursar policy set --allow-tool`.")
 	}
 }
 
@@ -273,7 +273,7 @@ func (p *planner) toolLists(key *row) *client.ToolLists {
 	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
 	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
 	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {
-		p.problem(key.where, "This key's list of MCP tools cannot be imported. The list can cover at most %d tools, and each name must have 1 to %d bytes.", access.MaxListed, access.MaxPatternBytes)
+		p.problem(key.where, "This key's list of MCP tools is too long or has an invalid name. Change the list to have at most %d tools, with names of 1 to %d bytes.", access.MaxListed, access.MaxPatternBytes)
 	}
 	return &lists
 }

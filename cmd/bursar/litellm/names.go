@@ -115,7 +115,7 @@ func (p *planner) addAliases(part, setting string) {
 		}
 		r, ok := p.routeOf(target)
 		if !ok {
-			p.note(Refused, where, "In %s, calls to the alias %.60q are refused, because no model_name matches %.60q.", setting, alias, target)
+			p.note(Refused, where, "The alias %.60[2]q in %[1]s points to %.60[3]q, which matches no model_name. Calls to this alias will be refused. Point it to a model_name in model_list.", setting, alias, target)
 		}
 		r.target, r.byMaker = target, false
 		if setting == "model_alias_map" {
@@ -135,7 +135,7 @@ func (p *planner) checkPatterns() {
 		}
 		for _, other := range slices.Sorted(maps.Keys(p.routes)) {
 			if isPattern(other) && (covers(other, prefix) || covers(prefix+"*", other)) {
-				p.problem(d.where, "Bursar does not support a * in the middle of a model_name. This deployment's calls would go to %.60q instead. Change its model_name to have a single * at the end.", other)
+				p.problem(d.where, "This deployment's model_name has a * in the middle, which Bursar does not support. Calls meant for this deployment would go to %.60q. Change the model_name to have only one *, at the end.", other)
 				break
 			}
 		}

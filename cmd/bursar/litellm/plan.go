@@ -160,10 +160,10 @@ func (p *planner) checkComplete() {
 	}
 	const customerPage = 50 // that list does not say how long it is
 	if n := len(e.rows[kindEndUser]); n > 0 && n%customerPage == 0 {
-		p.note(Unlimited, "the export", "The %d customers fill the last page exactly, so more may be missing. Check that /customer/list has no further page.", n)
+		p.note(Unlimited, "the export", "The export has exactly %d customers, so it may be missing a page. Check whether /customer/list has another page, and if so, export that page too.", n)
 	}
 	if len(e.configs) == 0 {
-		p.note(Changed, "the export", "No config.yaml was given, so no providers are imported, and lists of allowed models keep LiteLLM's names.")
+		p.note(Changed, "the export", "You gave no config.yaml, so no providers are imported, and lists of allowed models are copied as they are. To import providers, add config.yaml to the command line.")
 	}
 }
 

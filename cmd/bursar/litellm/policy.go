@@ -111,10 +111,10 @@ func (p *planner) lists(r *row) client.ModelLists {
 		lists.Block = append(lists.Block, client.AliasPrefix+name)
 	}
 	for _, name := range g.refused {
-		p.note(Refused, where, "Calls to %.60q are refused. The models list allows only some of this model's deployments or names. Bursar cannot allow part of a model. To allow the whole model, add its model_name to the models list.", name)
+		p.note(Refused, where, "Calls to %.60q will be refused, because this row allows only some of that model's deployments or names. To allow these calls, add the model's model_name to this row's \"models\" list.", name)
 	}
 	for _, name := range g.leaked {
-		p.note(Refused, where, "Calls to %.60q are refused. LiteLLM allowed them only indirectly, through an access group that contains another matching model_name. To allow these calls, add the name to the models list.", name)
+		p.note(Refused, where, "Calls to %.60q will be refused, although LiteLLM allowed them through an access group. To allow these calls, add that name to this row's \"models\" list.", name)
 	}
 	if all := slices.Concat(lists.Allow, lists.Block); len(all) > access.MaxListed || slices.ContainsFunc(all, func(m string) bool { return len(m) > access.MaxPatternBytes }) {
 		p.problem(where, "The models list is too large to import. It can cover at most %d names, each of up to %d bytes. Shorten it with patterns or access groups.", access.MaxListed, access.MaxPatternBytes)
@@ -128,7 +128,7 @@ func (p *planner) grant(where string, listed []string) grant {
 		return grant{}
 	}
 	if slices.ContainsFunc(listed, func(m string) bool { return m == "" || m != strings.TrimSpace(displayName(m)) }) {
-		p.problem(where, "Each name in the models list must have 1 to %d printable bytes.", access.MaxPatternBytes)
+		p.problem(where, "This row's \"models\" list has an invalid name. Use names of 1 to %d bytes, with no control characters and no spaces at either end.", access.MaxPatternBytes)
 		return grant{}
 	}
 	key := strings.Join(listed, "\x00")

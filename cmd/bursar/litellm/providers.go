@@ -51,7 +51,7 @@ func (p *planner) providers() {
 		_, ok := p.routeOf(d.written)
 		return !ok && !strings.Contains(d.written, "*")
 	}); i >= 0 {
-		p.note(Refused, p.config.file, "Callers must send a model_name or an alias. Unlike LiteLLM, Bursar does not accept the value of litellm_params.model, such as %.60q.", p.deployments[i].written)
+		p.note(Refused, p.config.file, "Calls that name a model by its litellm_params.model, such as %.60q, will be refused. Have callers send the model_name or an alias instead.", p.deployments[i].written)
 	}
 }
 
@@ -130,13 +130,13 @@ func (p *planner) leftOut(d *deployment) string {
 	case d.lacksCredential:
 		return "Its litellm_credential_name is not in credential_list. Copy it there from LiteLLM's database."
 	case d.forTeam:
-		return "It is for one team only, but a provider in Bursar serves the whole account."
+		return "It is restricted to one team, and importing it would open it to the whole account."
 	case strings.Contains(d.name, "*") && !isPattern(d.name) || stars > 1 || stars == 1 && !isPattern(d.name):
 		return "Bursar does not support its wildcards. Use a single * at the end of model_name, and at most one * in litellm_params.model."
 	case d.model == "":
 		return "It names no model."
 	case d.param("api_base") == nil && d.param("base_url") == nil && p.hasDefaultAddress():
-		return "It has no api_base of its own, and the default api_base in the settings is not imported."
+		return "It relies on a default api_base, which is not imported. Set api_base in this deployment's litellm_params."
 	}
 	return ""
 }
@@ -200,7 +200,7 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 func (p *planner) noteDifferences(d *deployment) {
 	for _, s := range d.item.unread() {
 		if strings.Contains(s.name, "cost_per_") || strings.HasSuffix(s.name, "_cost") {
-			p.note(Changed, d.where, "The price %.60s is left out. Bursar does not import unsupported kinds of price, or prices of a model with a wildcard. To set a model's prices, use `bursar prices set`.", s.name)
+			p.note(Changed, d.where, "The price %.60s is not imported, because either Bursar does not support that kind of price or the model's name has a *. Set the model's prices with `bursar prices set`.", s.name)
 			dismiss(s)
 		}
 	}
@@ -217,7 +217,7 @@ func (p *planner) noteDifferences(d *deployment) {
 		p.note(Refused, d.where, "Callers must omit accounts/fireworks/models/ from the model's name.")
 	}
 	if prefix := d.provider + "/"; d.name != "*" && isPattern(d.name) && (covers(d.name, prefix) || strings.HasPrefix(d.name, prefix)) {
-		p.note(Refused, d.where, "Callers must put the prefix %s before the model's name. OpenAI and Anthropic models that have a built-in price need no prefix.", prefix)
+		p.note(Refused, d.where, "To reach this deployment, callers must put %s before the model's name, except for OpenAI and Anthropic models that have a built-in price.", prefix)
 	}
 }
 
@@ -231,7 +231,7 @@ func (p *planner) noteUnpriced() {
 		switch {
 		case p.leftOut(d) != "" || d.ownPrices != "":
 		case strings.Contains(d.model, "*"):
-			p.note(Refused, d.where, "If a model of this deployment has no built-in price, its calls are refused under a hard budget. %s", fix)
+			p.note(Refused, d.where, "This deployment's wildcard may match models that have no built-in price. Calls to those models are refused under a hard budget. %s", fix)
 		case d.isSelfHosted() && d.builtinEntry() == nil:
 			p.note(Refused, d.where, "This deployment is self-hosted, so its calls are refused under a hard budget until it has a price. Give it input_cost_per_token and output_cost_per_token, which may be 0.")
 		case d.builtinEntry() == nil:

@@ -343,7 +343,7 @@ func (p *planner) jsonValue(s *setting) any {
 		if ok && n.BitLen() <= exactBits {
 			return json.Number(n.String())
 		}
-		p.note(Changed, where, "%.200s is sent as text, because it would lose digits as a number.", path)
+		p.note(Changed, where, "%.200s is too large to send as an exact number, so Bursar sends it to the guardrail as a string.", path)
 	case yamlFloat.MatchString(text):
 		if n, err := strconv.ParseFloat(digits, 64); err == nil {
 			return n

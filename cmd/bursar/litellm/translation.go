@@ -36,7 +36,7 @@ var servedModes = strings.Fields("chat responses completion embedding image_gene
 func (p *planner) readBridges(d *deployment) {
 	mode := p.text(d.info.get("mode"))
 	if mode != "" && !slices.Contains(servedModes, mode) {
-		p.note(Refused, d.where, "The gateway does not serve the mode %.40q, so calls to this deployment get status 404.", mode)
+		p.note(Refused, d.where, "This deployment's model_info.mode is %.40q, which Bursar does not support. Calls to this deployment will get status 404.", mode)
 	}
 	allToResponses := d.provider == "openai" && p.flag(p.setting("route_all_chat_openai_to_responses"), false)
 	d.toResponses = mode == "responses" || allToResponses || slices.Contains(d.prefixes, "responses/")
@@ -84,7 +84,7 @@ func (p *planner) setTranslation(x *client.Provider, d *deployment, r route, gro
 	switch {
 	case x.Kind == gateway.KindVertex && x.Project == "":
 		x.Translate = false
-		p.note(Refused, d.where, "Callers must use this provider's own API. To translate calls from other APIs, set vertex_project.")
+		p.note(Refused, d.where, "This deployment has no vertex_project, so it accepts only calls in Vertex AI's own format. To accept other formats, such as OpenAI's, set vertex_project.")
 	case x.Kind == gateway.KindGemini: // it takes Chat Completions as they are, and so keeps its share of them
 		x.Translate = !slices.ContainsFunc(group, func(o *deployment) bool { return o.dialect() == gateway.KindOpenAI })
 	case d.provider == "perplexity" && slices.Contains(x.APIs, gateway.APIResponses):

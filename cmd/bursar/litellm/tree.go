@@ -87,8 +87,8 @@ func (p *planner) noteUnused(r *row) {
 	_, imported := p.guardrailsOf(r)
 	losesGuardrail := slices.Contains(r.unused, "metadata.guardrails") && !imported
 	if !p.NoProviders && (losesGuardrail || slices.Contains(r.unused, "policies")) {
-		p.problem(r.where, "This row has a guardrail that cannot be imported, so calls would pass unscanned. "+
-			"In metadata.guardrails, list only guardrails that can be imported from config.yaml. If the row has a policies field, remove it.")
+		p.problem(r.where, "This row uses a guardrail that cannot be imported, so calls would pass unscanned. "+
+			"Remove that guardrail from the row's metadata.guardrails. If the row has a \"policies\" field, remove that field.")
 	}
 	if unused := slices.DeleteFunc(slices.Clone(r.unused), func(name string) bool { return imported && name == "metadata.guardrails" }); len(unused) > 0 {
 		p.note(consequenceOf(unused...), r.where, "Bursar has no counterpart for %s.", printable(strings.Join(unused, ", ")))
@@ -127,7 +127,7 @@ func (p *planner) group(from string, k kind, id string) *node {
 	}
 	r := p.export.rows[k][id]
 	if r == nil {
-		p.problem(from, "This row belongs to %s %.60q, which is not in the export. Add the response of /%s/list.", k, id, strings.Replace(string(k), "org", "organization", 1))
+		p.problem(from, "This row belongs to %s %.60q, which is not in the export. Export /%s/list from LiteLLM, and add that file to the import.", k, id, strings.Replace(string(k), "org", "organization", 1))
 		return nil
 	}
 	var parent *node
@@ -167,7 +167,7 @@ func (p *planner) user(id string) *node {
 	r := p.export.rows[kindUser][id]
 	if r == nil {
 		r = &row{}
-		p.note(Unlimited, fmt.Sprintf("user %.60q", id), "This user is not in the export, and so gets no budget. Add the response of /user/list.")
+		p.note(Unlimited, fmt.Sprintf("user %.60q", id), "This user is not in the export, and so gets no budget. Export /user/list from LiteLLM, and add that file to the import.")
 	}
 	return p.add(entityID(kindUser, id), kindUser, p.userName(id), nil, r)
 }
@@ -299,8 +299,8 @@ func (p *planner) endUsers() {
 	usual := p.withTable(&row{where: p.config.file, BudgetID: p.text(p.setting("max_end_user_budget_id"))})
 	if limit := p.dollarsSetting("max_end_user_budget"); limit != nil && usual.MaxBudget == nil {
 		usual.MaxBudget = limit
-		p.note(Changed, p.config.file, "litellm_settings.max_end_user_budget becomes a hard limit, although LiteLLM 1.114 does not enforce it. "+
-			"Customers who have already spent more will be refused. To import no such limit, remove the setting.")
+		p.note(Changed, p.config.file, "Bursar will enforce litellm_settings.max_end_user_budget as a hard limit, which LiteLLM 1.114 does not. "+
+			"Calls from customers who are already over this limit will be refused. If you do not want the limit, remove the setting before you import.")
 	}
 	defaults := p.budgets(usual)
 	if len(defaults) > 0 {
@@ -312,10 +312,10 @@ func (p *planner) endUsers() {
 	for _, id := range p.export.sorted(kindEndUser) {
 		r := p.withTable(p.export.rows[kindEndUser][id])
 		if r.RPM != nil || r.TPM != nil || r.TPD != nil || r.Parallel != nil || len(r.Models) > 0 {
-			p.note(Unlimited, r.where, "Bursar has no counterpart for an end user's rate limits and allowed models.")
+			p.note(Unlimited, r.where, "This end user's rate limits and list of allowed models are not imported, and will no longer apply.")
 		}
 		if r.listsServers() {
-			p.note(Unlimited, r.where, "Bursar has no counterpart for an end user's MCP servers and tools.")
+			p.note(Unlimited, r.where, "This end user's restrictions on MCP servers and tools are not imported, and will no longer apply.")
 		}
 		p.noteUnused(r)
 		switch {

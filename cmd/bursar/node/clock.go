@@ -38,7 +38,7 @@ func (n *Node) checkTime() error {
 	if ahead <= fsm.ClockSlack {
 		return nil
 	}
-	return fmt.Errorf("%w by %v, so limits would not apply. If this node's clock is right, run `bursar cluster reset-time`. Otherwise synchronize it with NTP", errTimeAhead, ahead.Round(time.Second))
+	return fmt.Errorf("%w by %v, so this node refuses budget checks. If this node's clock is wrong, synchronize the clock with NTP. If the clock is right, run `bursar cluster reset-time`", errTimeAhead, ahead.Round(time.Second))
 }
 
 // watchClock keeps the node from deciding while its clock or the cluster's time is wrong. It closes

@@ -65,7 +65,7 @@ var (
 	errStopping  = admin.ErrStopping
 	errFailed    = errors.New("the node has failed and is exiting")
 	errNoToken   = errors.New("the cluster is still starting, and has no root token yet")
-	errUncounted = errors.New("the node is catching up with the cluster, and cannot be ready until it has checked which ledger files it has")
+	errUncounted = errors.New("the node is not ready yet, because it is still catching up with the cluster and checking its ledger files")
 )
 
 // set sets the obstacle of a cause; nil removes it.

@@ -63,7 +63,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.Vault = admin.NewVault(n.Machine, n.C.MasterKey)
 	n.C.Outside.Mail = n.C.Outside.Mail.Unless(n.whyNoMail)
 	if err := n.Vault.Check(); err != nil {
-		return fmt.Errorf("--master-key-file: %w; if that key is permanently lost, see `bursar restore --discard-secrets` in the runbook", err)
+		return fmt.Errorf("--master-key-file: %w; if the cluster's master key is permanently lost, see `bursar restore --discard-secrets` in the runbook", err)
 	}
 	if err := cluster.CheckOwner(n.C.DataDir, n.C.Name); err != nil {
 		return err
@@ -214,7 +214,7 @@ func (n *Node) becomeMember(ctx context.Context) error {
 	case n.enforcer.Load() == nil:
 		return n.openEnforcer(num)
 	case num != n.num:
-		return fmt.Errorf("the cluster has the number %d for this node, but the node's own data has %d: start the node again", num, n.num)
+		return fmt.Errorf("this node's data does not match the cluster's records: the cluster knows it as node number %d, but its data directory says %d. Restart the node", num, n.num)
 	}
 	return nil
 }

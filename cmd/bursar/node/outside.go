@@ -25,7 +25,7 @@ func (n *Node) outside() admin.Outside {
 // whyNoMail keeps a drill from writing to people, whatever its command line says.
 func (n *Node) whyNoMail() error {
 	if n.Machine.IsDrill() {
-		return errors.New("this cluster is a drill, which sends no mail")
+		return errors.New("this cluster is a test copy (restored with --drill), so it does not send email")
 	}
 	return nil
 }

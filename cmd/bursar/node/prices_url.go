@@ -251,7 +251,7 @@ func (p priceRefresh) download(ctx context.Context) ([]byte, error) {
 	req.Close = true
 	client := http.Client{Timeout: refreshTimeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) > maxRedirects || next.URL.Scheme != "https" && (p.url.Scheme == "https" || next.URL.Host != p.url.Host) {
-			return errors.New("the URL redirects too often, or to plain http")
+			return errors.New("the URL redirects too many times, or redirects to an insecure http address. Use a URL that points directly to the price file")
 		}
 		return nil
 	}}

@@ -59,7 +59,7 @@ func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
 	if last := r.told(account); r.KeepWhileAway && errors.Is(t.err, client.ErrUnavailable) && !last.at.IsZero() {
 		t = last
 	} else if t.err != nil {
-		r.Log.Error("the cluster's providers cannot be read: calls are refused", "account", account, "error", t.err)
+		r.Log.Error("this account's calls are refused, because the gateway cannot load the account's provider settings from the cluster", "account", account, "error", t.err)
 		t.setup, t.err = r.told(account).setup, client.ErrUnavailable // calls under way keep theirs
 	} else {
 		t.err = t.refusal

@@ -28,7 +28,7 @@ type setup struct {
 
 // errDrillCall refuses all that a drill's gateway is asked. With the real credentials, it would spend money that no real
 // ledger has, run tools, and delete the files and cancel the batches of the cluster that it copies.
-var errDrillCall = errors.Join(client.ErrUnavailable, &client.Problem{Reason: "drill", Detail: "this cluster is a drill, which sends nothing to providers or MCP servers"})
+var errDrillCall = errors.Join(client.ErrUnavailable, &client.Problem{Reason: "drill", Detail: "this cluster is a test copy (restored with --drill), so it does not send calls to providers or MCP servers"})
 
 // openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it. A secret that a restore has
 // discarded is no error: its holder is marked, and the gateway refuses only the calls that need it.

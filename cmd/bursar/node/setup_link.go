@@ -38,7 +38,7 @@ func (n *Node) offerSetup(ctx context.Context) error {
 		link, offer := admin.NewSetupLink(n.C.Name, n.consoleURL())
 		err := n.propose(ctx, offer)
 		if err == nil {
-			fmt.Fprintf(n.C.SetupLink, "\nOpen this link to set up Bursar. It works once, for %.0f minutes; a restart prints another.\n\n  %s\n\n", admin.SetupTTL.Minutes(), link)
+			fmt.Fprintf(n.C.SetupLink, "\nOpen this link to set up Bursar. The link works once, and expires in %.0f minutes. To get a new one, restart Bursar.\n\n  %s\n\n", admin.SetupTTL.Minutes(), link)
 			return nil
 		}
 		n.log.Debug("the setup link is not in place yet", "error", err)

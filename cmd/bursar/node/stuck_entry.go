@@ -32,7 +32,7 @@ const (
 	scrapePatience = time.Second // with one entry; then a scrape does without the state's metrics
 )
 
-var errEntryStuck = errors.New("the node cannot serve requests, because it is held up by a log entry")
+var errEntryStuck = errors.New("the node cannot serve requests, because it cannot finish processing an entry in the Raft log")
 
 // EntryTimer measures how long a machine has been applying one entry, from the first time that it has seen it.
 type EntryTimer struct {

@@ -52,7 +52,7 @@ func inheritOwner(dir, name string) error {
 // warnOfOwner reports a failure of inheritOwner. NFS may refuse a chown, and that must not undo a restore.
 func warnOfOwner(w io.Writer, dir string, err error) {
 	if err != nil {
-		fmt.Fprintf(w, "Warning: the files in %s did not get that directory's owner: %v. Give them to the user that runs the node.\n", dir, err)
+		fmt.Fprintf(w, "Warning: could not change the owner of the files in %s: %v. Use chown so that the user that runs the node owns them.\n", dir, err)
 	}
 }
 

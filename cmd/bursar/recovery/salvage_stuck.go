@@ -61,7 +61,7 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 	case e.Kind == "Reconcile": // beyond the log, each has one event
 		return "to leave it out, run this again with --drop-event " + eventArgument(e.Targets)
 	}
-	return "this entry cannot be skipped, because the current date triggers the fault. Upgrade to a release of Bursar that fixes the fault"
+	return "this is a bug in Bursar that today's date triggers, so skipping the entry is not possible. Upgrade to a release that fixes the bug"
 }
 
 // eventArgument returns the first event among an entry's targets, as --drop-event takes it.
@@ -77,19 +77,19 @@ func eventArgument(targets string) string {
 // listDropped prints what the backup leaves out on request.
 func listDropped(w io.Writer, out *cluster.Salvaged, events []string) {
 	if len(out.Dropped) > 0 {
-		fmt.Fprintln(w, "The changes below are not in the backup. After the restore, repeat those that you still need, starting with revocations. You need not repeat changes that the nodes made automatically.")
+		fmt.Fprintln(w, "The changes below are not in the backup. After the restore, redo the ones that you still need, starting with any that revoked access. You can skip changes that the nodes made automatically.")
 	}
 	for _, e := range out.Dropped {
 		fmt.Fprintln(w, " ", e)
 	}
 	if out.Unreadable > 0 {
-		fmt.Fprintf(w, "Some log entries after index %d cannot be read, and are lost (%d in all). Resend the usage events of that time, and check whether changes made then are missing.\n", out.Log, out.Unreadable)
+		fmt.Fprintf(w, "Some Raft log entries after index %d cannot be read, and are lost (%d in all). After the restore, resend recent usage events, and redo any recent changes that are missing.\n", out.Log, out.Unreadable)
 	}
 	for _, event := range events {
 		if slices.Contains(out.DroppedEvents, event) {
 			fmt.Fprintf(w, "The event %q is dropped.\n", event)
 		} else {
-			fmt.Fprintf(w, "The event %q is not among the pending events, so --drop-event had no effect on it.\n", event)
+			fmt.Fprintf(w, "--drop-event %q had no effect: no event with that account and ID is waiting to be written to the ledger.\n", event)
 		}
 	}
 }
