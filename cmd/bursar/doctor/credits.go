@@ -118,6 +118,6 @@ func (x twin) fix(account string) string {
 	if x.credited.Entity != x.other.Entity {
 		return fmt.Sprintf("Run `%s`.", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("Edit the default budget %[1]s, which created the duplicate: set the time zone of its lifetime limit to %[2]s.",
-		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"), x.credited.Assignment)
+	return fmt.Sprintf("Edit the default budget %s, which created the duplicate: set the time zone of its lifetime limit to %s.",
+		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"))
 }
