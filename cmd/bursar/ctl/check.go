@@ -141,7 +141,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 			continue
 		}
 		if w.Code == client.WarningEntityForeign {
-			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which belongs to a different customer than the one paying for the call. Name only one customer's entities in each call.\n", w.Code, visible(w.Entity))
+			fmt.Fprintf(s.Out, "warning: %s: the call is not charged to %s, which is not part of the customer that pays for the call. Name only one customer's entities in each call.\n", w.Code, visible(w.Entity))
 			continue
 		}
 		dec := s.decimals(ctx, w.Capability).Decimals

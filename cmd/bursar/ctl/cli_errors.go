@@ -105,7 +105,7 @@ func hint(err error) string {
 	case answered && p.Reason == "key_unknown":
 		return "Use the key's ID, which starts with key_. To find the ID, run bursar key list."
 	case errors.Is(err, client.ErrUnauthorized):
-		return "Give a valid access token (bt_…) in BURSAR_TOKEN or with --token-file. API keys (bk_…) do not work for this command."
+		return "Give a valid access token (bt_…) in BURSAR_TOKEN or with --token-file. API keys (bk_…) do not work for most commands."
 	case answered && p.Reason == "token_role":
 		return "Retry with an access token that has the role you need:\n  To make changes: root or admin\n  To read: auditor\n  To check budgets and report usage: service\n  To take backups: backup"
 	}

@@ -35,7 +35,7 @@ func (r *ledgerResend) noteRefund(l *client.LedgerLine, c *resend.Correction) {
 
 // nameLateRefunds names the calls that were refunded after their plan's period had ended.
 func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
-	const remedy = "Refunded calls are resent with the refund already deducted, so the revenue report may show less overage than you invoiced. Check each affected billing period after it closes again. If its overage is too low, add the difference to the period's total, and record the new total with `bursar entity paid ACCOUNT CUSTOMER --at TIME_OF_CALL --total AMOUNT`. "
+	const remedy = "Refunded calls are resent with the refund already deducted, so the revenue report may show less overage than you invoiced. Check each affected billing period after it closes again. If its overage is too low, add the difference to the period's total, and record the new total with `bursar entity paid ACCOUNT CUSTOMER --at TIME_OF_CALL --total AMOUNT`."
 	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
 	needsRemedy := false
 	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {
