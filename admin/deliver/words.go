@@ -127,7 +127,7 @@ func creditWording(a *client.Alert, n Names) wording {
 	case fsm.EventCreditLow:
 		return say(is+" low on credits", ": %s.", left)
 	case fsm.EventAllocationsShort:
-		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, which is less than the %s allocated to budgets. What is left is shared by those budgets, so all other calls are refused.",
+		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, so it cannot cover the %s still allocated to budgets. What is left is shared by those budgets, so all other calls are refused.",
 			balance, n.amount(&x.Allocated))
 	case fsm.EventPeriodClosed:
 		var p client.PlanPeriod

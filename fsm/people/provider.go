@@ -129,7 +129,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 	}
 	by := s.rights(v, p.Account, c.By)
 	if !s.Rules(v, by) {
-		return plan, forbidden("Only an owner can add or change an identity provider, because it controls who can sign in to %s. Ask an owner.", message.Account(p.Account))
+		return plan, forbidden("You need an owner's permissions to add or change an identity provider, because it controls who can sign in to %s. Ask an owner.", message.Account(p.Account))
 	}
 	var f fsm.Faults
 	f.ID("id", "identity provider's ID", p.ID)

@@ -242,7 +242,7 @@ function TakeBack({
   const outcome =
     amount <= remaining
       ? `${quantity(b.capability, remaining - amount)} of this grant will remain.`
-      : `The customer has already spent ${quantity(b.capability, amount - remaining)} of this amount, so that part is taken from their other grants. If those grants are not enough, the balance goes below zero.`;
+      : `This amount includes ${quantity(b.capability, amount - remaining)} already spent, so that part is taken from the budget’s other grants. If those grants are not enough, the balance goes below zero.`;
   return (
     <Confirm title={`Take back from ${name}`} action="Take back" disabled={!isValid} close={close} same={same}>
       <Stack gap="sm">

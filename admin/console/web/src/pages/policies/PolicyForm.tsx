@@ -143,7 +143,7 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           )}
           {whole && box(
             "Let keys charge any team that they name",
-            "Lets a backend service make calls for other teams and choose which team pays for each call. A key still cannot charge a team that belongs to another customer.",
+            "Lets a backend service make calls for other teams. Each call is charged to the team that it names, as well as to the key’s own team. A key still cannot charge a team that belongs to another customer.",
             p.named_entities === "any",
             (on) => ({ named_entities: on ? "any" : undefined }),
           )}
