@@ -69,7 +69,7 @@ func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
 		}
 	}
 	silent := fmt.Errorf("%w: %w: node 2 did not answer", api.ErrNotAllSaid, enforcer.ErrUnknownOutcome)
-	const notReported = "The balances are not known yet, because a node has not reported how much it has reserved for calls. Retry in a few seconds."
+	const notReported = "Balances are not available yet, because Bursar is waiting for figures from one of its nodes. Retry in a few seconds."
 	if got := api.ProblemOf(silent); got.Status != 503 || got.Detail != notReported {
 		t.Errorf("a balance that a node did not answer for: %d %q, want 503 %q", got.Status, got.Detail, notReported)
 	}

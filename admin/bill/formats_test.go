@@ -76,7 +76,7 @@ func TestWhatIsAmbiguousIsSettledByTheFileOrAFlag(t *testing.T) {
 		{"date,model,cost\n3/13/2026,m,\"1,250\"\n", "Set the decimal separator", "usd=1.25"},
 		{"date,model,cost\n3/13/2026,m,1,25\n", "same number of cells", "same number of cells"},
 		{h + "3/1/2026;m;1\n", "Set the date format", "2026-03-01"},
-		{h + "3/1/2026;m;1\n13/1/2026;m;1\n", "2026-01-03", "does not match the date format"},
+		{h + "3/1/2026;m;1\n13/1/2026;m;1\n", "2026-01-03", "date is not in the expected format"},
 		{h + "3/13/2026;m;10 €\n", "exchange rate as EUR=RATE", "usd=10.8"},
 		{"date;model;cost;Currency\n3/13/2026;m;10;EUR\n", "exchange rate as EUR=RATE", "usd=10.8"},
 		{"date;model;Cost (€)\n3/13/2026;m;10\n", "exchange rate as EUR=RATE", "usd=10.8"},
@@ -158,8 +158,8 @@ func TestTheSameBillIsNoticedInAnyForm(t *testing.T) {
 	}
 	bill := read("date,model,cost\n2026-03-01,a,1.5\n2026-03-02,b,2\n")
 	for other, want := range map[string]string{
-		"Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n": "first.csv for 2 of the days",
-		"date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n":   "first.csv for 1 of the days (2026-03-02 to 2026-03-02)",
+		"Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n": "first.csv have identical costs on 2 of the days",
+		"date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n":   "first.csv have identical costs on 1 of the days from 2026-03-02 to 2026-03-02",
 		"date,model,cost\n2026-03-01,a,2\n2026-03-02,b,1.5\n": "<nil>", // another workspace
 	} {
 		if got := fmt.Sprint(read(other).CheckOverlap(bill, "first.csv", &utcDays)); !strings.Contains(got, want) {

@@ -106,7 +106,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{"", `The file is empty. Its first line must name the columns.`},
 		{"day,model,cost,tokens\n", `Line 1: There is no column "date". The file has "day", "model", "cost", "tokens".`},
 		{"date,date,model,cost,tokens\n", `Line 1: Two columns are called "date". Rename one.`},
-		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `Line 3, column "cost": The value "1,50" cannot be used. The file's numbers are read with the decimal separator '.', but this number uses a different one. Correct the number or the decimal separator.`},
+		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `Line 3, column "cost": The value "1,50" cannot be used. This number does not use '.' as its decimal separator. Correct the number, or change the decimal separator setting to match the file.`},
 		{header + "2025-10-05,m,1.2.3,2\n", `Line 2, column "cost": The value "1.2.3" cannot be used. A number is needed here, such as 1234.56.`},
 		{header + "2025-10-05,m,1,2.5\n", `Line 2, column "tokens": The value "2.5" cannot be used. An amount of tokens must be a whole number.`},
 		{header + "2025-10-05,m,1,-2\n", `Line 2, column "tokens": The value "-2" cannot be used. This amount of usage is negative. Correct it, or map its column to cost.`},
@@ -131,7 +131,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		day + "1759622400,1759708800,1,eur,m\n": `Line 2, column "amount_currency": The value "eur" cannot be used. The cost is in "EUR", but the ledger is in USD. Add an exchange rate as EUR=RATE, or map a cost column that is in USD.`,
 		day + "1759626000,1759712400,1,usd,m\n": `Line 2, column "end_time": The value "1759712400" cannot be used. The row covers more than one day: it starts at 1759626000, which is 2025-10-05 in UTC. Export the bill by day, or set its time zone.`,
 		day + "1759626000,1759622400,1,usd,m\n": `Line 2, column "end_time": The value "1759622400" cannot be used. The row ends before its start, 1759626000. Check its dates.`,
-		"a,b\n1,2\n":                            `Line 1: The file's columns ("a", "b") match no known format. The known formats are: anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter. Export the bill again, by day and model. You can also enter a column mapping that says which columns have the date, model and cost.`,
+		"a,b\n1,2\n":                            `Line 1: This file has the columns "a", "b", which match no known format. Export the bill by day and model in one of these formats: anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter. Or, to use this file, enter a column mapping such as date=Day,model=Model,cost=Amount.`,
 	} {
 		if _, _, err := readAll(in, options()); err == nil || err.Error() != want {
 			t.Errorf("%q: %v\nwant %s", in, err, want)

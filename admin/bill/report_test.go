@@ -10,10 +10,10 @@ const reportPage = `{"data":[{"start_time":1772323200,"end_time":1772409600,"sta
 
 func TestAReportThatCouldBeMisreadIsRefused(t *testing.T) {
 	for _, c := range [][3]string{
-		{`"usd"`, `"eur"`, "not in USD"},
+		{`"usd"`, `"eur"`, "a currency other than USD"},
 		{`1.5`, `"much"`, "not a cost report"},
 		{`1.5`, `1e40`, "digits before the decimal point"},
-		{`1772409600`, `1772496000`, "does not give its costs per UTC day"},
+		{`1772409600`, `1772496000`, "is not broken down by day in UTC"},
 		{`false`, `true`, "not a cost report"},
 		{`"has_more"`, `"more"`, "not a cost report"},
 		{`"data"`, `"error"`, "not a cost report"},

@@ -323,9 +323,9 @@ func TestAnAccountGainsNothingByTrustingAnothersIssuer(t *testing.T) {
 		t.Errorf("globex's own gateway gets %+v", id)
 	}
 	r.must(r.put(func(x *trust.Trust) { x.Account, x.Audience = "globex", "account" }))
-	r.refuses(r.issuer.Token(both), "several accounts")
+	r.refuses(r.issuer.Token(both), "more than one account")
 	r.must(r.put(func(x *trust.Trust) { x.Claims = []trust.Pair{{Name: "groups", Value: "eng"}} }))
-	if r.refuses(r.issuer.Token(both), "several accounts"); strings.Contains(strings.Join(r.refused["globex"], ""), "repo:acme") {
+	if r.refuses(r.issuer.Token(both), "more than one account"); strings.Contains(strings.Join(r.refused["globex"], ""), "repo:acme") {
 		t.Errorf("globex learns of a token that acme refuses: %v", r.refused["globex"])
 	}
 }
@@ -402,7 +402,7 @@ func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
 		t.Error("a later token acts as the revoked key")
 	}
 	r.refuses(before, "revoked")
-	r.refuses(r.issuer.Token(claims{"email": "eve@acme.test", "iat": nil}), "lacks the claim iat")
+	r.refuses(r.issuer.Token(claims{"email": "eve@acme.test", "iat": nil}), "has no issue time (iat)")
 	stolen := eve()
 	r.accepts(stolen)
 	r.must(people.Body(people.SignOut{By: people.Cluster, Account: "acme", Member: "mem_eve", RevokeKeys: true}))

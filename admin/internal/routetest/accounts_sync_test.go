@@ -224,8 +224,8 @@ func TestASyncWithOneBadRowWritesNothing(t *testing.T) {
 		status int
 		words  string
 	}{
-		{`{"id":"bo"}`, 400, "is in the list twice"},
-		{`{"id":"globex"}`, 400, `includes "globex" itself, but this sync changes only what is under it`},
+		{`{"id":"bo"}`, 400, "is already used by item"},
+		{`{"id":"globex"}`, 400, `Remove "globex" from the list. This sync can change only what is under "globex"`},
 		{`{"id":"acme"}`, 400, `is not under "globex", so this sync cannot change it`},
 		{`{"id":"` + key + `"}`, 400, "API key"},
 		{`{"id":"x"}`, 400, "entities[2].type"},
@@ -234,7 +234,7 @@ func TestASyncWithOneBadRowWritesNothing(t *testing.T) {
 		{`{"id":"x","type":"user","parent":"bo"}`, 400, "entities[2].parent"},
 		{`{"id":"x","type":"user","parent":"lab"}`, 400, `neither in the list nor under "globex"`},
 		{`{"id":"x","type":"team","parent":"` + key + `"}`, 400, "API key"},
-		{`{"id":"sales","parent":"ada"}`, 400, "cycle"},
+		{`{"id":"sales","parent":"ada"}`, 400, "contain a loop"},
 		{`{"id":"cy","parent":"bo"}`, 409, "cannot be moved under"},
 		{`{"id":"cy","type":"team"}`, 409, "a type cannot be changed"},
 		{`{"id":"cy","archived":true}`, 400, "archived"},
@@ -278,12 +278,12 @@ func TestASyncChecksAllocationsInTheTreeThatResults(t *testing.T) {
 			}
 		})
 	}
-	r.refused(r.Root, "globex", `"entities":[{"id":"new","type":"team","parent":"ops"},{"id":"ada","parent":"new"}]`, 409, "is available from")
+	r.refused(r.Root, "globex", `"entities":[{"id":"new","type":"team","parent":"ops"},{"id":"ada","parent":"new"}]`, 409, "left to allocate")
 	r.sync("globex", `"entities":[{"id":"ada","parent":"ops"},{"id":"cy","parent":"sales"}]`)
 	wantGuaranteed("sales", 8)
 	r.sync("globex", `"entities":[{"id":"sales"},{"id":"ops"},{"id":"ada","parent":"sales"}],"archive_missing":true`)
 	wantGuaranteed("sales", 10)
-	r.refused(r.Root, "globex", `"entities":[{"id":"cy"}],"restore_archived":true`, 409, "is available from")
+	r.refused(r.Root, "globex", `"entities":[{"id":"cy"}],"restore_archived":true`, 409, "left to allocate")
 
 	r.Must("PUT", allBudgets, dollarsOf("lab", 10, "cap"))
 	r.sync("initech", `"entities":[{"id":"cy","parent":"lab"}],"restore_archived":true,"take_from_others":true`)

@@ -108,7 +108,7 @@ func TestARateStaysUntilItIsEnded(t *testing.T) {
 		{`"credits","unit":"credit"`, `"feature_rates":{"images":"2.5"}`},
 		{`"credits","unit":"credit","feature_rates":{"images":"-1"}`, `capabilities[0].feature_rates`},
 		{`"credits","unit":"credit","feature_rates":{"slides":"1"}`, `There is no metric \"slides\"`},
-		{`"credits","unit":"credit","feature_rates":{"tokens":"1"}`, `is built in, so it cannot be a feature`},
+		{`"credits","unit":"credit","feature_rates":{"tokens":"1"}`, `cannot set a feature rate for \"tokens\", because it is a built-in metric`},
 		{`"credits","unit":"credit","feature_rates":{"credits":"1"}`, `is itself calculated from cost or from other features`},
 		{`"images","unit":"image","from_cost":{"rate":"1"}`, `is itself calculated from cost or from other features`},
 		{`"tokens","unit":"token","feature_rates":{"images":"1"}`, `is built in, so it cannot have feature rates`},
@@ -177,13 +177,13 @@ func TestATakenIDAdvisesAMoveOnlyWithinItsCustomer(t *testing.T) {
 		`{"id":"ops","type":"team","parent":"two"}`:                                       "two-ops",
 		`{"id":"rnd","type":"team","parent":"new"},{"id":"new","type":"customer"}`:        "new-rnd",
 		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"two"}`: "two-rnd",
-		`{"id":"rnd","type":"team","parent":"eng"}`:                                       "Move the existing one",
-		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"one"}`: "Move the existing one",
-		`{"id":"one","type":"customer","parent":"ops"}`:                                   "Move the existing one",
+		`{"id":"rnd","type":"team","parent":"eng"}`:                                       "move it there",
+		`{"id":"rnd","type":"team","parent":"x"},{"id":"x","type":"team","parent":"one"}`: "move it there",
+		`{"id":"one","type":"customer","parent":"ops"}`:                                   "move it there",
 	} {
 		r := p.Call(p.Root, "PUT", path, `{"entities":[`+entities+`]}`)
 		text := string(r.Body)
-		if r.Status != 409 || !strings.Contains(text, advice) || strings.Contains(strings.ToLower(text), "move") != (advice == "Move the existing one") {
+		if r.Status != 409 || !strings.Contains(text, advice) || strings.Contains(strings.ToLower(text), "move") != (advice == "move it there") {
 			t.Errorf("%s: %d %s, want the advice %s", entities, r.Status, text, advice)
 		}
 	}

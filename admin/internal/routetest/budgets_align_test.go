@@ -96,7 +96,7 @@ func TestAPreviewSaysWhomANewLimitStops(t *testing.T) {
 		"policies/careful": {`{` + budgets + `}`, "stops_callers: Calls of team-a are refused at once"},
 		"defaults/unused":  {`{"subject":"member","under":"team-b",` + budgets + `}`, ""},
 		"defaults/chosen":  {`{"subject":"member","backfill":false,` + budgets + `}`, ""},
-		"defaults/fresh":   {`{"subject":"task",` + budgets + `}`, "The new yearly tokens budget of each task starts at zero"},
+		"defaults/fresh":   {`{"subject":"task",` + budgets + `}`, "The new yearly tokens budget of each task starts with zero usage"},
 	} {
 		if got := warnings(p.preview(t, "PUT", "accounts/acme/"+path, c[0])); !strings.Contains(got, c[1]) || c[1] == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", path, got, c[1])

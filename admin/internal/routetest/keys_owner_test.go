@@ -26,7 +26,7 @@ func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
 			t.Errorf("for %s: %d %s, want %d", entity, r.Status, r.Body, want)
 		}
 	}
-	if r := w.Call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"alice"}`); !strings.Contains(string(r.Body), `Create a personal key in \"search\" instead`) {
+	if r := w.Call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"alice"}`); !strings.Contains(string(r.Body), `You can create a personal key in \"search\" instead`) {
 		t.Errorf("the refusal does not say where: %s", r.Body)
 	}
 }

@@ -60,7 +60,7 @@ func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:                                          "Line 2",
 		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`:                                         `There is no metric \"beans\"`,
 		`{"csv":"d,c\n","map":["date=d","cost=c"]}`:                                                        "no rows",
-		`{"csv":"date;model;cost\n2026-01-01;m;1.250\n"}`:                                                  "marks decimals or thousands",
+		`{"csv":"date;model;cost\n2026-01-01;m;1.250\n"}`:                                                  "can mark either decimals or thousands",
 		`{"csv":"date;model;cost\n2026-01-01;m;1.250 €\n","decimal":"comma","exchange_rates":["GBP=1.3"]}`: "EUR=RATE",
 		`{"file":"//5hACwA6QA="}`:                                                                          "é", // "a,é" in UTF-16
 		`{"file":"not base64"}`:                                                                            "base64",

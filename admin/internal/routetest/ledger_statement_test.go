@@ -161,7 +161,7 @@ func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
 	check("POST", statementsPath, `{"month":"`+month+`"}`, 409, "", "24 hours after a month ends")
 	p.Must("POST", statementsPath, `{"number":"X-1"}`)
 	check("POST", statementsPath, `{"month":"2026-04"}`, 409, "", "Finalize March 2026 first")
-	check("POST", statementsPath, `{"month":"2026-01"}`, 409, "", "statements begin with a later month")
+	check("POST", statementsPath, `{"month":"2026-01"}`, 409, "", "it is before the account's first statement")
 	check("POST", statementsPath, `{"month":"2026-02","number":"X-2"}`, 409, "", "X-1")
 	check("POST", statementsPath, `{"month":"2026-02","layout":{"depth":5}}`, 409, "", "layout")
 	check("POST", statementsPath, `{"month":"2026-03","number":"X-1"}`, 409, "", "Another statement already has the invoice number")

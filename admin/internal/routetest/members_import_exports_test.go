@@ -56,7 +56,7 @@ func TestAnImportNeverGuessesWhoseAddressAColumnHas(t *testing.T) {
 	p.wantActions(p.Root, "Who,Reach\nPrinter,\nBo,bo@acme.test\n", `"dry_run":true,`, "ada missing, bo invited")
 	for sheet, want := range map[string]string{
 		"A,B\nbo@acme.test,cy@acme.test":        "Several columns have email addresses",
-		"Name,Manager\nBo,cy@acme.test":         "no column of work email addresses",
+		"Name,Manager\nBo,cy@acme.test":         "No work email addresses were found",
 		"Bo,bo@acme.test\nCy,cy@acme.test":      "no column",
 		"Email,Status\nbo@acme.test,Terminated": "Everybody in the file is marked as a former employee",
 		"Name,Email\nAda,\nBo,bo@acme.test":     "has no email",

@@ -96,12 +96,12 @@ func TestABadRowIsNamedAndNothingIsWritten(t *testing.T) {
 		{p.Root, "cy@acme.test,dev,team_lead", "cannot be assigned"},
 		{p.Root, "cy@acme.test,n/a,", "is not a team's name"},
 		{p.Root, "cy@acme.test,#DIV/0!,", "a formula that failed or was never calculated"},
-		{admin, "cy@acme.test,web,", `\"web\" is not one of the teams that you manage`},
+		{admin, "cy@acme.test,web,", `You do not manage a team named \"web\"`},
 		{p.Root, "cy@acme.test,,", "needs a team"},
-		{p.Root, "ada@acme.test,New,", `has credits in \"web\"`},
+		{p.Root, "ada@acme.test,New,", `their credits in \"web\" would be left behind`},
 		{lead, "ada@acme.test,app,", "a team that you do not manage"},
-		{lead, "cy@acme.test,web,", `\"web\" is not one of the teams that you manage`},
-		{lead, "cy@acme.test,app,owner", "needs the permission to change members"},
+		{lead, "cy@acme.test,web,", `You do not manage a team named \"web\"`},
+		{lead, "cy@acme.test,app,owner", "not allowed to give or remove the role"},
 	} {
 		p.wantNoWrite(c.row, func() {
 			r := p.importSheet(c.token, "email,team,role\nbo@acme.test,app,\n"+c.row, "")

@@ -222,7 +222,7 @@ func TestAMoveBetweenDefaultsLosesNothingOrIsRefused(t *testing.T) {
 			p.Must("DELETE", "/v1/accounts/acme/defaults/web", "")
 			p.Must("PUT", p.ownLimit("web", 0, "never")+"/credit-grants/paid", `{"amount":3}`)
 			p.use("web", 3)
-		}, "web dev", 0, `has credits in \"web\"`},
+		}, "web dev", 0, `their credits in \"web\" would be left behind`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newTeams(t)

@@ -52,7 +52,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 		}
 	}
 	both := w.TokenOf("acme", w.NewMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"}, people.Grant{Role: people.ProjectAdmin, Entity: "zebra"}))
-	if r := w.Call(both, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), `Set the filter \"entity\" to one of these: search, zebra`) {
+	if r := w.Call(both, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), `setting the filter \"entity\" to one of these: search, zebra`) {
 		t.Errorf("the ledger for somebody with two projects: %d %s", r.Status, r.Body)
 	}
 	member := w.Holding(people.Ordinary, "search")

@@ -24,9 +24,9 @@ func waysToSend(write string) []struct{ route, body string } {
 func TestAFieldNameIsBounded(t *testing.T) {
 	p := newPlane(t)
 	for name, want := range map[string]string{
-		"entities" + strings.Repeat(".a", 100_000): "200008 bytes, and the limit is 512",
-		"entities." + strings.Repeat("a", 504):     "513 bytes, and the limit is 512",
-		"entities" + strings.Repeat(".a", 16):      "17 parts, and the limit is 16",
+		"entities" + strings.Repeat(".a", 100_000): "200008 bytes, and the maximum is 512",
+		"entities." + strings.Repeat("a", 504):     "513 bytes, and the maximum is 512",
+		"entities" + strings.Repeat(".a", 16):      "17 parts, and the maximum is 16",
 	} {
 		for _, way := range waysToSend(writeRequest(t, "PUT", "accounts/acme/policies/careful/bindings", `{}`, name)) {
 			r := p.Call(p.Root, "POST", way.route, way.body)

@@ -48,12 +48,12 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 		{"policies/careful/bindings", `{"entities":["team-b"]}`, "unbound: Policy careful no longer applies to team-a.\nlifts_rule: gpt-4o is no longer blocked for team-a.\nstops_callers: gpt-4o is now blocked for team-b."},
 		{"policies/new", `{"default":true}`, "unbound: Policy other no longer applies to the whole account. An account can have only one default policy. To keep both policies, apply one of them directly to acme."},
 		{"policies/new", `{"models":{"block":["opus*"]}}`, `matches_nothing: No model in the price book or at a provider matches "opus*". To match it anywhere in a name, write *opus*.`},
-		{"policies/new", `{"tools":{"block":["gihub/delete"]}}`, `matches_nothing: No MCP server matches "gihub/delete". Write it as SERVER/TOOL, such as github/delete_repo.`},
+		{"policies/new", `{"tools":{"block":["gihub/delete"]}}`, `matches_nothing: The tool "gihub/delete" does not match any MCP server. Write the server's ID, a slash and the tool's name, such as github/delete_repo.`},
 		{"assignments", budget("team-a", 400, month), "stops_callers: Calls of team-a are refused at once: nothing remains of the monthly tokens budget (UTC), whose limit is 400 tokens."},
 		{"assignments", budget("team-a", 401, month), ""},
 		{"assignments", budget("carol", 9, month), "frees_callers: The monthly tokens budget no longer refuses the calls of carol."},
 		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The monthly tokens budget (UTC) of team-a still applies to bob, and has a lower limit of 10,000 tokens."},
-		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: There is no team, customer or key "serch". Check the spelling, because the budget counts only calls that are sent with this ID.`},
+		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: No team, customer or key has the ID "serch". Check the spelling. Otherwise, the budget will count only calls that send this exact ID.`},
 		{"assignments", budget("team-b", 5, month), ""}, // it takes the account's zone
 		{"assignments", budget("alice", 2000, `"cadence":"day"`), "cleared: The daily tokens budget (UTC) of alice changes its enforcement from soft to hard because it was left out. Calls are now refused at the limit."},
 		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: Two similar budgets apply to ada*. One is the daily tokens budget (UTC). The other is the daily tokens budget that is set by default, "},
@@ -119,12 +119,12 @@ func TestPricesThatAreLostAreNamed(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t)
 	p.Must("PUT", "/v1/prices", `{"m":{"input_cost_per_token":2e-6,"cache_read_input_token_cost":2e-7},"n":{"input_cost_per_token":1e-6}}`)
-	const lost = "price_lost: m loses the prices cache_read_input_token_cost. "
+	const lost = "price_lost: m will no longer have these prices: cache_read_input_token_cost. "
 	for _, c := range []struct{ method, path, body, want string }{
 		{"PUT", "prices/discounts/nobody", `{"percent":"10"}`, `matches_nothing: "nobody" matches no imported or built-in price`},
 		{"PUT", "prices/overrides/m", `{"input_cost_per_token":1e-6}`, lost},
 		{"PATCH", "prices", `{"m":{"input_cost_per_token":1e-6}}`, lost},
-		{"PUT", "prices", `{"m":{"input_cost_per_token":2e-6,"cache_read_input_token_cost":2e-7}}`, "price_lost: n loses the prices input_cost_per_token. "},
+		{"PUT", "prices", `{"m":{"input_cost_per_token":2e-6,"cache_read_input_token_cost":2e-7}}`, "price_lost: n will no longer have these prices: input_cost_per_token. "},
 		{"PUT", "prices/overrides/m", `{"input_cost_per_token":1e-6,"cache_read_input_token_cost":1e-7}`, ""},
 	} {
 		got := p.preview(t, c.method, c.path, c.body)

@@ -74,7 +74,7 @@ func TestTheBuiltInDemoTakesOverFromADeletedOne(t *testing.T) {
 		}
 	}
 	got := call("POST", "/v1/preview", `{"method":"DELETE","path":"/v1/providers/demo"}`)
-	if want := "No provider is left for big, so"; !strings.Contains(got, want) {
+	if want := "no provider serves big, so"; !strings.Contains(got, want) {
 		t.Errorf("the preview lacks %q: %s", want, got)
 	}
 }

@@ -98,7 +98,7 @@ func TestWithADiscardedAppOnlyARecoveryCodeCompletesASignIn(t *testing.T) {
 	f.Apply(fsm.GuardRestore{From: "first", DiscardSecrets: true})
 	// What anybody can compute, if a missing seed counts as an empty one.
 	ofNoSeed, _ := totp.GenerateCode("", time.Now())
-	for shown, want := range map[string]string{"": api.CodeSecondFactor, code: "was discarded", ofNoSeed: "was discarded", "aaaa-bbbb-cccc-dddd": `"status":401`} {
+	for shown, want := range map[string]string{"": api.CodeSecondFactor, code: "app no longer work", ofNoSeed: "app no longer work", "aaaa-bbbb-cccc-dddd": `"status":401`} {
 		if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, shown)); r.Status < 400 || !strings.Contains(string(r.Body), want) {
 			t.Errorf("with the code %q: %d %s, want %s", shown, r.Status, r.Body, want)
 		}
@@ -142,7 +142,7 @@ func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 func TestWithoutMailAResetRequestSaysWhomToAsk(t *testing.T) {
 	t.Parallel()
 	r := admintest.NewFront(t).NewBrowser().Do(0, "POST", "/v1/password/forgot", `{"email":"ada@acme.test"}`)
-	if r.Status != 409 || !strings.Contains(string(r.Body), "Ask an operator to reset your sign-in (bursar member reset)") {
+	if r.Status != 409 || !strings.Contains(string(r.Body), "Ask an operator to reset your sign-in with `bursar member reset`") {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }

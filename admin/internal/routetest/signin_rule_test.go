@@ -182,12 +182,12 @@ func TestThePreviewOfARuleSaysWhomAndWhatItStops(t *testing.T) {
 		"Browser sessions that must sign in again: 2 (ada@acme.test, pat@elsewhere.test).",
 		"CLI logins that are signed out, and whose API keys stop working: 1 (ada@acme.test).",
 		"Personal tokens that stop working: 1 (script of ada@acme.test).",
-		"Access tokens that keep working in the API, but can no longer open the console or relax this sign-in requirement: 1 (backend).",
+		"Access tokens that still work in the API, but can no longer be used to sign in to the console or to loosen this sign-in requirement: 1 (backend).",
 		"Embed tokens that members have created will stop working (1 in all).",
 	}
 	for rule, want := range map[string][]string{
 		"":              nil,
-		"second_factor": append([]string{"Members who must turn on 2FA before they can go on: 1 (ada@acme.test)."}, both...),
+		"second_factor": append([]string{"Members who must turn on 2FA to keep using this account: 1 (ada@acme.test)."}, both...),
 		"oidc": append([]string{
 			"Members who must sign in with SSO, and have never done so: 1 (ada@acme.test).",
 			"Members who are locked out, because no identity provider is set up for their email domain: 1 (pat@elsewhere.test).",

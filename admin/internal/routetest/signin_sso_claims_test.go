@@ -68,7 +68,7 @@ func TestAnIssuerIsCheckedWhenItIsSaved(t *testing.T) {
 			t.Errorf("%s: %d %s, want %q", issuer, r.Status, r.Body, want)
 		}
 	}
-	refused(idp.Issuer()+"/", `gives its issuer as \"`+idp.Issuer()+`\"`)
+	refused(idp.Issuer()+"/", `Enter exactly \"`+idp.Issuer()+`\"`)
 	refused(other.URL, "no OpenID Connect discovery document")
 	admintest.WantStatus(t, "the right issuer", put(idp.Issuer(), `"client_secret":"s"`), 200)
 	idp.Server.Close()

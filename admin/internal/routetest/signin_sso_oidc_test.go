@@ -89,7 +89,7 @@ func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
 	}
 	const begin = "/v1/session/oidc/acme/idp?return=" + "%2Fconsole%2F%23%2Facme%2Fledger"
 	p := f.NewBrowser()
-	if r := p.Do(1, "GET", visit(p, 0, begin), ""); r.Status != 403 || !strings.Contains(string(r.Body), "did not send a verified email address in an allowed domain") {
+	if r := p.Do(1, "GET", visit(p, 0, begin), ""); r.Status != 403 || !strings.Contains(string(r.Body), "is missing, is not verified, or is not in an allowed domain") {
 		t.Errorf("with an email of another domain: %d %s", r.Status, r.Body)
 	}
 

@@ -44,7 +44,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await expect(frame.getByText(/40,000.* of 100,000.* unallocated/)).toBeVisible();
     await expect(row("Design")).toContainText("350");
     await expect(frame.getByRole("switch", { name: "Guarantee allocations" })).toBeChecked();
-    await expect(frame.getByText(/Calls that have no amount set aside for them share the unallocated 40,000/)).toBeVisible();
+    await expect(frame.getByText(/Calls without an allocation share the unallocated 40,000/)).toBeVisible();
     expect(await check({ account: "vendor", entities: ["sales"], usage: { credits: 90_000_00 } })).toMatchObject({ allowed: false, denied_by: { entity: "search", unallocated: true } });
     await expect(frame.locator("main")).not.toContainText("$");
     for (const colorScheme of ["light", "dark"] as const) {

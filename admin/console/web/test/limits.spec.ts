@@ -41,7 +41,7 @@ test("a team's limit only warns, refuses again, and gets another period", async 
   expect(await allows(key, 600)).toBe(true);
   await changeLimit(page, { choice: "Refuse calls" }, "$460.00 can still be spent");
   expect(await allows(key, 600)).toBe(false);
-  await changeLimit(page, { amount: "900", period: "a year" }, "It counts what was spent earlier this year");
+  await changeLimit(page, { amount: "900", period: "a year" }, "Usage from earlier this year counts toward the new limit");
   expect([await allows(key, 861), await allows(key, 860)]).toEqual([false, true]);
   expect(await ask(`${path}/assignments?entity=web`)).toMatchObject({ items: [{ alert_thresholds: [70] }] });
 });
@@ -55,7 +55,7 @@ test("a total replaces what a default gives a person, and can be changed back", 
   const key = await as<Key>(hers, `${path}/keys`, { name: "laptop", entity: "web" });
   const page = await open(`/${account}/members?person=${key.member}`);
   await changeLimit(page, { amount: "120" }, "The limit becomes $120.00/month");
-  await changeLimit(page, { amount: "150", period: "in total" }, "It counts calls from now on");
+  await changeLimit(page, { amount: "150", period: "in total" }, "Only calls from now on count");
   expect([await allows(key, 151), await allows(key, 150)]).toEqual([false, true]);
   await changeLimit(page, { amount: "200", period: "a month" }, "It replaces $150.00 in total");
   expect([await allows(key, 201), await allows(key, 200)]).toEqual([false, true]);

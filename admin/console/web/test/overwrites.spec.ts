@@ -370,7 +370,7 @@ for (const [noun, kind] of Object.entries(kinds)) {
   });
 }
 
-const sentence = /^[\p{Lu}"“$\d].*[.?]"?$|any of \S+$/u;
+const sentence = /^[\p{Lu}"“$\d].*[.?]"?$|these symbols: \S+$/u;
 const forPrograms = /\b(key|mem|per|asg|tok|req)_[0-9A-Z]{26}|\/v1\/|\w\[\d+\]|\b(assignment|capability|cadence)\b|%!/;
 
 for (const [noun, kind] of Object.entries(kinds)) {

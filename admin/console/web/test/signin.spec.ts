@@ -161,7 +161,7 @@ test("an owner sees what a rule and a revocation stop, and resets a member's 2FA
   await signIn(page, `/${account}/settings`);
   await page.getByRole("tab", { name: "Sign-in" }).click();
   await page.getByLabel("Require 2FA").check();
-  await expect(page.getByRole("note")).toContainText(`must turn on 2FA before they can go on: 1 (${email})`);
+  await expect(page.getByRole("note")).toContainText(`must turn on 2FA to keep using this account: 1 (${email})`);
   await look(page, "rule-preview");
 
   const { items } = (await ask(`/v1/accounts/${account}/members`)) as { items: { id: string }[] };

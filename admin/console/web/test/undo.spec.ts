@@ -95,10 +95,10 @@ test("a corrected price reprices its calls, and the ledger shows their present c
   await expect(top).not.toContainText("reprice");
   await top.click();
   const details = page.getByRole("complementary");
-  await expect(details).toContainText("exceeded its reservation by $0.25, because it had more input");
+  await expect(details).toContainText("used $0.25 more than Bursar had reserved for it, because it had more input");
   await expect(details).not.toContainText("bursar.overrun");
   await details.getByRole("button", { name: "Correct this call" }).click();
-  await expect(details).toContainText("It will count as $0.00 instead of $3.00");
+  await expect(details).toContainText("This call will count as $0.00 instead of $3.00");
 });
 
 test("what is no address is pointed out, and a name beside an address is kept", async ({ open }) => {
