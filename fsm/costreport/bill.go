@@ -104,7 +104,7 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	case old != nil && old.Vendor != b.Vendor:
 		return conflict("The report %q holds bills from %s. Choose another report name for %s.", b.Name.ID, old.Vendor, b.Vendor)
 	case old == nil && len(s.Bills(account)) >= MaxBills:
-		return conflict("The account already has the maximum of %d reports for imported bills. Import this bill into an existing report for the same vendor. One report can hold many months.", MaxBills)
+		return conflict("The account already has the maximum of %d reports for imported bills. Use one report for all months of the same bill. An import replaces what its report has for the same days.", MaxBills)
 	case count > MaxLogins:
 		f.Add("logins", "The account would have %d vendor logins linked to members, and the limit is %d. Unlink the logins that you no longer need by sending each with an empty email address.", count, MaxLogins)
 	}

@@ -175,7 +175,7 @@ func (x *usageExport) check(ctx context.Context) error {
 	first, second := x.levels[0], x.levels[1]
 	oneIsOfModels := (first.by == fsm.ByModel) != (second.by == fsm.ByModel)
 	if !oneIsOfModels && (first.entityType == "" || !second.isOfTree()) {
-		return api.InvalidField("group_by", "An export by %s cannot be broken down by %s. Choose another combination, such as teams broken down by model or by project.", first.title, second.title)
+		return api.InvalidField("group_by", "An export by %s cannot be broken down by %s. Choose another combination, such as projects broken down by model or by team.", first.title, second.title)
 	}
 	return nil
 }

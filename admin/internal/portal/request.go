@@ -42,7 +42,7 @@ type createRequestInput struct {
 func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
 	if key := api.Caller(ctx).Key(); key != nil && key.Parent != "" {
-		return nil, api.Forbidden("You are using a child key, which cannot request more budget. Send the request with the API key that the child key belongs to.")
+		return nil, api.Forbidden("You are using a child key, which cannot request more budget. Send the request with the top-level API key that the child key belongs to.")
 	}
 	budget, err := h.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
