@@ -172,11 +172,11 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 	for more, want := range map[string]string{
 		`"parts":[` + many(`{"model":"m",`+tenAndOne+`}`, 33) + `]`:                      "parts must be a list of at most 32",
 		`"parts":[{"model":"m"}]`:                                                        "parts[0].usage is required",
-		`"parts":[{` + tenAndOne + `}]`:                                                  "parts[0].model is required",
+		`"parts":[{` + tenAndOne + `}]`:                                                  "parts[0].model is missing",
 		`"parts":[{"model":"m","usage":{"usd":-1}}]`:                                     "parts[0].usage.usd must not be negative",
 		`"parts":[{"model":"m","usage":{"nope":1}}]`:                                     `There is no metric \"nope\"`,
 		`"parts":[{"model":"m","cost":1,` + tenAndOne + `}]`:                             "parts[0].cost is not a known field",
-		`"parts":[` + many(most, 2) + `]`:                                                "usage of input_tokens, summed over the parts",
+		`"parts":[` + many(most, 2) + `]`:                                                "too much usage of input_tokens",
 		`"model":"m","price_factor":0.5`:                                                 "price_factor must be a decimal number in a string",
 		`"model":"m","price_factor":"0"`:                                                 "price_factor must be above 0",
 		`"model":"m","price_as":[` + many(`"a"`, 9) + `]`:                                "price_as must be a list of at most 8",
@@ -184,7 +184,7 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 		`"cost_stated":true`:                                                             "cost_stated needs usage.usd",
 		`"uncertain":[` + many(`"a"`, 17) + `]`:                                          "uncertain must be a list of at most 16",
 		`"provider_usage":{"a":"sk-secret"}`:                                             "provider_usage.a must be a number",
-		`"provider_usage":{"a":{"b":1}}`:                                                 "by its path",
+		`"provider_usage":{"a":{"b":1}}`:                                                 "each of its numbers as a separate field",
 		`"cost_stated":true,"usage":{"usd":1},"parts":[{"model":"m","usage":{"usd":1}}]`: "parts[0].usage.usd cannot be combined with cost_stated",
 	} {
 		a := n.post("/v1/ingest", events(event("bad", ","+more), event("good", "")))

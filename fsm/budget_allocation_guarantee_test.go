@@ -97,7 +97,7 @@ func TestAGuaranteeNeedsHardLimits(t *testing.T) {
 	pool := r.assign(100, func(a *Assignment) { a.Entity = "acme" })
 	soft := r.assign(10, allocatedTo("alice"), func(a *Assignment) { a.Enforcement = Soft })
 	on := SetGuarantee{Account: "acme", Assignment: pool.ID, On: true}
-	if err := r.refused(CodeConflict, on); !strings.Contains(err.Message, "an allocation of requests with a soft limit") {
+	if err := r.refused(CodeConflict, on); !strings.Contains(err.Message, "a soft limit on its allocation of requests") {
 		t.Errorf("with a soft allocation: %v", err)
 	}
 	r.assign(10, allocatedTo("alice"))

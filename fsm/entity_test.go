@@ -74,7 +74,7 @@ func TestAPutOfAnEntityThatExistsChangesNameAndMetadataOnly(t *testing.T) {
 		put(ok2("bob", "user", "a"), ok2("alice", "user", "acme")),
 	} {
 		err := d.refuse(CodeConflict, body)
-		if !strings.Contains(err.Message, "Move the existing one under") && !strings.Contains(err.Message, "cannot be changed. Choose another ID.") {
+		if !strings.Contains(err.Message, "move it there") && !strings.Contains(err.Message, "cannot be changed. Choose another ID.") {
 			t.Errorf("the conflict does not say what to do: %s", err.Message)
 		}
 	}

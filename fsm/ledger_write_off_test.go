@@ -126,7 +126,7 @@ func TestAWriteOffIsStatedAndChargesNothingTwice(t *testing.T) {
 		if listed, _ := d.m.PruneSegments("acme"); len(listed) != 2 {
 			t.Errorf("%d segments need copies, want 2", len(listed))
 		}
-		if _, err := allPages(d.m, LedgerFilter{}, MaxPage); !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "written off") {
+		if _, err := allPages(d.m, LedgerFilter{}, MaxPage); !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "were permanently lost") {
 			t.Errorf("a reader that does not state write-offs: %v", err)
 		}
 		if _, err := allPages(d.m, LedgerFilter{SkipWrittenOff: true}, 7); err != nil {

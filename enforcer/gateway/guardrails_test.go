@@ -205,7 +205,7 @@ func TestStoredObjectsAreScannedOrRefused(t *testing.T) {
 		})
 		service.set("", "4222", false)
 		s.guard(client.Guardrail{Scan: "both"}, service)
-		const refused, items = "guardrail \\\"pii\\\" applies", ` {"items":[{"content":"4222"}]}`
+		const refused, items = "guardrail \\\"pii\\\" cannot scan it", ` {"items":[{"content":"4222"}]}`
 		treated := map[string]string{
 			"POST /v1/files x": refused, "POST /v1/batches {}": refused, "POST /v1/messages/batches {}": refused,
 			"GET /v1/files/file-2/content": refused, "GET /v1/containers/cntr_1/files/f/content": refused,

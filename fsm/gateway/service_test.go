@@ -58,7 +58,7 @@ func TestAPolicyNamesOnlyGuardrailsThatExist(t *testing.T) {
 		{Body(Command{PutGuardrail: &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http"}}), ""},
 		{naming("pii", "pii"), "is in the list twice"},
 		{naming("pii"), ""},
-		{remove, `The policy "p" uses the guardrail "pii"`},
+		{remove, `The guardrail "pii" cannot be deleted, because the policy "p" uses it`},
 		{naming(), ""},
 		{remove, ""},
 	} {

@@ -39,7 +39,7 @@ func TestMalformedMapNamesModelAndField(t *testing.T) {
 		{"aliases", `{"m": {"aliases": "n"}}`, "m", "aliases", "must be a list of names"},
 		{"alias of two", `{"m": {"aliases": ["x"]}, "n": {"aliases": ["x"]}}`, "n", "aliases", `"x" is already a name of the model "m"`},
 		{"alias with a star", `{"m": {"aliases": ["x*"]}}`, "m", "aliases", "has a wildcard"},
-		{"empty name", `{"": {}}`, "", "", "name cannot be empty"},
+		{"empty name", `{"": {}}`, "", "", "name is empty"},
 		{"long name", `{"` + strings.Repeat("m", 257) + `": {}}`, strings.Repeat("m", 257), "", "has 257 bytes"},
 		{"control character", `{"a\u0000b": {}}`, "a\x00b", "", "control character"},
 		{"wrong everywhere", `{` + strings.Join(many, ",") + `}`, "m0", "input_cost_per_token", "must be a number"},

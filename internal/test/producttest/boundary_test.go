@@ -423,7 +423,7 @@ func TestThePreviewNamesTheKeysThatLoseTheirRole(t *testing.T) {
 			{"chatbot", "PUT /members/" + w.id + "/roles", object{"roles": []object{}}, "has no role in chatbot"},
 			{"chatbot", "DELETE /members/" + w.id, nil, "has no role in chatbot"},
 			{"chatbot", "DELETE /members/" + w.id, nil, "keeps their other access"},
-			{"labs", "PUT /members/" + w.id + "/roles", object{"roles": []object{}}, "no longer has a role in the key's team: 1."},
+			{"labs", "PUT /members/" + w.id + "/roles", object{"roles": []object{}}, "personal keys in that team. Keys that stop working immediately: 1."},
 			{"office", "PUT /roles/contractor", object{"name": "C", "tier": "project", "permissions": []string{"request:write"}}, "has no role in chatbot"},
 			{"office", "DELETE /identity-providers/idp", nil, "has no role in search"},
 			{"office", "DELETE /identity-providers/idp", nil, "lose a role at once: 1 (" + w.email},

@@ -191,7 +191,7 @@ func (x *extremesRun) judged(r *route, c httpCall, after string) httpReply {
 	reply := x.send(c)
 	bytes, waited := allocated()-before, time.Since(began)
 	// A usual read has two excuses. Beyond nine billion dollars a sum is refused, because a rounded one would be wrong.
-	isOverflow := !reply.ok() && must(regexp.MatchString("is too large (to report|for a statement|for an invoice)", detailOf(reply)))
+	isOverflow := !reply.ok() && must(regexp.MatchString("is too large (to report|to show on a statement|for an invoice)", detailOf(reply)))
 	isExcused := reply.status == http.StatusNotFound || isOverflow
 	isUnread := c.method == "GET" && after != "" && !reply.ok() && !isExcused && !must(regexp.MatchString(neverAccepted, r.String()))
 	isWrong := isUnread || reply.status >= http.StatusInternalServerError || bytes > maxAllocated || waited > maxWaited

@@ -187,7 +187,7 @@ func TestAnObservedBalanceGetsBackOnlyWhatItWasCharged(t *testing.T) {
 		running := s.check(object{"account": "seller", "entities": []string{"c"}, "usage": object{"requests": 70}, "reserve_ttl_ms": 30_000})
 		time.Sleep(time.Second)
 		preview := s.do("POST /v1/preview", object{"method": "PUT", "path": sellerPath + "/entities", "body": setSwitch("pilot", "team", false)})
-		if !strings.Contains(string(preview.body), "Calls of c are refused at once") {
+		if !strings.Contains(string(preview.body), "Calls of c are refused as soon as this change takes effect") {
 			t.Errorf("the preview does not say who stops: %s", preview.body)
 		}
 		s.put("/entities", setSwitch("pilot", "team", false))

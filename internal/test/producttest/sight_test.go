@@ -127,8 +127,8 @@ func (x *sightRun) tryRoute(a asker, r *route, phase string) {
 }
 
 var (
-	permissionRefusal = regexp.MustCompile(`^(You need the permission to [^.]+\. Ask an admin for a role|This view does not allow you to|Only the cluster's operators|The response could include costs)`)
-	permissionInPlace = regexp.MustCompile(`^You need the permission to [^.]+ (in|where) `)
+	permissionRefusal = regexp.MustCompile(`^(You need the permission to [^.]+\. Ask an admin for a role|You do not have permission to [^.]+ here\. Ask your vendor for help|Only the cluster's operators|You do not have access to this feature, because it can show costs)`)
+	permissionInPlace = regexp.MustCompile(`^(You need the permission to [^.]+ (in|where) |You do not have permission to do this here)`)
 )
 
 // lacksPermission reports whether no other parameter would change a refusal.

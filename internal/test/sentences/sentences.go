@@ -12,7 +12,7 @@ import (
 // It may end with a command after a colon, where a full stop would be copied with it.
 var (
 	beginning   = regexp.MustCompile(`^([\p{Lu}\p{Lo}"$\d]|\S+@|--[a-z])`)
-	ending      = regexp.MustCompile(`([.?…]"?|https?://\S+|any of \S+|\w: bursar [a-z].*)( There (is|are) \d+ more errors?\.)?$`)
+	ending      = regexp.MustCompile(`([.?…]"?|https?://\S+|these symbols: \S+|\w: bursar [a-z].*)( There (is|are) \d+ more errors?\.)?$`)
 	badVerb     = regexp.MustCompile(`%![a-zA-Z]?\(`)
 	generatedID = regexp.MustCompile(`\b(key|mem|per|asg|tok|req)_[0-9A-Z]{26}\b|\bplan~\d`)
 )
