@@ -198,7 +198,7 @@ func TestStoppedNodeIsVerifiedOnItsDisk(t *testing.T) {
 		return out.String(), err
 	}
 	out, err := verify(ctl.OutputTable)
-	if err != nil || !strings.HasPrefix(out, "acme: The ledger is sound as of Raft index 72. Checked: 70 lines, 70 event IDs") {
+	if err != nil || !strings.HasPrefix(out, "acme: The ledger passed verification. Checked: 70 lines, 70 event IDs") {
 		t.Fatalf("%q, %v", out, err)
 	}
 	if out, err = verify(ctl.OutputJSON); err != nil || !strings.Contains(out, `"valid": true`) {

@@ -203,13 +203,13 @@ func TestAWrongResponseIsAnErrorWithoutThePassword(t *testing.T) {
 	const counted = `{"wanted":0,"lines":"2"}` + "\n"
 	for response, want := range map[string]string{
 		counted:                         "<nil>",
-		"":                              "found 0 lines, but 2 were expected",
-		counted + counted:               "found 4 lines, but 2 were expected",
+		"":                              "read 0 ledger lines instead of the expected 2",
+		counted + counted:               "read 4 ledger lines instead of the expected 2",
 		counted + `{"exception":"oom"}`: "oom",
-		counted + "__exception__":       "breaks off at row 2",
+		counted + "__exception__":       "stopped at row 2",
 		`{"wanted":1,"lines":2}`:        "a row of",
 		"status":                        "status 403",
-		`{"wanted":1,"amounts":["1"]}`:  "one amount for each",
+		`{"wanted":1,"amounts":["1"]}`:  "the number of amounts differs",
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, password, _ := r.BasicAuth()

@@ -56,13 +56,13 @@ func TestALimitThatMayBeInThousandsIsADecimalWithAWarning(t *testing.T) {
 		t.Errorf("--budget usd=5.000/day: %+v, %v", got, err)
 	}
 
-	want := `warning: line 4: 12.000 is read as 12. If that is what you meant, write 12. If the point separates thousands, write 12_000.
-warning: line 5: 100.000 is read as 100. If that is what you meant, write 100. If the point separates thousands, write 100_000.
-warning: line 8: 1.250 is read as 1.25. If that is what you meant, write 1.25. If the point separates thousands, write 1_250.
-warning: line 9: 2.500 is read as 2.5. If that is what you meant, write 2.5. If the point separates thousands, write 2_500.
-warning: line 10: 3.000 is read as 3. If that is what you meant, write 3. If the point separates thousands, write 3_000.
-warning: line 2: 4.000 is read as 4. If that is what you meant, write 4. If the point separates thousands, write 4_000.
-warning: --budget usd=5.000/day: 5.000 is read as 5. If that is what you meant, write 5. If the point separates thousands, write 5_000.
+	want := `warning: line 4: 12.000 is read as 12, because a dot marks decimals. If you meant thousands, write 12_000. Otherwise, write 12 to avoid this warning.
+warning: line 5: 100.000 is read as 100, because a dot marks decimals. If you meant thousands, write 100_000. Otherwise, write 100 to avoid this warning.
+warning: line 8: 1.250 is read as 1.25, because a dot marks decimals. If you meant thousands, write 1_250. Otherwise, write 1.25 to avoid this warning.
+warning: line 9: 2.500 is read as 2.5, because a dot marks decimals. If you meant thousands, write 2_500. Otherwise, write 2.5 to avoid this warning.
+warning: line 10: 3.000 is read as 3, because a dot marks decimals. If you meant thousands, write 3_000. Otherwise, write 3 to avoid this warning.
+warning: line 2: 4.000 is read as 4, because a dot marks decimals. If you meant thousands, write 4_000. Otherwise, write 4 to avoid this warning.
+warning: --budget usd=5.000/day: 5.000 is read as 5, because a dot marks decimals. If you meant thousands, write 5_000. Otherwise, write 5 to avoid this warning.
 `
 	if warned.String() != want {
 		t.Errorf("got\n%swant\n%s", &warned, want)

@@ -10,7 +10,7 @@ func TestLimitsOffTheBillingDayAreListed(t *testing.T) {
 	const prepaid = `{"assignment":"p","entity":"globex","cadence":"never","credit_remaining":0,"overdraft":0}`
 	for limit, want := range map[string]string{
 		`"entity":"gil","cadence":"month"`:                                           "create the budget again",
-		`"entity":"gil","cadence":"month","default":"seats"`:                         "Its usage is kept",
+		`"entity":"gil","cadence":"month","default":"seats"`:                         "keeps its usage so far",
 		`"entity":"globex","cadence":"month","policy":"pro"`:                         "bursar budget delete acme b",
 		`"entity":"acme","cadence":"month"`:                                          "",
 		`"entity":"gil","cadence":"day"`:                                             "",

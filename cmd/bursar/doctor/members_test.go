@@ -18,11 +18,11 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 		replaces bool
 		want     string
 	}{
-		{client.ClusterNode{Status: "dead", Voter: true}, true, "The new node replaces the old one"},
+		{client.ClusterNode{Status: "dead", Voter: true}, true, "the cluster will replace the old node"},
 		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
 		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: The removed node had reserved part of some budgets. Those amounts cannot be spent until"},
 		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: Set replace-after"},
-		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "That share will be released"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "will release the reserved amounts"},
 		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
 		var r Report
@@ -85,9 +85,9 @@ func TestANodeThatIsBehindIsNotCalledDead(t *testing.T) {
 		applied uint64
 		want    string
 	}{
-		{"dead", time.Second, 9_700, "n3: The node is running, but is 300 log entries behind"},
-		{"drained", time.Second, 9_700, "n3: The node is running, but is 300 log entries behind"},
-		{"live", time.Second, 1_000, "n3: The node is running, but is 9000 log entries behind"},
+		{"dead", time.Second, 9_700, "n3: The node is running, but is 300 updates behind"},
+		{"drained", time.Second, 9_700, "n3: The node is running, but is 300 updates behind"},
+		{"live", time.Second, 1_000, "n3: The node is running, but is 9000 updates behind"},
 		{"dead", time.Minute, 9_700, "n3: The node is down"},
 		{"drained", time.Minute, 9_700, "n3: The node has been stopped"},
 	} {

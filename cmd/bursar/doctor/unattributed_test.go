@@ -9,8 +9,8 @@ import (
 func TestCallsOfUnknownEntitiesAreNamed(t *testing.T) {
 	const ada, bo = `{"kind":"usage","entities":["ada"]}`, `{"kind":"usage","entities":["bo"]}`
 	for body, want := range map[string]string{
-		`{"items":[` + ada + `,` + bo + `,` + ada + `]}`:          `3 calls in the last 7 days named only IDs that do not exist in the account, such as "ada", "bo". As`,
-		`{"items":[` + strings.Repeat(ada+",", 1_500) + bo + `]}`: `such as "ada". As`,
+		`{"items":[` + ada + `,` + bo + `,` + ada + `]}`:          `3 calls in the last 7 days could not be charged to any customer or team. None of the IDs that were sent, such as "ada", "bo", exist`,
+		`{"items":[` + strings.Repeat(ada+",", 1_500) + bo + `]}`: `such as "ada", exist`,
 		`{"items":[{"kind":"usage","entities":[]}]}`:              "",
 		`{"items":[]}`: "",
 	} {

@@ -93,7 +93,8 @@ func TestNoSettingIsDroppedOrChangedInSilence(t *testing.T) {
 		t.Fatal(err)
 	}
 	usual, p := planWith(t, &config)
-	if report := fmt.Sprint(p.Notes); len(p.Problems) > 0 || strings.Contains(report, "has no counterpart") || strings.Contains(report, "is left out") {
+	if report := fmt.Sprint(p.Notes); len(p.Problems) > 0 || strings.Contains(report, "has no counterpart") || strings.Contains(report, "is left out") ||
+		strings.Contains(report, "is not imported, so calls") || strings.Contains(report, "is not imported, because either") {
 		t.Fatal(p.Problems, p.Notes)
 	}
 	scalar := func(text string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Value: text} }
@@ -147,11 +148,11 @@ func TestTheReportNamesWhatStopsWorking(t *testing.T) {
 		"environment_variables: {LITELLM_MASTER_KEY: sk-secret}":           "master key",
 		"litellm_settings: {budget_reset_time: '08:00'}":                   `"litellm_settings.budget_reset_time" has no counterpart`,
 		"model_list: []\npolicy_attachments: [{policy: p}]":                "pass unscanned",
-		fmt.Sprintf(model, "openai/ranker", "mode: ocr"):                   `the mode "ocr"`,
+		fmt.Sprintf(model, "openai/ranker", "mode: ocr"):                   `model_info.mode is "ocr"`,
 		fmt.Sprintf(model, "openai/gpt-4o", "blocked: perhaps"):            "model_info.blocked must be true or false",
 		fmt.Sprintf(model, "gpt-4o, litellm_credential_name: stored", ""):  "is not in credential_list",
 		fmt.Sprintf(model, "gpt-4o, aws_region_name: us-east-1", ""):       "no counterpart for aws_region_name",
-		fmt.Sprintf(model, "gpt-4o, input_cost_per_request: 0.1", ""):      "The price input_cost_per_request is left out",
+		fmt.Sprintf(model, "gpt-4o, input_cost_per_request: 0.1", ""):      "The price input_cost_per_request is not imported",
 		fmt.Sprintf(model, "novita/llama", ""):                             "needs an api_base",
 		"mcp_servers: {files: {transport: stdio, command: sk-secret}}":     `"files": This MCP server is left out. Bursar has no counterpart for the transport "stdio"`,
 		"mcp_servers: {hub: {url: 'https://h', auth_type: oauth2}}":        `auth_type "oauth2"`,

@@ -41,12 +41,12 @@ func TestWhatRootRestoresBelongsToTheDirectorysOwner(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "bursar") // as systemd makes one
 	b.ok(os.Symlink(data, link))
 	out, err := b.restore(RestoreCmd{File: b.file, DataDir: link, Archive: "file://" + archive}, func(text string) {
-		if strings.Contains(text, "can start now") {
+		if strings.Contains(text, "can start the nodes now") {
 			expectOwner(t, data, serviceUID, serviceGID)
 			expectOwner(t, archive, serviceUID, serviceGID)
 		}
 	})
-	if err != nil || !strings.Contains(out, "can start now") {
+	if err != nil || !strings.Contains(out, "can start the nodes now") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	expectOwner(t, archive, serviceUID, serviceGID)

@@ -65,7 +65,7 @@ func TestADryRunSaysWhomASignInRuleStops(t *testing.T) {
 	invitation := regexp.MustCompile(`inv_[\w-]+`).FindString(s.apply(0, before))
 	s.must(`POST /v1/invitations/accept {"token":"` + invitation + `","password":"seven quiet herons wade"}`)
 	const file = "accounts: [{id: acme, sign_in: {require: second_factor}}]"
-	contains(t, s.apply(4, file, "--dry-run", "--exit-code"), "must turn on 2FA before they can go on: 1 (ada@example.com)")
+	contains(t, s.apply(4, file, "--dry-run", "--exit-code"), "must turn on 2FA to keep using this account: 1 (ada@example.com)")
 	s.apply(0, file)
 	s.hasNoDrift(file)
 }

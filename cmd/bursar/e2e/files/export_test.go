@@ -141,7 +141,7 @@ accounts:
 			t.Errorf("the dry run of %s warns in vain:\n%s", name, said)
 		}
 		// What has a mask is missing until services.yaml. The dry run and the write have each warned of it.
-		if masked := strings.Count(said, "is not created") / 2; name == "account.yaml" && masked > 0 {
+		if masked := strings.Count(said, "was not created") / 2; name == "account.yaml" && masked > 0 {
 			contains(t, fresh.apply(4, file, "--dry-run", "--exit-code"), fmt.Sprintf("Dry run: %d to create, 0 to change", masked))
 		} else {
 			fresh.hasNoDrift(file)

@@ -96,7 +96,7 @@ func TestPruneRemovesOnlyWhatIsTheFiles(t *testing.T) {
 	s := startShared(t)
 	s.prunes(`accounts: [{id: acme, name: Acme, entities: [{id: data, type: project}], keys: ~}]`, "--prune=channels,policies")
 	contains(t, s.apply(0, after), "of data (10.00)", "nightly of data", "ada@example.com", "only --prune=channels",
-		"an older item has the same name): ci of data")
+		"the file lists an item with the same name): ci of data")
 	s.apply(0, after, "--dry-run")
 	s.apply(4, after, "--dry-run", "--exit-code")
 	s.prunes(after, "--prune",

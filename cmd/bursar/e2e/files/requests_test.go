@@ -213,7 +213,7 @@ func TestAPartOfAnExportPrunesNothing(t *testing.T) {
 	s.apply(0, company(2))
 	const part = "part: true\naccounts: [{id: acme, keys: [{name: other, entity: t1}]}]"
 	contains(t, s.apply(2, part, "--prune", "--yes"), "other parts")
-	if said := s.apply(0, part); strings.Contains(said, "the file lacks") {
+	if said := s.apply(0, part); strings.Contains(said, "not in the file") {
 		t.Errorf("the other parts have the rest:\n%s", said)
 	}
 }

@@ -248,7 +248,7 @@ const setSteps = `
 	policy set acme new --strict --keep => "observe"
 	policy set acme new --rate requests=5/minute --observe => "observe" & "o3"
 	policy set acme new --remove observe => "enforce"
-	! policy set acme new => There is nothing to change & --replace
+	! policy set acme new => You did not give any settings & --replace
 	! policy set acme new --remove observe => is not set
 	! policy set acme new --remove colour => colour does not match any setting
 	! policy set acme new --remove block-model= => has nothing after the equals sign
@@ -263,7 +263,7 @@ const setSteps = `
 	! policy set acme new --low-balance 2 => --low-balance applies to a budget, but this command names none. Add one, such as --budget
 
 	policy bind acme d web data
-	! policy bind acme d => There is nothing to change & policy bind acme d & --replace
+	! policy bind acme d => You did not give any settings & policy bind acme d & --replace
 	policy bind acme d --remove entity=web => ["data"]
 	policy bind acme d --replace => "entities":[]
 	entity policies acme globex b
@@ -290,7 +290,7 @@ const setSteps = `
 	default set acme keys --budget usd=9/month => "day" & "month" & "key" & "customer_managed":true
 	default set acme keys --remove customer-managed --remove budget=usd/day => no "day" & no "customer_managed"
 	! default set acme other --type key => give --budget
-	! capability set songs --model-rate o3*=150 => needs --per-usd
+	! capability set songs --model-rate o3*=150 => Add --per-usd
 	account set acme --align-budgets
 
 	! provider set groq => give --kind or --preset
@@ -309,14 +309,14 @@ const setSteps = `
 	! provider set all --base-url HOST/v3 => credential is never sent
 	! provider set all --base-url HOST/v3 --credential-file DIR/one => headers (X-A) cannot be reused
 	provider set all --base-url HOST/v3 --credential-file DIR/one --remove header => no X-A
-	! provider set all --remove credential => cannot be removed by itself. Replace it
+	! provider set all --remove credential => You cannot remove this secret. Replace it
 	guardrail set acme g2 --type bedrock --region eu-west-1 --guardrail-id abc --guardrail-version 1 --credential-file DIR/aws => no 127.0.0.1
 	guardrail set acme g2 --guardrail-version 2 => "abc" & "bedrock"
 
 	identity-provider set acme okta --replace --issuer ISSUER1 --client-id a --secret-file DIR/one --group eng=member=web --move-keys
 	identity-provider set acme okta --group eng=member=web --group ml=member=data => "web","move_keys":true
 	scim connect acme --group eng=member=web --move-keys
-	! scim connect acme => There is nothing to change
+	! scim connect acme => You did not give any settings
 	channel set acme mail --disable
 	channel set acme mail --entity data => still disabled
 

@@ -33,7 +33,7 @@ func TestPruneSaysWhatTheWholeFileLifts(t *testing.T) {
 	contains(t, s.apply(0, fmt.Sprintf(file, "", ""), "--dry-run"), "warning: o1 is no longer blocked for web.")
 
 	s.Token = change.Text(s.must(`POST /v1/tokens {"name":"review","role":"auditor"}`)["token"])
-	contains(t, s.apply(0, `accounts: [{id: acme, name: Acme, defaults: []}]`, "--prune", "--dry-run"), "could not be previewed. They may lift a limit")
+	contains(t, s.apply(0, `accounts: [{id: acme, name: Acme, defaults: []}]`, "--prune", "--dry-run"), "Bursar could not preview", "they may lift a limit")
 }
 
 func TestPruneEndsNothingUnmeant(t *testing.T) {
@@ -79,7 +79,7 @@ func TestAnOwnExportUndoesNothingOfCustomers(t *testing.T) {
 	}
 	asCustomer(11)
 	s.must(fmt.Sprintf(guardrail, 2))
-	contains(t, s.apply(0, file), "guardrail pii was not changed, because the file gives it a new address without its secrets")
+	contains(t, s.apply(0, file), "guardrail pii was not changed, because a new address requires the secrets again")
 
 	fresh := start(t)
 	fresh.must(`PUT / {"name":"Acme"}`, fmt.Sprintf(guardrail, 1))
@@ -103,13 +103,13 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 		{"entity archive acme data", "bursar entity plan acme data --cancel"},
 		{"prices discount openai 15", "and by the price factor 0.85 of provider openai"},
 		{"provider set openai --price-factor 0.8", "and by the price factor 0.8 of provider openai"},
-		{"provider delete openai", "No provider is left for gpt-4o"},
+		{"provider delete openai", "no provider serves gpt-4o"},
 	} {
 		_, said, status := s.run(strings.Fields(c[0])...)
 		if status != 0 || !strings.Contains(said, c[1]) {
 			t.Errorf("%s exits with %d, and lacks %q:\n%s", c[0], status, c[1], said)
 		}
-		if strings.Count(said, "each renewal counts as sold") > 1 {
+		if strings.Count(said, "each renewal is recorded as a sale") > 1 {
 			t.Errorf("%s warns twice:\n%s", c[0], said)
 		}
 	}

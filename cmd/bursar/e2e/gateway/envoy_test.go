@@ -240,11 +240,11 @@ func TestEnvoyKeepsAHardBudget(t *testing.T) {
 	r.expect(r.open(http.MethodGet, url+"/v1/models", "", ""), 401, "invalid_api_key")
 	r.expect(r.open(http.MethodPost, chats, key, `{"model":`), 400, "not a JSON object")
 	r.expect(r.open(http.MethodPost, chats, key, ""), 400, "not a JSON object")
-	r.expect(r.open(http.MethodPost, url+"/v1/fine_tuning/jobs", key, "{}"), 404, "cannot price it")
-	r.expect(r.open(http.MethodDelete, url+"/v1/files/file-1", key, ""), 404, "cannot price it")
+	r.expect(r.open(http.MethodPost, url+"/v1/fine_tuning/jobs", key, "{}"), 404, "cannot be calculated")
+	r.expect(r.open(http.MethodDelete, url+"/v1/files/file-1", key, ""), 404, "cannot be calculated")
 	r.expect(r.open(http.MethodPost, url+"/v1/responses", key, `{"model":"m","input":"x","background":true}`), 400, "background")
 	for _, prefix := range []string{"/v1/chat/completions", "/v1/chat/completions%3F", "/v1/chat/completions;"} {
-		r.expect(r.open(http.MethodPost, url+prefix+"/v1/moderations", key, chatWith("x", false)), 404, "cannot price it")
+		r.expect(r.open(http.MethodPost, url+prefix+"/v1/moderations", key, chatWith("x", false)), 404, "cannot be calculated")
 	}
 	if r.requests.Load() != sent {
 		t.Error("a refused request has reached the provider")

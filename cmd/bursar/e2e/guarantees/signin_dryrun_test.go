@@ -54,7 +54,7 @@ func dryRunShowsWhatApplyChanges(r *rig) {
 	}
 	shows("+ account initech\n", "+ budget usd/month of a in initech\n", "    limit: 250.00\n", "    limit: 1.5", "+ trust ci in initech\n", "17 to create, 0 to change, 0 unchanged")
 	apply()
-	shows("0 to create, 0 to change, 17 unchanged", "Stored secrets cannot be read back, so the file's secrets (1) were not compared")
+	shows("0 to create, 0 to change, 17 unchanged", "The secrets in the file (1 in total) were not checked for changes, because stored secrets cannot be read back")
 	text = strings.NewReplacer("250.00", "300", ", enforcement: soft", "", "usd=1/day", "usd=2/day", "bind: [b]", "bind: []", ", name: B", "").Replace(text)
 	shows("limit: 250.00 -> 300.00", "enforcement: soft -> (default)", "budgets[usd/day].limit: 1.00 -> 2.00", "entities: [b] -> (default)", "name: B -> (default)", "0 to create, 5 to change")
 	apply()

@@ -174,10 +174,10 @@ func commandsUseTheLogin(r *rig) {
 	s.completes("nightly of search", "key revoke key_")
 	s.completes("search", "key list --entity s")
 	s.prints(0, "this run cost $0.00 of $5.00", "run --budget 5 -- true")
-	s.prints(2, "Your login is for http", "key list acme --admin "+r.Nodes[2].Admin)
+	s.prints(2, "You are logged in to a different address, http", "key list acme --admin "+r.Nodes[2].Admin)
 	s.prints(2, "needs a service token, and cannot use a login", "ingest acme search --usage usd=1")
 	s.prints(1, "node-1: The node is ready.", "doctor")
-	s.prints(2, "Your login is for the gateway", "BURSAR_GATEWAY_URL="+r.gateways[1]+" key balance")
+	s.prints(2, "You are logged in to the gateway", "BURSAR_GATEWAY_URL="+r.gateways[1]+" key balance")
 	s.prints(0, "role root", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[0].Admin+" whoami")
 	s.prints(0, "lea@acme.test", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[2].Admin+" whoami --context acme@"+strings.TrimPrefix(r.gateways[0], "http://"))
 
@@ -202,12 +202,12 @@ func commandsUseTheLogin(r *rig) {
 		t.Fatal(err)
 	}
 	r.calls(second, http.StatusUnauthorized)
-	s.prints(1, "Run: bursar login "+r.gateways[0], "key list")
+	s.prints(1, "To log in again, run: bursar login "+r.gateways[0], "key list")
 
 	auditor, _ := r.join("aud@acme.test", "auditor", "acme")
 	s.logIn(auditor, r.Nodes[1].Admin)
 	s.prints(0, "nightly", "key list")
-	s.prints(1, "none of your roles", "print-token")
+	s.prints(1, "you did not have that permission when you logged in", "print-token")
 	control := s.prints(0, "bt_", "print-token --control")
 	r.calls(control, http.StatusUnauthorized)
 	s.prints(0, "Logged out", "logout")

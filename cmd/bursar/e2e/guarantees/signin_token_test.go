@@ -35,7 +35,7 @@ func tokenActsAsAKey(r *rig) {
 	token := job("2")
 	r.wants(r.send(http.MethodGet, r.gateways[0]+"/v1/models", "", "", "X-Api-Key", token), http.StatusOK, `"data"`)
 	r.wants(r.send(http.MethodGet, r.gateways[0]+"/bursar/v1/balance", token, ""), http.StatusOK, `"items"`)
-	r.wants(r.send(http.MethodPost, r.gateways[0]+"/bursar/v1/keys", token, "{}"), http.StatusForbidden, "would not count against")
+	r.wants(r.send(http.MethodPost, r.gateways[0]+"/bursar/v1/keys", token, "{}"), http.StatusForbidden, "would bypass any budgets on those tags")
 	r.wants(r.send(http.MethodGet, "http://"+r.Nodes[0].Admin+"/v1/me", token, ""), http.StatusUnauthorized, "")
 	r.wants(r.send(http.MethodPost, "http://"+r.Nodes[0].HTTP+"/v1/check", "", `{"key":"`+token+"~"+key.ID+`"}`, "Authorization", "Bearer "+r.Token), http.StatusOK, "key_unknown")
 	r.wants(r.send(http.MethodPost, r.gateways[0]+"/v1/chat/completions", token, chat("cat token: "+token)), http.StatusOK, "")

@@ -50,7 +50,7 @@ func TestAPurgedAccountLeavesEveryDiskAndTheArchive(t *testing.T) {
 		return nil
 	})
 
-	if code, said := c.Command("account", "delete", gone, "--yes", "--admin", "http://"+c.Nodes[0].Admin); code == e2e.ExitDone || !strings.Contains(said, "must be frozen before it is deleted") {
+	if code, said := c.Command("account", "delete", gone, "--yes", "--admin", "http://"+c.Nodes[0].Admin); code == e2e.ExitDone || !strings.Contains(said, "before you delete it. Freezing stops") {
 		t.Errorf("deleting an account that is not frozen: exit code %d\n%s", code, said)
 	}
 	c.MustBursar(0, "account", "freeze", gone)

@@ -257,7 +257,7 @@ func (c *crashedCluster) salvage() (restored *e2e.Cluster, isTold bool) {
 		args = append(args, "--data-dir", n.Dir)
 	}
 	code, output := c.run(args...)
-	isTold = strings.Contains(output, "last good index")
+	isTold = strings.Contains(output, "last good index") || strings.Contains(output, "changes after Raft log index")
 	if before := regexp.MustCompile(`again with --before (\d+)`).FindStringSubmatch(output); before != nil {
 		code, output = c.run(append(args, "--before", before[1])...)
 	}

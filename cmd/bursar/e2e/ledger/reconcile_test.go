@@ -122,7 +122,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{bad}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, "Node "+c.Nodes[0].Name+" has been counting rejected events since") {
+	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, "The counts for node "+c.Nodes[0].Name+" cover events rejected since") {
 		t.Errorf("a rejected event is not listed:\n%s", out)
 	}
 	run := func(want int, args ...string) string {
@@ -199,7 +199,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	if out := c.Must("ledger", "unattributed", e2e.Account, "--admin", admin); !strings.Contains(out, "stray") || !strings.Contains(out, "requests=3") || !strings.Contains(out, "1 events: requests=3") {
 		t.Errorf("unattributed events are not added up:\n%s", out)
 	}
-	if out := c.Must("ledger", "verify", e2e.Account, "--admin", admin); !strings.Contains(out, "sound") {
+	if out := c.Must("ledger", "verify", e2e.Account, "--admin", admin); !strings.Contains(out, "passed verification") {
 		t.Errorf("verify says:\n%s", out)
 	}
 	if out := run(e2e.ExitFailed, "--provider-csv", file, "--lines", "2"); !strings.Contains(out, "bursar ledger list acme --from "+wrong[0]) || !strings.Contains(out, "evt-") {

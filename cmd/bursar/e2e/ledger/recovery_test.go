@@ -144,10 +144,10 @@ func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.
 	r := newRecovery(t)
 	r.start(t, 1)
 	lost := []string{"the credential of provider openai", "the headers of sink logs", "the signing secret of channel hook"}
-	r.says(r.start(t, 2, "--discard-secrets", r.backUp()), append(lost, "Retention is paused")...)
+	r.says(r.start(t, 2, "--discard-secrets", r.backUp()), append(lost, "The restore paused the automatic deletion")...)
 	r.says(r.MustBursar(0, "cluster", "status"), append(lost, "paused the deletion of old ledger lines in these accounts: "+e2e.Account)...)
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
-	r.says(doctor, "Restoring the cluster from a backup discarded", "A restore has paused")
+	r.says(doctor, "Restoring the cluster from a backup discarded", "old usage records are no longer deleted automatically")
 	var audit json.RawMessage
 	if err := r.Get(0, "/v1/audit?action=cluster.discard_secrets", &audit); err != nil {
 		t.Fatal(err)
@@ -205,20 +205,20 @@ func TestADrillSaysSoAndSendsNothing(t *testing.T) {
 	t.Parallel()
 	r := newRecovery(t)
 	r.start(t, 1)
-	r.says(r.start(t, 1, "--drill", r.backUp()), "The new cluster is a drill")
+	r.says(r.start(t, 1, "--drill", r.backUp()), "The new cluster is a test copy (--drill)")
 	r.says(r.MustBursar(0, "cluster", "status"), "is a DRILL")
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
-	r.says(doctor, "This cluster is a restore drill")
+	r.says(doctor, "This cluster was restored with --drill")
 	r.calls.Store(0) // its connection test has listed the provider's models
 	_, refusal, _ := r.Bursar(0, "backup", filepath.Join(t.TempDir(), "backup"))
 	r.says(refusal, "is a restore drill")
 
 	for _, request := range []string{"POST /v1/chat/completions", "DELETE /v1/files/file-1", "POST /v1/batches/batch_1/cancel", "POST /mcp/tools"} {
-		r.wantAnswer(request, "gpt-4o-mini", http.StatusServiceUnavailable, "is a drill")
+		r.wantAnswer(request, "gpt-4o-mini", http.StatusServiceUnavailable, "is a test copy (restored with --drill)")
 	}
 	r.Put(0, accountPath+"/channels/mail", map[string]any{"type": "email", "to": []string{"ada@acme.test"}, "events": []string{"key.*"}})
 	r.awaitAttempt("hook", "is a drill")
-	r.awaitAttempt("mail", "is a drill")
+	r.awaitAttempt("mail", "is a test copy (restored with --drill)")
 	if r.StopAll(); r.calls.Load()+r.others.Load()+r.dialed.Load() != 0 { // a gateway that stops sends what its sinks have left
 		t.Errorf("the provider has had %d requests, the receivers %d, and the mail server %d connections", r.calls.Load(), r.others.Load(), r.dialed.Load())
 	}

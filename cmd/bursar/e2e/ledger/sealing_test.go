@@ -65,7 +65,7 @@ func TestSealedLinesSurviveKillsAnArchiveOutageAndSalvage(t *testing.T) {
 			if !strings.Contains(string(metrics), "\nbursar_ledger_archive_failing 1") {
 				return fmt.Errorf("the outage is not in the leader's metrics: %v", err)
 			}
-			if said, _, _ := c.Bursar(c.Leader(), "doctor"); !strings.Contains(said, "the archive cannot be written") {
+			if said, _, _ := c.Bursar(c.Leader(), "doctor"); !strings.Contains(said, "this node cannot write to the archive") {
 				return fmt.Errorf("doctor does not tell of the outage:\n%s", said)
 			}
 			return nil

@@ -146,12 +146,12 @@ func onlyTheLeaderPanics(t *testing.T, program string) {
 	}
 	file := filepath.Join(t.TempDir(), "salvaged")
 	salvage := []string{"salvage", file, "--data-dir", c.Nodes[0].Dir, "--before"}
-	for want, args := range map[string][]string{"has already applied": {index, "--data-dir", c.Nodes[1].Dir}, "is outside the log, which ends at": {"99999"}} {
+	for want, args := range map[string][]string{"has already applied": {index, "--data-dir", c.Nodes[1].Dir}, "is not an entry in the Raft log, which ends at": {"99999"}} {
 		if code, out := c.Command(append(salvage, args...)...); code == e2e.ExitDone || !strings.Contains(out, want) {
 			t.Errorf("%v: exit code %d\n%s", args, code, out)
 		}
 	}
-	if out := c.Must(append(salvage, index, "--drop-event", e2e.Account+"/after")...); !strings.Contains(out, "includes 0 events") {
+	if out := c.Must(append(salvage, index, "--drop-event", e2e.Account+"/after")...); !strings.Contains(out, "includes 0 usage events") {
 		t.Errorf("the event is not left out:\n%s", out)
 	}
 	out := c.Must(append(salvage, index, "--force")...)

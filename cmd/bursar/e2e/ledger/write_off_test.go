@@ -51,7 +51,7 @@ func TestALostSegmentStaysLocalAndIsWrittenOff(t *testing.T) {
 		}
 	}
 	writeOff := []string{"ledger", "write-off", lost, "--reason", "the bucket was emptied", "--yes"}
-	says(e2e.ExitFailed, "an intact copy of it exists", writeOff...)
+	says(e2e.ExitFailed, "Bursar found an intact copy", writeOff...)
 
 	c.StopAll()
 	content, err := os.ReadFile(filepath.Join(archive, lost))

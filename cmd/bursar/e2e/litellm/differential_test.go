@@ -283,7 +283,7 @@ func (c *comparison) judge(t *testing.T, x *installation, notes []importer.Remar
 	case len(got.Shares) > 0:
 	case got.code == client.CodeModelBlocked && noted(k.Key.Name, `^Calls to "(`+regexp.QuoteMeta(k.Model)+`|[^"]*\*)"`):
 		return "reported: a key may not use the name", got, true
-	case strings.HasPrefix(got.Refusal, "404") && slices.Contains(x.written, k.Model) && noted("config.yaml", "does not accept the value of litellm_params.model"):
+	case strings.HasPrefix(got.Refusal, "404") && slices.Contains(x.written, k.Model) && noted("config.yaml", "name a model by its litellm_params.model.*will be refused"):
 		return "reported: a deployment's own model", got, true
 	}
 	if got.code == client.CodeModelUnpriced && noted("model_list", "built-in price.*hard budget") {

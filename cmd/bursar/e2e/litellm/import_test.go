@@ -139,7 +139,7 @@ func TestImportedKeysWorkWithTheirRemainingBudgets(t *testing.T) {
 	c.MustBursar(0, "key", "disable", "acme", check("search-ci", "", 1).Key)
 	before := writes()
 	run(e2e.ExitDone, "keys 0 4 entities 0 5 budgets 0 14 policies 0 3 providers 0 1", append([]string{"acme"}, later...)...)
-	run(exitUsage, "of account acme already", append([]string{"globex"}, files...)...)
+	run(exitUsage, "in account acme, and a key cannot belong to two accounts", append([]string{"globex"}, files...)...)
 	if after := writes(); after != before {
 		t.Errorf("running it again made %d writes", after-before)
 	}
@@ -209,7 +209,7 @@ func TestARepeatedImportOpensNothingToTheKeysOfTheFirst(t *testing.T) {
 	}
 	report, code := run("openai/gpt-4o-mini", "mcp_servers: {wiki: {url: 'https://wiki.example.com/mcp'}}\n")
 	servers, err := client.Collect(admin.MCPServers(t.Context(), "acme"))
-	if err != nil || code != e2e.ExitDone || len(servers) > 0 || !strings.Contains(report, "The new MCP servers are not imported") {
+	if err != nil || code != e2e.ExitDone || len(servers) > 0 || !strings.Contains(report, "the new MCP servers. These servers are therefore not imported") {
 		t.Fatalf("%d servers that no key was granted, %v:\n%s", len(servers), err, report)
 	}
 	bound := false
@@ -223,7 +223,7 @@ func TestARepeatedImportOpensNothingToTheKeysOfTheFirst(t *testing.T) {
 	if !bound {
 		t.Error("the model's new guardrail is not bound to the account")
 	}
-	if report, code = run("openai/gpt-4o", ""); code != exitUsage || !strings.Contains(report, "calls to the imported providers would not be scanned") {
+	if report, code = run("openai/gpt-4o", ""); code != exitUsage || !strings.Contains(report, "would not scan calls to all of the imported providers") {
 		t.Errorf("a guardrail that exists for other providers: exit code %d\n%s", code, report)
 	}
 }

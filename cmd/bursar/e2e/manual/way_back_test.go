@@ -104,8 +104,8 @@ func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
 	// initech has signed up again without its time, so it has another billing day.
 	run(resume+resume, "globex…70.00…initech…The customer's plan was…compared: 2. Balances whose lost credits were given back: 1. Balances higher than before the restore: 0. Balances that need your attention: 1.…globex…70.00")
 	run("bursar balance list acme -o json > now.json\nbursar cluster resume-periods --balances now.json # exits with 1", "exported after the cluster was restored")
-	run("bursar credit grant acme globex 1 --id old --for 24h --as-of 2020-01-01T00:00:00Z # exits with 1", "would expire on 2 January 2020, 00:00 UTC")
-	run("bursar cluster resume-periods", "no balances were compared")
+	run("bursar credit grant acme globex 1 --id old --for 24h --as-of 2020-01-01T00:00:00Z # exits with 1", "cannot expire on 2 January 2020, 00:00 UTC")
+	run("bursar cluster resume-periods", "customers may have lost credits in the restore")
 	run(ingest+"bursar ingest -f with-names.ndjson; bursar ledger verify acme", "accepted: 0,…accepted: 0,")
 	if got := run(shopBalances, ""); got != want {
 		t.Errorf("the balances were\n%s\nand are\n%s", want, got)
