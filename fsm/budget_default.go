@@ -324,7 +324,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
 			f.add(field, "This default budget is not for members, so team leads cannot approve increases to it. Remove the approval limit for team leads.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "You set how much team leads can approve in %s, but this default budget has no limit on %[1]s for them to raise. Add a limit on %[1]s, or remove the amount that they can approve.", message.Metric(q.Capability))
+			f.add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Add a limit on %[1]s, or remove the approval limit.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
 			f.add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}

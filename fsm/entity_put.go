@@ -98,7 +98,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 	case e.Type == TypeKey && p.module:
 		typ = &EntityType{ID: TypeKey}
 	case p.t.isKey(e.Type):
-		f.add(p.field(i, "type"), "Only API keys have the type %[1]q. Create a key instead, or choose another type.", TypeKey, p.tn.ID)
+		f.add(p.field(i, "type"), "The type %[1]q is reserved for API keys, which cannot be created here. Create the key under Keys, or choose another type.", TypeKey, p.tn.ID)
 		return
 	case typ == nil:
 		f.add(p.field(i, "type"), "There is no entity type %q. %s", e.Type, p.t.s.typeAdvice())

@@ -35,10 +35,10 @@ type Subjects []byte
 
 // What may be wrong with a subject. Each is a *message.Text, which callers nest as a whole sentence.
 var (
-	errSubjectName   = message.New("The name of a tag (subject) must have 1 to %d characters, using only a to z, digits and underscores.", MaxSubjectNameBytes)
-	errSubjectMember = message.New("A tag (subject) cannot be named \"member\", because that name is reserved. Send the member in its own field.")
-	errSubjectValue  = message.New("The value of a tag (subject) must be 1 to %d bytes of UTF-8 text, without control characters.", MaxSubjectValueBytes)
-	errSubjectTwice  = message.New("The same tag (subject) is given twice. Send it only once.")
+	errSubjectName   = message.New("A tag's name must have 1 to %d characters, using only a to z, digits and underscores.", MaxSubjectNameBytes)
+	errSubjectMember = message.New("A tag cannot be named \"member\", because that name is reserved. Send the member in its own field.")
+	errSubjectValue  = message.New("A tag's value must be 1 to %d bytes of UTF-8 text, without control characters.", MaxSubjectValueBytes)
+	errSubjectTwice  = message.New("The same tag is given twice. Send it only once.")
 	errSubjectCount  = message.New("A call can have at most %d tags (subjects). Remove one.", MaxSubjects)
 )
 
@@ -200,10 +200,10 @@ func CheckSubjectFilter(pair string) error {
 		return nil
 	}
 	if !whole {
-		return invalid("subject", "The tag (subject) filter needs a name and a value, such as end_user:u-17.")
+		return invalid("subject", "The tag filter needs a name and a value, such as end_user:u-17.")
 	}
 	if name == SubjectMember {
-		return invalid("subject", "The tag (subject) filter cannot select members. Use the member filter.")
+		return invalid("subject", "The tag filter cannot select members. Use the member filter.")
 	}
 	if err := checkSubject([]byte(name), []byte(value)); err != nil {
 		return invalid("subject", "%v", err)

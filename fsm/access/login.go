@@ -317,7 +317,7 @@ func (c EndLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 			return fsm.Plan{Do: func(t *fsm.Txn) { s.endLogin(t, l, v.Now()) }}, nil
 		}
 	}
-	return p, notFound("You have no login %q. It may have ended already.", c.ID)
+	return p, notFound("You have no active CLI login with the ID %q. It may have expired or been signed out.", c.ID)
 }
 
 var _ fsm.SignOutListener = (*State)(nil)

@@ -100,7 +100,7 @@ func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Per
 	}
 	for _, p := range r.Permissions {
 		if !slices.Contains(before, p) && !s.holds(v, by, p, root) {
-			return forbidden("You cannot add the permission to %[3]s to this role, because you do not have it across the whole account %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
+			return forbidden("This role cannot get the permission %[3]q, because you do not have that permission for the whole account %[2]s. Ask an owner.", p, message.Account(r.Account), p.Words())
 		}
 	}
 	for _, id := range s.MemberIDs(r.Account) { // in order, so that every replica names the same entity

@@ -95,7 +95,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 	}
 	p.Identities = s.identitiesLeft(&p, c.Account)
 	if slices.ContainsFunc(p.Identities, func(i AccountIdentity) bool { return i.Account == id.Account && i.Issuer == id.Issuer }) {
-		return nil, forbidden("The email address %s belongs to a member who signs in as a different user of %q. If the address is now yours, ask an admin to remove that member and invite you.", c.Email, provider.ID)
+		return nil, forbidden("The email address %s belongs to a member who is linked to another login at %q, not the one that you just used. If the address is now yours, ask an admin to remove that member and invite you.", c.Email, provider.ID)
 	}
 	p.Identities = append(p.Identities, id)
 	return &p, nil

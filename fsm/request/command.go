@@ -69,7 +69,7 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 		return fsm.Plan{}, err
 	}
 	if a.Unlimited {
-		return fsm.Plan{}, conflict("There is no need to ask for more, because this budget of %s has no limit on %s.", message.Entity(a.Entity), message.Metric(a.Capability))
+		return fsm.Plan{}, conflict("This budget does not limit %[2]s for %[1]s, so you do not need to ask for more.", message.Entity(a.Entity), message.Metric(a.Capability))
 	}
 	old := s.pending(r.By, r.Number, v.Now())
 	if old != nil && !replace && cmp.Or(r.View, old.View) != "" { // a view asks as its maker, whose amounts it must not learn

@@ -45,9 +45,9 @@ func Lacking(lack people.Lack, subject string) *Problem {
 	code, requirement := codeForbidden, "a new sign-in. Sign in again."
 	switch lack {
 	case people.LacksSSO:
-		requirement = "SSO. Sign in to the console with its identity provider."
+		requirement = "SSO. Sign in to the console through your company's identity provider."
 	case people.LacksOwnSignIn:
-		requirement = "your password or a passkey, because SSO is valid only for its own account. Sign in that way."
+		requirement = "your password or a passkey, but you signed in through SSO. Sign in again with your password or a passkey."
 	case people.LacksSecondFactor:
 		code = CodeSecondFactor
 		requirement = "2FA. Sign in with your code, or with your passkey in the console. If you have neither, turn on 2FA in the console first."

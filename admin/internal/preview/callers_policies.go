@@ -301,7 +301,7 @@ func protections(c *caller) (all []restriction) {
 		}
 	}
 	add(stated.Strict || !lifted.AllowUnpriced, "refusal of calls without a price")
-	add(stated.ConfineObjects || !lifted.ShareObjects, "ban on using other projects' files, batches and stored responses")
+	add(stated.ConfineObjects || !lifted.ShareObjects, "rule that keeps each project's files, batches and stored responses private")
 	add(stated.OwnNames || !lifted.AnyNames, "rule that a key charges only its own team or customer")
 	return all
 }

@@ -126,7 +126,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Detect each call's end user from its request body, and its session and thread from a coding agent's headers. This is on for new accounts. In a call with a Bursar-Subjects header, the end user is detected only if the account has budgets for end users."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Identify each call's end user from the request body. For coding agents, also read the session from the headers. This is on for new accounts."`
 
 	EndUserHeader *string `env:"-" help:"Request header that names the end user (end_user), such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Request header that names the member who makes a call, as an alternative to the Bursar-Member header; '' for none." placeholder:"HEADER"`

@@ -83,7 +83,7 @@ func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // rateFlags derive a capability from cost.
 type rateFlags struct {
-	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Calculate this metric from a call's cost, at this many units per dollar, rounded up."`
+	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Charge RATE units, such as credits, for each dollar that a call costs, rounded up. At 100, a call of 25 cents uses 25."`
 	ModelRate  []string `names:"from_cost.exceptions" list:"adds" sep:"none" placeholder:"MODELS=RATE" help:"Override --per-usd for some models. For example, 'claude-opus-*=150' charges 150 units per dollar of their cost. Repeatable; the first match applies."`
 	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop calculating this metric from each call's dollar cost. Undoes --per-usd."`
 }

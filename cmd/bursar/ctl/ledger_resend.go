@@ -107,7 +107,7 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != fsm.KindUsage:
-		r.skip(l.EventID, "This line cannot be resent, because it is not a call (its kind is %s). If the backup that you restored is older than %s, enter the line again by hand.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "Only calls can be resent, and this is a %s line, recorded at %s. If your backup is older than that, repeat the import or booking that made it.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
 		r.skip(l.EventID, "No action is needed. This was a temporary charge, and the call's actual usage is sent instead.")
@@ -171,15 +171,15 @@ func (r *ledgerResend) nameTheRest(ctx context.Context) {
 	}
 	slices.SortStableFunc(r.unsent, func(a, b correctedCall) int { return a.At.Compare(b.At) })
 	for _, c := range r.unsent {
-		what := "correction made at " + c.At.Format(time.RFC3339)
+		what := "was corrected at " + c.At.Format(time.RFC3339)
 		if c.Void {
-			what = "void made at " + c.At.Format(time.RFC3339)
+			what = "was voided at " + c.At.Format(time.RFC3339)
 		}
 		switch agrees := r.ledgerAgrees(ctx, c); {
 		case r.cannotRead:
-			r.skip(c.ID, "This call's %s cannot be resent. Check whether the restored ledger includes that change. If not, %s", what, repeat)
+			r.skip(c.ID, "This call %s, and that change cannot be resent. Check whether the restored ledger includes that change. If not, %s", what, repeat)
 		case !agrees:
-			r.skip(c.ID, "The ledger has the call, but its %s is missing. To restore it, %s", what, repeat)
+			r.skip(c.ID, "This call %s, but the ledger lacks that change. To restore it, %s", what, repeat)
 		case c.Void:
 			r.skip(c.ID, "The call was voided.")
 		}

@@ -87,7 +87,7 @@ func serveDemoTools(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if revision := r.Header.Get("Mcp-Protocol-Version"); revision > demoRevision || json.NewDecoder(r.Body).Decode(&in) != nil {
-		http.Error(w, "send a JSON-RPC message of revision "+demoRevision, http.StatusBadRequest)
+		http.Error(w, "Send a JSON-RPC message. This demo server supports MCP up to version "+demoRevision+".", http.StatusBadRequest)
 		return
 	}
 	if in.ID == nil {

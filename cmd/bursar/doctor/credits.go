@@ -107,7 +107,7 @@ func (x twin) strands() bool {
 }
 
 func (x twin) String() string {
-	return fmt.Sprintf("%s has two budgets for the same calls (%s). The credits are in budget %s. The other budget, %s, is a duplicate and may refuse calls even while credits remain.",
+	return fmt.Sprintf("%s has two budgets that limit %s for the same calls. The credits are in budget %s. The other budget, %s, is a duplicate and may refuse calls even while credits remain.",
 		cmp.Or(x.credited.Subject, x.credited.Entity), x.credited.Capability, x.credited.Assignment, x.other.Assignment)
 }
 
@@ -118,6 +118,6 @@ func (x twin) fix(account string) string {
 	if x.credited.Entity != x.other.Entity {
 		return fmt.Sprintf("Run `%s`.", input.Command("default set %s %s --under %s", account, x.other.Default, x.credited.Entity))
 	}
-	return fmt.Sprintf("Edit the default budget %s, which created the duplicate: set the time zone of its lifetime limit to %s.",
+	return fmt.Sprintf("The default budget %s created the duplicate, because its time zone differs from that of the credits. Edit it, and set the time zone of its limit that never resets to %s.",
 		x.other.Default, cmp.Or(x.credited.Cadence.Timezone, "UTC"))
 }

@@ -126,7 +126,7 @@ func (p *planner) leftOut(d *deployment) string {
 	case !known:
 		return fmt.Sprintf("Bursar has no counterpart for the provider of %.80q.", d.written)
 	case lacksGuardrail:
-		return fmt.Sprintf("Its calls would pass unscanned, because its guardrail %.60q is not imported.", guardrail)
+		return fmt.Sprintf("Its guardrail %.60q was not imported, so its calls would pass unscanned. Set up the guardrail in Bursar, and then add the model.", guardrail)
 	case d.lacksCredential:
 		return "Its litellm_credential_name is not in credential_list. Copy it there from LiteLLM's database."
 	case d.forTeam:

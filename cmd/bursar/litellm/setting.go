@@ -141,7 +141,7 @@ func (p *planner) noteUnread() {
 			if paths[where] == nil {
 				items = append(items, where)
 			}
-			paths[where] = append(paths[where], cmp.Or(path, "any of this item"))
+			paths[where] = append(paths[where], cmp.Or(path, "this item"))
 		}
 		for _, where := range items {
 			p.note(consequenceOf(paths[where]...), where, "Bursar has no counterpart for %.2000s.", strings.Join(paths[where], ", "))

@@ -96,7 +96,7 @@ func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
 	run(fmt.Sprintf("until curl -sf http://%s/readyz; do sleep 0.2; done; bursar cluster status", e2e.Loopback(r.port)), "resume-periods")
 
 	run(ingest+"# exits with 1", `rejected: 1…no entity "initech"`)
-	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: The ledger has the call, but its…skipped void: The call was voided")
+	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: This call was corrected at …, but the ledger lacks that change…skipped void: The call was voided")
 	if strings.Contains(said, "refunded-early") {
 		t.Errorf("it names a refund that the backup has:\n%s", said)
 	}

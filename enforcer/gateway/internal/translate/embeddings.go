@@ -97,7 +97,7 @@ func (r *request) writeBedrockEmbeddings(w *writer, inputs []value, dimensions v
 		w.put(`{"inputText":%`, inputs[0])
 		w.optional("dimensions", dimensions)
 	default:
-		r.refuse("model", "is not a Titan Text, Nova or Cohere model. Choose one of those, or call this model through Bedrock's InvokeModel API")
+		r.refuse("model", "names no Titan Text, Nova or Cohere embedding model. Choose one of those, or call this model through Bedrock's InvokeModel API")
 	}
 	w.put(`}`)
 }

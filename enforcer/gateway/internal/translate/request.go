@@ -102,7 +102,7 @@ type outputFormat struct {
 // refuse ends the translation. why goes on after the field's name.
 func (r *request) refuse(field, why string, args ...any) {
 	if r.err == nil {
-		r.err = &Error{Field: field, Message: fmt.Sprintf("Bursar must translate this request to the %s API for the model %s, but the parameter %s %s.", r.To, r.model, field, fmt.Sprintf(why, args...))}
+		r.err = &Error{Field: field, Message: fmt.Sprintf("The field %q %s. This matters because Bursar translates your request to the %s API for the model %s.", field, fmt.Sprintf(why, args...), r.To, r.model)}
 	}
 }
 

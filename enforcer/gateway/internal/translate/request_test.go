@@ -153,7 +153,7 @@ func TestRequests(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.refused != "" {
 				_, _, err := Request(tc.from, []byte(tc.request()), false, tc.to)
-				if why, ok := errors.AsType[*Error](err); !ok || why.Field != tc.refused || !strings.Contains(why.Message, "the parameter "+tc.refused+" ") {
+				if why, ok := errors.AsType[*Error](err); !ok || why.Field != tc.refused || !strings.Contains(why.Message, `The field "`+tc.refused+`" `) {
 					t.Errorf("%#v, want a refusal of %s", err, tc.refused)
 				}
 				return

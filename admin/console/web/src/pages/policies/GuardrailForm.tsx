@@ -88,7 +88,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
         <Select label="On a finding" value={g.mode} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
       </SimpleGrid>
       <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streamed responses arrive in chunks of about 1 KB of text."}</Text>
-      {g.mode !== "observe" && <Check label="Fail open" description="If the scanning service fails, calls are allowed without a scan. When this is off, those calls are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
+      {g.mode !== "observe" && <Check label="Fail open" description="Allow calls without a scan if the scanning service fails. If unchecked, those calls are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">

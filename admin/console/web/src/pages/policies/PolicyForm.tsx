@@ -193,14 +193,14 @@ export function PolicyForm({ of: was, plan: isNewPlan, bindings, close }: Props)
           of={{ guardrails: p.guardrails, confine_objects: p.confine_objects, share_objects: p.share_objects }}>
           <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
           {whole && box(
-            "Let keys use other projects’ stored objects",
-            "When this is off, a key can use only the files, batches and stored responses created in its own project. If the key’s team is not in a project, the key can use only those created in that team.",
+            "Let keys use all of the account’s stored objects",
+            "When this is off, a key can use only the files, batches and stored responses that were created in its own part of the account.",
             p.share_objects,
             (on) => ({ share_objects: on || undefined, confine_objects: undefined }),
           )}
           {box(
             "Keep stored objects private",
-            "Other projects’ keys cannot use a project’s files, batches or stored responses, even if another policy allows it.",
+            "Keys from other parts of the account cannot use the files, batches or stored responses, even if another policy allows it.",
             p.confine_objects,
             (on) => ({ confine_objects: on || undefined, share_objects: undefined }),
           )}
