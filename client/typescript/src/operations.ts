@@ -1470,7 +1470,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/statements/preview", ids: { "account": account }, query });
   }
 
-  /** Preview a change without making it, with the same permissions and errors as the change itself. */
+  /** Preview a change without making it. The preview needs the same permissions as the real change, and returns the same errors. */
   previewWrite(body: c.PreviewRequest, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Preview> {
     return this._json({ method: "POST", path: "/v1/preview", body, query });
   }

@@ -41,7 +41,11 @@ test("a team's limit only warns, refuses again, and gets another period", async 
   expect(await allows(key, 600)).toBe(true);
   await changeLimit(page, { choice: "Refuse calls" }, "$460.00 can still be spent");
   expect(await allows(key, 600)).toBe(false);
-  await changeLimit(page, { amount: "900", period: "a year" }, "Usage from earlier this year counts toward the new limit");
+  await changeLimit(
+    page,
+    { amount: "900", period: "a year" },
+    "Usage from earlier this year counts toward the new limit",
+  );
   expect([await allows(key, 861), await allows(key, 860)]).toEqual([false, true]);
   expect(await ask(`${path}/assignments?entity=web`)).toMatchObject({ items: [{ alert_thresholds: [70] }] });
 });

@@ -1186,7 +1186,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "vendors": vendors, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
 
     def preview_write(self, body: c.PreviewRequest, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Preview:
-        """Preview a change without making it, with the same permissions and errors as the change itself."""
+        """Preview a change without making it. The preview needs the same permissions as the real change, and returns the same errors."""
         return self._json(Operation("POST", "/v1/preview", query={"consistency": consistency}, body=body))
 
     def put_account(self, account: str, body: c.Account, *, create_only: bool = False) -> c.Account:
@@ -2740,7 +2740,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "vendors": vendors, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
 
     async def preview_write(self, body: c.PreviewRequest, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Preview:
-        """Preview a change without making it, with the same permissions and errors as the change itself."""
+        """Preview a change without making it. The preview needs the same permissions as the real change, and returns the same errors."""
         return await self._json(Operation("POST", "/v1/preview", query={"consistency": consistency}, body=body))
 
     async def put_account(self, account: str, body: c.Account, *, create_only: bool = False) -> c.Account:

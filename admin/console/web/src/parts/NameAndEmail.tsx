@@ -28,7 +28,10 @@ export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
           <Field label="Your name" autoComplete="name" value={name} onChange={setName} />
           <Field label="Your address" type="email" value={email} onChange={setEmail} />
         </Group>
-        <Note size="xs">If you change your email, we send a link to the new address to confirm it. You keep your keys, limits and history.</Note>
+        <Note size="xs">
+          If you change your email, we send a link to the new address to confirm it. You keep your keys, limits and
+          history.
+        </Note>
         <Failure error={save.error} />
         {save.data && <Result>{save.data}</Result>}
         <Group>

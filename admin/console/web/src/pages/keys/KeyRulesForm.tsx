@@ -68,7 +68,9 @@ function Fields({ of: k, close, id, stored }: Props & OwnPolicy) {
   const save = useCheckedSave({ of: body, save: write, then: close });
   return (
     <Form submit={save.submit}>
-      <Text size="sm">These rules apply to this key only. Policies still apply too, as do any rules that a higher-level admin has set.</Text>
+      <Text size="sm">
+        These rules apply to this key only. Policies still apply too, as do any rules that a higher-level admin has set.
+      </Text>
       <TagsInput
         label="Allowed models"
         placeholder={allow.length ? "" : "All, or e.g. openai/*"}

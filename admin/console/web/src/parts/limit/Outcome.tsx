@@ -35,9 +35,12 @@ export function Outcome({ limit, limits, change }: Props) {
     says.push(`The limit becomes ${limitText({ ...limit, cadence, limit: amount })}.`);
     if (isNew && limit.total !== undefined) says.push(`It replaces ${limitText({ ...limit, limit: limit.total })}.`);
     if (isNew && temporary)
-      says.push("This ends any temporary changes to the old limit, and removes any amount carried over from earlier periods.");
+      says.push(
+        "This ends any temporary changes to the old limit, and removes any amount carried over from earlier periods.",
+      );
     if (limit.default) says.push("Later changes to the default no longer affect this limit.");
-    if (total !== amount) says.push(`A temporary change still applies, so for now the limit is ${quantity(capability, total)}.`);
+    if (total !== amount)
+      says.push(`A temporary change still applies, so for now the limit is ${quantity(capability, total)}.`);
   } else {
     const ends = { today: "today", period: `until it resets ${fromNow(limit.resetsAt ?? "")}` };
     const when = duration === "date" ? `until ${date(change.until!, zone)} begins` : ends[duration];
