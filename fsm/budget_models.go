@@ -84,7 +84,7 @@ func (f *faults) models(field string, m Models) {
 	for _, pattern := range m {
 		switch {
 		case pattern == "" || len(pattern) > MaxModelPatternBytes:
-			f.add(field, "A model's name must have 1 to %[2]d bytes, and one in the list has %[1]d.", len(pattern), MaxModelPatternBytes)
+			f.add(field, "The list has a model name of %[1]d bytes. Each name must have 1 to %[2]d bytes.", len(pattern), MaxModelPatternBytes)
 		case strings.ContainsAny(pattern, "?,^$|\\") || strings.ContainsFunc(pattern, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
 			f.add(field, "%q is not a model name or pattern. Enter each model separately and without spaces. Use * for any text, as in claude-opus-*.", pattern)
 		}

@@ -198,7 +198,7 @@ func (k *books) catalog(get getter, r *PriceRevision) (*price.Book, error) {
 		if ok, err := get(priceCatalogKey(r.Revision), &text); err != nil {
 			return nil, err
 		} else if !ok {
-			return nil, notFound("Revision %d of the prices does not include the built-in prices.", r.Revision)
+			return nil, notFound("Revision %d of the price book does not have a list of built-in prices. Choose another revision.", r.Revision)
 		}
 		entries, err := price.ParseCompact(text)
 		if err != nil {

@@ -134,7 +134,7 @@ func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
 	case k.Parent != "":
 		f.Add("key", "A trust cannot use a child key, because child keys expire automatically. Choose %s instead.", message.Entity(k.Top))
 	case k.SignIn:
-		f.Add("key", "This key is reserved for a member's logins. Choose another key. To charge each call to the member named in its token, set the trust's member claim instead of a key.")
+		f.Add("key", "This key belongs to one member's sign-in, and cannot be used here. Choose another key. To charge each caller separately, set a member claim instead of a key.")
 	case k.RevokedAt != 0:
 		f.Add("key", "This key is revoked. Choose another key.")
 	}

@@ -258,7 +258,7 @@ func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 		return "", errCeremony
 	}
 	if q.Get("error") != "" || q.Get("code") == "" {
-		return "", api.Forbidden("The identity provider did not sign you in. Retry, or contact your admin. It responded with %q.", strings.TrimSpace(q.Get("error")+" "+q.Get("error_description")))
+		return "", api.Forbidden("The identity provider did not sign you in, and responded with %q. Retry, or contact your admin.", strings.TrimSpace(q.Get("error")+" "+q.Get("error_description")))
 	}
 	p, config, issuer, err := h.relyingParty(ctx, v.Account, v.Provider)
 	if err != nil {

@@ -269,7 +269,7 @@ func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error 
 		file, err = decodeConfiguration(ctx, &quiet, doc)
 	}
 	if err != nil {
-		return message.New("The exported %s cannot be read back: %w", exportConfiguration, err)
+		return message.New("The exported %s cannot be applied as it is. Correct the file before you use it. Cause: %w", exportConfiguration, err)
 	}
 	result, err := compareWrites(ctx, &quiet, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
 	if err != nil {

@@ -155,7 +155,7 @@ type policySetCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policySetCmd) Help() string {
-	return "On an existing policy, the blocklist items, guardrails, rate limits and budgets that you give are added to the current ones. Allowlists work differently: to change one, repeat each current item that you want to keep, and drop the others with --remove."
+	return "On an existing policy, the blocklist items, guardrails, rate limits and budgets that you give are added to the current ones. To add to an allowlist, give its current items along with the new ones. To drop an item, use --remove."
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -354,7 +354,7 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type refusalsCmd struct {
 	Account   string  `arg:"" help:"ID of the account."`
-	Entity    string  `help:"Only for this entity and all below it."`
+	Entity    string  `help:"Only for the team, project or customer with this ID, and everything under it."`
 	Key       string  `help:"Only for the key with this ID." placeholder:"key_…"`
 	Code      string  `help:"Only refusals with this code, such as budget_exhausted."`
 	RequestID string  `name:"request-id" help:"Show only the refusal with this request ID. Find the ID in the gateway's Bursar-Request-Id response header, or in the request_id field of a budget check." placeholder:"ID"`

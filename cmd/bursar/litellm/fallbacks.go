@@ -49,7 +49,7 @@ func (p *planner) serveFallbacks(names []string, servers map[*deployment]client.
 			case len(group) == 0 || isPattern(target):
 				p.note(Changed, p.config.file, "The fallback %.60q is left out, because no imported deployment has that model_name.", target)
 			case len(p.Providers)+len(group) > stored.MaxProviders:
-				p.note(Changed, p.config.file, "The model %.60q does not fall back to %.60q, because an account can have at most %d providers.", name, target, stored.MaxProviders)
+				p.note(Changed, p.config.file, "The fallback from %.60q to %.60q is not imported. It needs another provider, and an account can have at most %d.", name, target, stored.MaxProviders)
 			default:
 				p.serveGroup(name, r, group, servers, (i+1)*fallbackPriority)
 			}

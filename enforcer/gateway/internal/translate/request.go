@@ -102,7 +102,7 @@ type outputFormat struct {
 // refuse ends the translation. why goes on after the field's name.
 func (r *request) refuse(field, why string, args ...any) {
 	if r.err == nil {
-		r.err = &Error{Field: field, Message: fmt.Sprintf("The field %q %s. This matters because Bursar translates your request to the %s API for the model %s.", field, fmt.Sprintf(why, args...), r.To, r.model)}
+		r.err = &Error{Field: field, Message: fmt.Sprintf("The model %s uses the %s API, so Bursar translates your request to that API. The field %q %s.", r.model, r.To, field, fmt.Sprintf(why, args...))}
 	}
 }
 
