@@ -151,7 +151,7 @@ func TestABudgetThatAUserBringsAlongCountsOnlyAtTheNewCustomer(t *testing.T) {
 	for _, entity := range []string{"c1", "u0"} {
 		get := x.viewOf(entity)
 		for _, query := range []string{"rows=entities", "spendable=true"} {
-			if r := listed[client.EntityRow](t, get("tree?subtree=u0&"+query))[0]; r.Used != 4 || *r.Limit != 500 || *r.Spendable != 496 {
+			if r := listed[client.EntityRow](t, get("tree?subtree=u0&capabilities=tokens&"+query))[0]; r.Used != 4 || *r.Limit != 500 || *r.Spendable != 496 {
 				t.Errorf("%s in the view of %s: %d of %d, and %d to spend; want 4, 500 and 496", query, entity, r.Used, *r.Limit, *r.Spendable)
 			}
 		}

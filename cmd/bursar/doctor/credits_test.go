@@ -12,7 +12,7 @@ func TestTwinsOfBudgetsWithCreditsAreFound(t *testing.T) {
 		edit func(twin *client.Balance)
 		fix  string // empty: it is no twin
 	}{
-		"another zone":              {func(b *client.Balance) { b.Cadence.Timezone = "Europe/Berlin" }, "time zone of its lifetime limit to UTC"},
+		"another zone":              {func(b *client.Balance) { b.Cadence.Timezone = "Europe/Berlin" }, "time zone of its limit that never resets to UTC"},
 		"another zone, of its own":  {func(b *client.Balance) { b.Cadence.Timezone, b.Default = "Europe/Berlin", "" }, "bursar budget delete acme twin"},
 		"a default that has moved":  {func(b *client.Balance) { b.Entity = "web" }, "`bursar default set acme users --under acme`"},
 		"a cap in a project":        {func(b *client.Balance) { b.Entity, b.Limit = "web", new(int64(50)) }, ""},

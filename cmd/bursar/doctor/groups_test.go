@@ -14,7 +14,7 @@ func TestAMappingThatMatchesNoGroupIsNamed(t *testing.T) {
 	})
 	r := &Report{}
 	checkGroups(t.Context(), r, admin, []string{"acme", "new"})
-	if got := fmt.Sprint(r.Findings); len(r.Findings) != 1 || !strings.Contains(got, `no group "Wbe"`) {
+	if got := fmt.Sprint(r.Findings); len(r.Findings) != 1 || !strings.Contains(got, `"Wbe" is mapped to the role member in web, but the SCIM directory has no such group`) {
 		t.Error(got)
 	}
 }
