@@ -211,7 +211,7 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 			return
 		}
 		if string(name) != "event_id" || event != nil {
-			p.problem("on_expiry."+printable(name), "The field %s is unknown or repeated. Send only event_id and, optionally, estimate, once each.")
+			p.problem("on_expiry."+printable(name), "The name %s is not a known field, or is given twice. Send only event_id and, optionally, estimate, once each.")
 			return
 		}
 		event = p.text("on_expiry.event_id", id, fsm.MaxIDBytes)
