@@ -141,9 +141,12 @@ var streamClients = []streamClient{
 	{name: "Codex", apis: []string{"responses"}, agent: codexCommand},
 }
 
+// Behind a proxy, as in this test, Claude Code 2.0 gives fetch a dispatcher that Node.js 26 refuses before it sends anything.
+const withNodesDispatcher = `data:text/javascript,const own = fetch; globalThis.fetch = (url, init) => own(url, { ...init, dispatcher: undefined })`
+
 func claudeCodeCommand(folder, _, model, prompt string) []string {
 	packages := filepath.Join(folder, "node_modules", "@anthropic-ai")
-	program := []string{"node", filepath.Join(packages, "claude-code", "cli.js")}
+	program := []string{"node", "--use-env-proxy", "--import", withNodesDispatcher, filepath.Join(packages, "claude-code", "cli.js")}
 	if native, _ := filepath.Glob(filepath.Join(packages, "claude-code-*", "claude")); len(native) > 0 {
 		program = native[:1]
 	}
