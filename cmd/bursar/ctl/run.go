@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -193,7 +194,7 @@ func finish(ctx context.Context, h *client.Holder, key client.ChildKey) string {
 	defer cancel()
 	spent, exact, err := settled(ctx, h, key.ID)
 	if spent == nil {
-		return fmt.Sprintf("the cost of this run could not be retrieved. To see what its calls cost, run bursar ledger list ACCOUNT --key %s. Cause: %v%s", key.ID, err, note)
+		return fmt.Sprintf("the cost of this run could not be retrieved. To see what its calls cost, run %s. Cause: %v%s", input.Command("ledger list ACCOUNT --key %s", key.ID), err, note)
 	}
 	text := dollars(*spent.Used)
 	if spent.Limit != nil {
