@@ -174,6 +174,7 @@ var limits = []struct {
 		{"Responses and transcriptions in progress in a Realtime session", "enforcer/gateway", "maxSessionCalls", count},
 		{"Members of an object in an MCP message", "enforcer/gateway/internal/mcp", "maxOpenNames", count},
 		{"A tool's name in an MCP call", "enforcer/gateway/internal/mcp", "maxNameBytes", size},
+		{"Tasks that one MCP message names", "enforcer/gateway/internal/mcp", "maxTaskIDs", count},
 		{"A message from Envoy", "enforcer/gateway/internal/extproc", "maxMessage", size},
 		{"Providers of an account", "fsm/gateway", "MaxProviders", count},
 		{"Sinks of an account", "fsm/gateway", "MaxSinks", count},
