@@ -51,6 +51,7 @@ func (e *Enforcer) tryWithoutPlace(ctx context.Context, call *Call, d *Decision,
 	c, trial, answer := *call, getScratch(), new(Decision)
 	defer putScratch(trial)
 	c.asked, c.probe, c.ReserveTTL = true, true, 0
+	c.OutputLimit = 0 // without a reservation it would ask about that limit, and pad the usage that it shares with the call
 	err = e.answerCall(ctx, &c, answer, trial, at)
 	if call.needs(c.needed); err != nil || answer.Allowed {
 		return false, err

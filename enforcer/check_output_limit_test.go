@@ -44,6 +44,21 @@ func TestBudgetsHoldTheOutputLimitAndExpiryChargesTheEstimate(t *testing.T) {
 	}
 }
 
+func TestAFirstCallUnderADefaultKeepsItsEstimate(t *testing.T) {
+	t.Parallel()
+	n := pricedNode(t, fsm.LatestVersion)
+	each := defaultOf("", "end_user", 10)
+	each.Default.Account = "acme"
+	n.commit(each)
+	a := n.checkOf(fmt.Sprintf(limitedCall, 100, 1000, "e") + `,"subjects":{"end_user":"ada"}`)
+	if held := n.heldUSD(); a.json["output_limit_reserved"] != true || held != 2010 {
+		t.Fatalf("it holds %d, want 2010: %s", held, a.text)
+	}
+	if got := usd(n.expire(a.json["reservation"].(string), "e")); got != 210 {
+		t.Errorf("it is charged %d on expiry, want 210", got)
+	}
+}
+
 func TestAnOutputLimitIsReservedOnlyWhereItIsNeeded(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
