@@ -212,7 +212,11 @@ func (t *tenant) readCreditFigures(b oracle.Budget) {
 				w.Figures[g.ID] = g.CreditFigures
 			}
 		}
-		if _, exists := t.Balances[b]; exists && w.Figures == nil {
+		// A statement lists the budgets that have had a balance or a movement.
+		hadCredits := slices.ContainsFunc(w.Grants, func(g *oracle.CreditGrant) bool { return g.Amount > 0 })
+		hadAllowance := slices.ContainsFunc(w.Moves, func(m *oracle.PlanMove) bool { return m.Amount > 0 })
+		_, exists := t.Balances[b]
+		if isListed := exists && (hadCredits || hadAllowance); isListed && w.Figures == nil {
 			t.fail(oracle.WrongBalance, "account %s has no credit statement of %v", t.name, b)
 		}
 	})

@@ -32,10 +32,13 @@ type Forfeit struct {
 
 // forfeited returns the most that a forfeit has charged to p by t.
 func (j *judge) forfeited(p budgetPeriod, t Time) int64 {
+	mayHaveSpent := func(c *Call) bool {
+		return c.Admitted.From <= j.Forfeit.To && (j.mayCharge(c, p.Budget) || j.mayBeStrangerAt(c, p.Budget))
+	}
 	switch f := j.Forfeit; {
 	case !j.forfeitPrecedesCredits(p.Budget) || t < f.From || p.period.From > f.To:
 		return 0
-	case !slices.ContainsFunc(j.Calls, func(c *Call) bool { return c.Admitted.From <= f.To && j.mayCharge(c, p.Budget) }):
+	case !slices.ContainsFunc(j.Calls, mayHaveSpent):
 		return 0 // the node cannot have spent any of it
 	case p.period.From <= f.From && f.To <= p.period.To:
 		return f.Leased[p.Budget]
@@ -58,6 +61,7 @@ func (j *judge) checkLedger() {
 			if l, ok := lines[id]; ok {
 				j.checkAmounts(c, bill, l)
 				j.checkCharges(c, l)
+				j.checkStrangers(c, l)
 				j.checkOneTree(c, l)
 			} else if !bill.Optional {
 				j.report(WrongLedger, "%s was billed %+v and has no line", id, bill.Least)
@@ -134,6 +138,7 @@ func (j *judge) checkCharges(c *Call, l Line) {
 // checkOneTree reports a line that charges both the old and the new parent of a caller who has moved.
 func (j *judge) checkOneTree(c *Call, l Line) {
 	charged := slices.Collect(maps.Keys(l.Charges))
+	charged = slices.DeleteFunc(charged, func(b Budget) bool { return j.mayBeStrangerAt(c, b) })
 	if !j.sometimes(c.chainSpan(), func(v version) bool {
 		return !slices.ContainsFunc(charged, func(b Budget) bool { return !c.matches(b)(v) })
 	}) {
@@ -194,12 +199,16 @@ func (j *judge) used(p budgetPeriod) (sum charge) {
 // checkBalances compares each budget's used with the oracle's charges.
 func (j *judge) checkBalances() {
 	latest := j.versions[len(j.versions)-1]
+	budgets := slices.Clone(j.budgets)
 	for b := range j.Balances {
-		if !latest.has(b) {
+		isStrangers := slices.ContainsFunc(j.Calls, func(c *Call) bool { return j.mayBeStrangerAt(c, b) })
+		if isStrangers {
+			budgets = append(budgets, b)
+		} else if !latest.has(b) {
 			j.report(WrongBalance, "%v has a balance, and no such budget exists", b)
 		}
 	}
-	for _, b := range j.budgets {
+	for _, b := range budgets {
 		balance, listed := j.Balances[b]
 		if !listed {
 			if latest.surelyHas(b) && b.Subject == "" { // a subject's value is listed from its first call on

@@ -62,15 +62,30 @@ func (v version) chargedNames(c *Call) (charged []string) {
 	})
 }
 
-// mayMeetDefaultAsStranger reports whether a refusal is by the limit of a name that may have been foreign. The amounts of
-// such limits have a test of their own.
+// mayBeStrangerAt reports whether a budget is the limit of a name in a call that may have been foreign. Which default gives
+// such a limit has a test of its own.
+func (j *judge) mayBeStrangerAt(c *Call, b Budget) bool {
+	name, isStrangers := strings.CutPrefix(b.Subject, "unknown_entity:")
+	isForeign := func(v version) bool { return !slices.Contains(v.chargedNames(c), name) }
+	return isStrangers && slices.Contains(c.Entities, name) && j.sometimes(c.chainSpan(), isForeign)
+}
+
+// mayMeetDefaultAsStranger reports whether a refusal is by such a limit.
 func (j *judge) mayMeetDefaultAsStranger(r Refusal) bool {
-	if r.By == nil {
-		return false
+	return r.By != nil && j.mayBeStrangerAt(r.Call, *r.By)
+}
+
+// checkStrangers compares what a line charges to the limits of foreign names with its amounts.
+func (j *judge) checkStrangers(c *Call, l Line) {
+	for b, got := range l.Charges {
+		if !j.mayBeStrangerAt(c, b) {
+			continue
+		}
+		if amount := l.Amounts[b.Metric]; got.Amount != amount {
+			j.report(WrongCharge, "%s used %d of %v and is charged %d", l.Bill, amount, b, got.Amount)
+		}
+		j.add(budgetPeriod{b, b.period(got.PeriodStart)}, c, charge{got.Amount, got.Amount})
 	}
-	name, isStrangers := strings.CutPrefix(r.By.Subject, "unknown_entity:")
-	isForeign := func(v version) bool { return !slices.Contains(v.chargedNames(r.Call), name) }
-	return isStrangers && slices.Contains(r.Call.Entities, name) && j.sometimes(r.Call.Admitted, isForeign)
 }
 
 // permittedNames returns those of a call's entities that its key may charge.
