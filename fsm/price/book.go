@@ -71,6 +71,8 @@ type Book struct {
 
 	exactFirst  bool         // see ExactNamesFirst
 	vendorRules []vendorRule // see WithVendorRules
+	// rulesCoverCopies is set if an override that was copied from a list price keeps that price's rules.
+	rulesCoverCopies bool
 
 	announced map[*Model]*Model // list prices with the changes of the newest catalog; see Announced
 	at        int64             // see At; 0: before all changes

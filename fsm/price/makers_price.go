@@ -144,11 +144,12 @@ func lookupAtCloud[T Text](b *Book, c *Call[T], at *sale) (m *Model, name int) {
 		m, name = lookupAtMaker(b, c, at), max(at.first, at.id)
 		isFallback = m != nil
 	}
-	if !isFallback || m.isForEverySeller() || isSellers(m.entry.Provider, at.cloud) || !isMakersName(m.Name, at.cloud) {
+	if !isFallback || !b.takesPremiums(m) || isSellers(m.entry.Provider, at.cloud) || !isMakersName(m.Name, at.cloud) {
 		return m, name
 	}
-	at.makersPrice = true
-	if at.id >= 0 && !at.govCloud {
+	at.makersPrice = !m.isForEverySeller()
+	hasOwnMultiplier := m.isForEverySeller() && b.isOwnPrice(m, m.first(baseRegional))
+	if at.id >= 0 && !at.govCloud && !hasOwnMultiplier {
 		at.premium = findRule(b, at.cloud, m, regionalEndpoint)
 	}
 	return m, name

@@ -103,7 +103,13 @@ func fixedPriceOf(b base, coef uint64, scale uint8) fixedPrice {
 }
 
 // WithVendorRules returns the book with the vendors' rules, and the maker's price at a cloud.
-func (b *Book) WithVendorRules() *Book { return b.withRules(allVendorRules) }
+func (b *Book) WithVendorRules() *Book {
+	ruled := b.withRules(allVendorRules)
+	if ruled != nil {
+		ruled.rulesCoverCopies = true
+	}
+	return ruled
+}
 
 // WithFewerVendorRules is WithVendorRules as cluster version 12 had it. Its ledger lines are verified by it.
 func (b *Book) WithFewerVendorRules() *Book { return b.withRules(vendorRules) }
@@ -168,10 +174,36 @@ func (b *Book) multiplier(r *vendorRule, at int64) *fixedPrice {
 	return &r.price
 }
 
+// isOwnPrice reports whether one of a model's prices is the operator's, and so wins over a rule. An override begins as a
+// copy of the list's entry, so a price that it shares with that entry is still the list's. p may be nil.
+func (b *Book) isOwnPrice(m *Model, p *fixedPrice) bool {
+	if p == nil || m.isListPrice() {
+		return false
+	}
+	if !b.rulesCoverCopies || m.layer != Override {
+		return true
+	}
+	isSame := func(listed fixedPrice) bool { return listed.field == p.field && listed.value == p.value }
+	for _, l := range b.stack() {
+		if below := l.names[m.Name]; below != nil && below.layer != Override {
+			return !below.isListPrice() || !slices.ContainsFunc(below.prices, isSame)
+		}
+	}
+	return true
+}
+
+// takesPremiums reports whether the rules for regions apply to a model. The operator's own price must name its seller.
+func (b *Book) takesPremiums(m *Model) bool {
+	if !m.isForEverySeller() {
+		return true
+	}
+	return b.rulesCoverCopies && m.entry.Provider != ""
+}
+
 // searchFee returns the price of a web search. listed is the fee in the model's entry, or nil. The result is nil only
 // if listed is.
 func searchFee[T Text](b *Book, m *Model, c *Call[T], at *sale, u Usage, listed *fixedPrice) *fixedPrice {
-	if own := cmp.Or(listed, m.first(baseSearchMedium)); own != nil && !m.isListPrice() {
+	if own := cmp.Or(listed, m.first(baseSearchMedium)); b.isOwnPrice(m, own) {
 		return own
 	}
 	if m.isForEverySeller() && modelname.MatchCase(searchModels, m.Name) {
@@ -210,9 +242,8 @@ func windowDiscount[T Text](b *Book, m *Model, c *Call[T], at *sale) *fixedPrice
 // regionalPremium returns the multiplier that a rule gives a call outside the global endpoint, or nil. listed is the
 // multiplier in the model's entry, or nil.
 func regionalPremium[T Text](b *Book, m *Model, c *Call[T], at *sale, listed *fixedPrice) *fixedPrice {
-	hasOwnMultiplier := listed != nil && !m.isListPrice()
 	switch {
-	case m.isForEverySeller(), hasOwnMultiplier:
+	case !b.takesPremiums(m), b.isOwnPrice(m, listed):
 		return nil
 	case isSellers(m.entry.Provider, vertex):
 		return b.multiplier(findRule(b, vertex, m, regionalEndpoint), c.At)

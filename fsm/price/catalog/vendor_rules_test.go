@@ -193,6 +193,10 @@ func TestTheOperatorsPriceWinsOverARuleAndCanChangeIt(t *testing.T) {
 		{"@ *regional=1.25\n\tvertex_ai/regional_endpoint\n", atVertex("eu", "claude-opus-9"), price.InputTokens, 7500, price.MarkApproximate},
 		{"@ in=5\n\tus.anthropic.claude-opus-9\n", regional, price.InputTokens, 5000, ""},
 		{"@ in=5\n\tclaude-opus-9\n", regional, price.InputTokens, 5000, ""},
+		{"@anthropic in=5\n\tclaude-opus-9\n", regional, price.InputTokens, 5500, ""},
+		{"@anthropic in=5 *regional=1\n\tclaude-opus-9\n", regional, price.InputTokens, 5000, ""},
+		{"@openai in=5\n\tgpt-9\n", call{Model: "gpt-9", Region: "eu"}, price.InputTokens, 5500, ""},
+		{"@openai in=5 *regional=1\n\tgpt-9\n", call{Model: "gpt-9", Region: "eu"}, price.InputTokens, 5000, ""},
 	} {
 		_, book := ruledBook(t, c.overrides)
 		if got, marks := costOf(book, c.call, c.usage, 1000); got.Nano != 1000*c.micro || strings.Join(marks, " ") != c.marks {
@@ -224,6 +228,40 @@ func TestASelfHostedModelHasOnlyTheOperatorsPrice(t *testing.T) {
 			got, _ := costOf(book, call{Model: model, PriceAs: []string{"vllm/" + model, price.OwnOnly, "openai/" + model}}, price.InputTokens, 1000)
 			if hasPrice := got.Model != ""; hasPrice != (micro >= 0) || got.Nano != 1000*max(micro, 0) {
 				t.Errorf("%s with %q costs %+v, want %d micro-dollars", model, overrides, got, micro)
+			}
+		}
+	}
+}
+
+// bursar prices set and the console copy a model's entry into its override.
+func TestAnOverrideThatCopiesAListPriceCostsTheSame(t *testing.T) {
+	entries, book := ruledBook(t, "")
+	_, builtin := compiled(t)
+	for _, e := range entries {
+		if e.Glob() || e.AliasOf != "" {
+			continue
+		}
+		e.Aliases = nil
+		top, err := price.NewLayer(price.Override, []price.Entry{e})
+		if err != nil {
+			t.Fatal(err)
+		}
+		overridden := price.Stack(top, builtin).WithVendorRules()
+		var calls []call
+		for _, region := range []string{"", "us", "eu", "jp", "us-east5"} {
+			calls = append(calls, call{Model: e.Name, Region: region})
+		}
+		if e.Provider == "anthropic" {
+			id := "anthropic." + e.Name + "-v9:0"
+			calls = append(calls, atBedrock("us-east-1", "us."+id), atBedrock("us-east-1", "global."+id), atVertex("eu", e.Name+"@next"))
+		}
+		calls = append(calls, call{Model: e.Name, Quality: "web_search_preview"})
+		for _, c := range calls {
+			for _, u := range []price.Usage{price.InputTokens, price.SearchQueries, price.SearchQueriesHigh} {
+				want, _ := costOf(book, c, u, 10_000)
+				if got, _ := costOf(overridden, c, u, 10_000); got.Nano != want.Nano {
+					t.Errorf("10,000 %v of %+v cost %d with the copy, and %d without", u, c, got.Nano, want.Nano)
+				}
 			}
 		}
 	}
