@@ -203,6 +203,7 @@ func (change *Change) expire(grant *CreditGrant, at int64) {
 func (change *Change) fill(grant *CreditGrant, at int64) {
 	change.sell(grant, grant.Amount, grant.Price.Millionths, GrantAccount{Grant: grant.ID, Pricing: pricingOf(grant.Price)})
 	grant.Until = grant.UntilFrom(change.Zones, at)
+	grant.PeriodDebited = 0
 	if change.TracksPayers() {
 		grant.Since = at
 		grant.Older = change.held

@@ -88,6 +88,12 @@ type CreditGrant struct {
 	// PausedAt is when a pause of the plan withheld the grant's credits, or 0.
 	PausedAt int64 `msgpack:"pa,omitempty"`
 
+	// Uncovered is what the debits that name the grant have taken beyond its own credits. It and the next field are zero
+	// in older records.
+	Uncovered int64 `msgpack:"uc,omitempty"`
+	// PeriodDebited is the part of Debited that is of the present period of a grant that renews.
+	PeriodDebited int64 `msgpack:"pd,omitempty"`
+
 	// Books is the grant's money; see revenue.go. It is nil in older records.
 	Books *grantBooks `msgpack:"bo,omitempty"`
 }

@@ -28,6 +28,11 @@ func (change *Change) TracksPayers() bool {
 	return change.outgrew(replay.CreditsKeepNoPayers)
 }
 
+// tracksDebits reports whether the change keeps a grant's Uncovered and PeriodDebited.
+func (change *Change) tracksDebits() bool {
+	return change.Rules != EntryRules || change.outgrew(replay.GrantsKeepOnlyDebitTotals)
+}
+
 // armsThresholds reports whether a grant makes the budget's alerts follow its credits. A reader sends no alerts.
 func (change *Change) armsThresholds() bool { return change.outgrew(replay.NoPlansOrRevenue) }
 

@@ -333,7 +333,8 @@ const (
 	// OverageOutlivesItsPrice: A pending change to a plan without a price for overage keeps the overage limit, and a plan
 	// may lose that price while its customers have one.
 	OverageOutlivesItsPrice Rule = 13
-	// FewerVendorRules: Prices lack the rules of Bedrock's web search and of OpenAI's data residency.
+	// FewerVendorRules: Prices lack the rules of Bedrock's web search and of OpenAI's data residency. An override
+	// gets no regional premium, and a fee that it has copied from a list price wins over a rule.
 	FewerVendorRules Rule = 13
 	// MappingsStayWithNames: When a directory renames a group, its members lose the roles that were mapped to the old name.
 	MappingsStayWithNames Rule = 13
@@ -345,4 +346,6 @@ const (
 	UnmailedLinksAreUnseen Rule = 13
 	// AllPoolsAreChecked: A write is refused for a conflict in any pool of its meter, even one that it does not change.
 	AllPoolsAreChecked Rule = 13
+	// GrantsKeepOnlyDebitTotals: A grant has neither Uncovered nor PeriodDebited, so a refund to a lapsed grant pays no debit.
+	GrantsKeepOnlyDebitTotals Rule = 13
 )

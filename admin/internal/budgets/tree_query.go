@@ -107,7 +107,7 @@ type treePosition struct {
 // gaugeOf returns the amounts whose ratio is a row's utilization. A budget with credits is measured against its live
 // grants, and is full without any, unless a refund is left.
 func gaugeOf(r *fsm.TreeRow) (used, of int64) {
-	if used, of = r.Gauge(); r.Budget.Credits != nil && of == 0 && used >= 0 {
+	if used, of = r.Gauge(); r.Budget.Credits != nil && of <= 0 && used >= 0 {
 		return 1, 1
 	}
 	return used, of

@@ -57,7 +57,7 @@ func utilization(used, limit int64) (num, den uint64) {
 
 // shareUsed is utilization for the row of an entity. A limit of 0, or a budget whose grants are all spent, counts as full.
 func shareUsed(used, limit int64) (num, den uint64) {
-	if limit == 0 && used >= 0 {
+	if limit <= 0 && used >= 0 {
 		return 1, 1
 	}
 	return utilization(used, limit)

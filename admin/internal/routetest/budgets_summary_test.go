@@ -125,6 +125,22 @@ func TestSummariesShowOnlyWhatTheCallerMayRead(t *testing.T) {
 	}
 }
 
+func TestASummaryCountsNoDebitAsUsed(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	p.Company()
+	for entity, debit := range map[string]int{"alice": 500, "bob": 1200} {
+		budget := "/v1/accounts/acme/assignments/" + p.CreditBudget(entity)
+		p.Must("PUT", budget+"/credit-grants/pack", `{"amount":1000}`)
+		p.Settle(entity, p.Assignment(entity, "output_tokens"), 100)
+		p.Must("PUT", budget+"/credit-debits/back", fmt.Sprintf(`{"amount":%d}`, debit))
+	}
+	r := p.Must("GET", "/v1/accounts/acme/entity-summaries?entity_type=user&capability=output_tokens&sort_by=balance&limit=2", "")
+	if got := fmt.Sprint(r.Items("id"), r.Items("balance"), r.Items("utilization")); got != "[bob alice] [-300 400] [1 0.2]" {
+		t.Errorf("ids, balances and utilization: %s", got)
+	}
+}
+
 func TestCreditsAreMeasuredAgainstTheGrantsThatAreLive(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)

@@ -51,6 +51,7 @@ type replay struct {
 	overdraft *overdraft // nil: there is none
 	debt      int64      // of debits
 	paid      map[string][]*payment
+	uncovered map[string]int64 // by grant: what the debits that name it have taken beyond its own credits
 	changes   []creditChange
 	passed    Time  // the latest boundary
 	allowance int64 // of the present plan
@@ -185,6 +186,11 @@ func (r *replay) refund(payments []*payment, amount int64, at Time) {
 			x.in.owed -= forgiven
 			r.refund(x.in.repaid, part-forgiven, at)
 		} else if x.by.left, x.by.used = x.by.left+part, x.by.used-part; x.by.over {
+			if id := x.by.grant.ID; r.livePot(id) == nil {
+				owed := min(part, r.uncovered[id], r.debt)
+				r.takeDebit(x.by, owed)
+				part -= owed
+			}
 			r.changes = append(r.changes, creditChange{Span{at, at}, -part})
 		}
 	}
@@ -208,9 +214,16 @@ func (r *replay) payDebts() {
 	}
 }
 
-func (r *replay) payDebit(p *pot) {
-	part := min(r.debt, p.left)
-	p.left, p.debited, r.debt = p.left-part, p.debited+part, r.debt-part
+func (r *replay) payDebit(p *pot) { r.takeDebit(p, min(r.debt, p.left)) }
+
+// takeDebit has a pot pay a part of the debits.
+func (r *replay) takeDebit(p *pot, part int64) {
+	p.left -= part
+	p.debited += part
+	r.debt -= part
+	if uncovered := r.uncovered[p.grant.ID]; uncovered > 0 {
+		r.uncovered[p.grant.ID] = max(0, uncovered-part)
+	}
 }
 
 // debitLapsed has the pots of a grant that is over pay a debit that names it, the oldest first.
@@ -221,8 +234,8 @@ func (r *replay) debitLapsed(d *CreditDebit) {
 			continue
 		}
 		part := min(rest, p.left)
-		p.left, p.debited = p.left-part, p.debited+part
-		rest, r.debt = rest-part, r.debt-part
+		r.takeDebit(p, part)
+		rest -= part
 		r.changes = append(r.changes, creditChange{Span{p.endedFrom, d.Written.To}, part}) // a call may have held it until now
 	}
 }
@@ -302,6 +315,10 @@ func (r *replay) write(w *Wallet, step CreditStep) {
 			continue
 		}
 		r.debt, r.changes = r.debt+d.Amount, append(r.changes, creditChange{d.Written, -d.Amount})
+		if r.uncovered == nil {
+			r.uncovered = map[string]int64{}
+		}
+		r.uncovered[d.Grant] += d.Amount
 		if p := r.livePot(d.Grant); p != nil {
 			r.payDebit(p)
 		} else {
