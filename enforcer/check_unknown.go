@@ -19,6 +19,7 @@ type unknownPart struct {
 	candidate int // as Call.candidate numbers them
 	cost      bool
 	tokens    bool
+	requests  bool
 }
 
 // statedUsage says what kind of amounts a part gives.
@@ -72,6 +73,9 @@ func hasTokensWithoutCost(usage []Usage) bool {
 
 // findUnknown notes the parts of a check whose amounts are unknown. Errors: ErrUnavailable, *RequestError.
 func (e *Enforcer) findUnknown(c *Call, d *Decision, sc *scratch, now int64) error {
+	if sc.omitsRequests(c) {
+		sc.unknown = append(sc.unknown, unknownPart{requests: true})
+	}
 	if sc.priced && c.others() == 0 && sc.amountOf(unitUSD) > 0 {
 		return nil // the usual check
 	}
@@ -91,6 +95,16 @@ func (e *Enforcer) findUnknown(c *Call, d *Decision, sc *scratch, now int64) err
 		}
 	}
 	return nil
+}
+
+// omitsRequests reports whether a check is for a call of a model, and does not say how many requests that is. Its event
+// may still count one, as the clients' do when they read a provider's response.
+func (sc *scratch) omitsRequests(c *Call) bool {
+	if sc.find(unitRequests) >= 0 || c.Repeated {
+		return false
+	}
+	paysForModel := len(c.Model) > 0 && sc.amountOf(unitUSD) > 0
+	return paysForModel || sc.amountOf(unitTokens) > 0
 }
 
 // unknownOf says what is unknown of one candidate of a check.
@@ -138,6 +152,9 @@ func (sc *scratch) countsUnknown(e *Enforcer, it *planItem) (bool, error) {
 		lacksAmount := unknown.cost && sc.followsCost(e, it.unit)
 		if countsTokens {
 			lacksAmount = unknown.tokens
+		}
+		if it.unit == unitRequests {
+			lacksAmount = unknown.requests
 		}
 		if !lacksAmount {
 			continue

@@ -104,6 +104,37 @@ func TestTokensWithoutAModelAreUncertainUnderAMoneyBudget(t *testing.T) {
 	}
 }
 
+func TestACallThatOmitsItsRequestsNeedsOneLeft(t *testing.T) {
+	t.Parallel()
+	n := nodeWithBudget(t, fsm.CapRequests)
+	n.assign("team", fsm.CapRequests, 1e12, fsm.EveryDay, fsm.Hard) // the node's usual budget must refuse nothing
+	isCall := map[string]bool{
+		`"usage":{"tokens":5}`:                              true,
+		`"model":"small","usage":{"input_tokens":5}`:        true,
+		`"model":"small","usage":{"usd":5}`:                 true,
+		`"usage":{"tokens":5},"reserve_ttl_ms":1000`:        true,
+		`"model":"small","usage":{"tokens":5,"requests":0}`: false,
+		`"usage":{"usd":5}`:                                 false,
+	}
+	n.record("most", `"usage":{"requests":999}`)
+	for check := range isCall {
+		if a := n.checkOf(check); a.json["allowed"] != true {
+			t.Errorf("with 1 request left, %s: %s", check, a.text)
+		}
+	}
+	call := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 9}}}
+	d := new(Decision)
+	if n.decides(t, call, d); call.needed != neededNobody {
+		t.Error("with 1 request left, a check has needed another node")
+	}
+	n.record("rest", `"usage":{"requests":1}`)
+	for check, refused := range isCall {
+		if a := n.checkOf(check); (a.code() == "budget_exhausted") != refused {
+			t.Errorf("with no request left, %s: %s", check, a.text)
+		}
+	}
+}
+
 func TestACheckOfUnknownCostIsLocalAndAllocatesNothing(t *testing.T) {
 	n := nodeWithBudget(t, fsm.CapUSD)
 	n.record("most", `"usage":{"usd":999}`)
