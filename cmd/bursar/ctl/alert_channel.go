@@ -44,10 +44,10 @@ var channelColumns = []column[client.Channel]{
 			status += ": " + c.Reason
 		}
 		if c.Pending > notice.MaxDeliveries { // disabling it would drop some
-			status += fmt.Sprintf("; %d alerts pending", c.Pending)
+			status += "; " + Count(c.Pending, "alert") + " pending"
 		}
 		if c.Dropped > 0 {
-			status += fmt.Sprintf("; %d alerts dropped", c.Dropped)
+			status += "; " + Count(c.Dropped, "alert") + " dropped"
 		}
 		return status
 	}},

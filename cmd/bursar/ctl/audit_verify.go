@@ -132,7 +132,7 @@ func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
 	case !v.Valid:
 		return message.New("The audit trail is broken: an entry was changed or is missing.")
 	case s.Format == OutputTable:
-		_, err = fmt.Fprintf(s.Out, "%s is intact: %d entries.\n", whose, v.Entries)
+		_, err = fmt.Fprintf(s.Out, "%s is intact: %s.\n", whose, Count(v.Entries, "entry"))
 	}
 	return err
 }
@@ -172,7 +172,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 	case c.Output == OutputJSON:
 		return WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
 	}
-	text := fmt.Sprintf("The audit trail of %s is intact: %d entries.", visible(*last.Account), *last.AccountSeq)
+	text := fmt.Sprintf("The audit trail of %s is intact: %s.", visible(*last.Account), Count(*last.AccountSeq, "entry"))
 	for _, p := range checkpoints {
 		text += fmt.Sprintf(" The first %d entries match the checkpoint taken at %s.", p.Seq, p.At.Format(time.RFC3339))
 	}

@@ -50,6 +50,12 @@ var assignmentColumns = []column[assignmentRow]{
 	}},
 	{title: "SCOPE", cell: func(r assignmentRow) string { return strings.Join(r.Scope, ",") }},
 	{title: "ALERTS", cell: func(r assignmentRow) string { return describeThresholds(r.AlertThresholds) }},
+	{title: "LOW BALANCE", number: true, optional: true, cell: func(r assignmentRow) string {
+		if r.LowBalance == 0 {
+			return ""
+		}
+		return formatAmount(r.LowBalance, r.capability.Decimals)
+	}},
 	{title: "POLICY", cell: func(r assignmentRow) string { return r.Policy }},
 	{title: "DEFAULT", cell: func(r assignmentRow) string { return r.Default }},
 }

@@ -302,7 +302,7 @@ func creditsChecked(checked client.VerifiedRows) string {
 	if checked.Credits == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", credits of %d budgets", checked.Credits)
+	return ", credits of " + Count(checked.Credits, "budget")
 }
 
 // outlook says when a budget resets. For one with credits, which never does, it says what happens to those.

@@ -50,7 +50,21 @@ func defaultColumns(ctx context.Context, s *Conn) []column[client.Default] {
 			}
 			return strconv.Itoa(*d.Values) + " of " + strconv.Itoa(d.Max)
 		}},
+		lowBalanceColumn(ctx, s, func(d client.Default) []client.Budget { return d.Budgets }),
 	}
+}
+
+// lowBalanceColumn shows the balances at which the budgets of a default or a policy send an alert.
+func lowBalanceColumn[T any](ctx context.Context, s *Conn, budgetsOf func(T) []client.Budget) column[T] {
+	return column[T]{title: "LOW BALANCE", optional: true, cell: func(row T) string {
+		var texts []string
+		for _, b := range budgetsOf(row) {
+			if b.LowBalance != 0 {
+				texts = append(texts, b.Capability+"="+s.cellAmount(ctx, b.Capability, b.LowBalance))
+			}
+		}
+		return strings.Join(texts, " ")
+	}}
 }
 
 // withModels adds to a budget's text the models that it is for, as --budget takes them.

@@ -222,3 +222,14 @@ func at(t *time.Time) string {
 	}
 	return t.UTC().Format(time.RFC3339)
 }
+
+// Count writes a number with its noun, such as "1 entry" or "2 entries".
+func Count[N int | int64 | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	if stem, found := strings.CutSuffix(noun, "y"); found {
+		noun = stem + "ie"
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -63,7 +63,7 @@ func (c *clusterResumePeriodsCmd) compare(ctx context.Context, s *Conn, files []
 		for part := range slices.Chunk(f.Credits, positionsAtOnce) {
 			differences, err := s.CompareBalances(ctx, client.BalanceComparison{Positions: part, DryRun: c.DryRun})
 			if err != nil {
-				return message.New("--balances %s: %w\n%d balances were compared so far. It is safe to run this command again.", f.name, err, compared)
+				return message.New("--balances %s: %w\nBalances compared so far: %d. It is safe to run this command again.", f.name, err, compared)
 			}
 			all, compared = append(all, differences...), compared+len(part)
 		}

@@ -238,7 +238,7 @@ func (c *ledgerUnattributedCmd) Run(ctx context.Context, k *kong.Context) error 
 		if err := writeTable(s.Out, columns, all.Items); err != nil {
 			return err
 		}
-		fmt.Fprintf(s.Out, "\n%d events: %s\n", all.Events, usageText(ctx, s, all.Usage))
+		fmt.Fprintf(s.Out, "\n%s: %s\n", Count(all.Events, "event"), usageText(ctx, s, all.Usage))
 		return nil
 	})
 }

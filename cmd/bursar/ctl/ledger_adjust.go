@@ -124,7 +124,7 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 		for {
 			page, err := s.Reprice(ctx, c.Account, q)
 			if err != nil {
-				return message.New("Repricing stopped after %d events: %w", looked, err)
+				return message.New("Repricing stopped after %s: %w", Count(looked, "event"), err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
 			shown.Step("checked %d events so far, found %d to reprice", looked, len(events))
@@ -153,7 +153,7 @@ func (c *ledgerRepriceCmd) report(s *Conn, events []client.RepricedEvent, looked
 	if c.DryRun {
 		done = "would be repriced"
 	}
-	_, err := fmt.Fprintf(s.Out, "%d of %d events %s. Their new cost is $%s, instead of $%s.\n", len(events), looked, done, formatAmount(to, usdDecimals), formatAmount(from, usdDecimals))
+	_, err := fmt.Fprintf(s.Out, "%d of %s %s. Their new cost is $%s, instead of $%s.\n", len(events), Count(looked, "event"), done, formatAmount(to, usdDecimals), formatAmount(from, usdDecimals))
 	return err
 }
 

@@ -207,7 +207,7 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 	}
 	s.warnOfBooking(x.Stops, x.Warnings)
 	if more := x.Stopped - len(x.Stops); more > 0 {
-		fmt.Fprintf(s.warnings, "warning: This import also exhausts %d more budgets.\n", more)
+		fmt.Fprintf(s.warnings, "warning: This import also exhausts %s.\n", Count(more, "more budget"))
 	}
 	summary := fmt.Sprintf("%s for %s from %s to %s. The previous total for these days was %s. Rows: %d new, %d changed, %d unchanged, %d removed.",
 		dollars(x.Total), x.Report, x.FirstDay, x.LastDay, dollars(x.Before), x.Added, x.Changed, x.Unchanged, x.Vanished.Count)

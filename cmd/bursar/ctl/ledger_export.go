@@ -71,7 +71,7 @@ func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if s.Format == OutputJSON {
 			return WriteJSON(s.Out, r)
 		}
-		_, err = fmt.Fprintf(s.Out, "%s: %d lines, %s\n", r.File, r.Lines, SizeText(r.Bytes))
+		_, err = fmt.Fprintf(s.Out, "%s: %s, %s\n", r.File, Count(r.Lines, "line"), SizeText(r.Bytes))
 		return err
 	})
 }

@@ -100,7 +100,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 	shown.Done()
 	switch {
 	case !found.Valid:
-		return message.New("%s failed verification with %d faults. To list them, run: %s", c.File, found.FaultCount, input.Command("ledger verify --export %s", c.File))
+		return message.New("%s failed verification with %s. To list them, run: %s", c.File, Count(found.FaultCount, "fault"), input.Command("ledger verify --export %s", c.File))
 	case found.Lines == 0:
 		return message.New("%s has no ledger lines.", c.File)
 	case found.Account != c.Account:

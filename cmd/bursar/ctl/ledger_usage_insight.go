@@ -105,7 +105,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if x.PendingLines > 0 {
-		fmt.Fprintf(s.warnings, "warning: This report may be incomplete, because %d usage records have not been analyzed yet. Retry shortly.\n", x.PendingLines)
+		fmt.Fprintf(s.warnings, "warning: This report may be incomplete, because Bursar has not analyzed %s yet. Retry shortly.\n", Count(x.PendingLines, "usage record"))
 	}
 	if s.Format == OutputJSON {
 		return WriteJSON(s.Out, x)

@@ -171,14 +171,17 @@ func (v *Verification) report(found *client.LedgerVerification) error {
 	}
 	fmt.Fprint(v.Out, writeOffNotes(found.WrittenOff))
 	if found.Valid {
-		_, err := fmt.Fprintf(v.Out, "%[1]s: The ledger passed verification. Checked: %[3]d lines, %[4]d event IDs, %[5]d index rows, %[6]d budgets, %[7]d usage totals, %[8]d statements%[9]s.\n",
-			visible(found.Account), found.Index, found.Lines, found.Checked.Events, found.Checked.IndexRows, found.Checked.Budgets, found.Checked.Sums, found.Checked.Statements, creditsChecked(found.Checked)+unchecked(found))
+		checked := strings.Join([]string{
+			Count(found.Lines, "line"), Count(found.Checked.Events, "event ID"), Count(found.Checked.IndexRows, "index row"),
+			Count(found.Checked.Budgets, "budget"), Count(found.Checked.Sums, "usage total"), Count(found.Checked.Statements, "statement"),
+		}, ", ")
+		_, err := fmt.Fprintf(v.Out, "%s: The ledger passed verification. Checked: %s%s.\n", visible(found.Account), checked, creditsChecked(found.Checked)+unchecked(found))
 		return err
 	}
 	if err := writeTable(v.Out, faultColumns, found.Faults); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(v.Out, "%[1]s: The ledger FAILED verification with %[3]d faults. See the table above. Checked: %[4]d lines%[5]s.\n", visible(found.Account), found.Index, found.FaultCount, found.Lines, unchecked(found))
+	_, err := fmt.Fprintf(v.Out, "%s: The ledger FAILED verification with %s. See the table above. Checked: %s%s.\n", visible(found.Account), Count(found.FaultCount, "fault"), Count(found.Lines, "line"), unchecked(found))
 	return err
 }
 
@@ -195,7 +198,7 @@ func unchecked(v *client.LedgerVerification) string {
 	if len(v.WrittenOff) > 0 {
 		why = "lines that were deleted or written off as lost"
 	}
-	return fmt.Sprintf(". Another %d budgets, %d usage totals and %d statements were not checked, because they depend on %s", u.Budgets, u.Sums, u.Statements, why)
+	return fmt.Sprintf(". Another %s, %s and %s were not checked, because they depend on %s", Count(u.Budgets, "budget"), Count(u.Sums, "usage total"), Count(u.Statements, "statement"), why)
 }
 
 // End prints the rest, and returns an error if anything was wrong.
@@ -212,7 +215,7 @@ func (v *Verification) End() error {
 		}
 	}
 	if len(v.wrong) > 0 {
-		return message.New("The ledger of %s failed verification with %d faults.", visible(strings.Join(v.wrong, ", ")), v.faults)
+		return message.New("The ledger of %s failed verification with %s.", visible(strings.Join(v.wrong, ", ")), Count(v.faults, "fault"))
 	}
 	return nil
 }

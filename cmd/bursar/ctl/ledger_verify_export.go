@@ -241,7 +241,7 @@ func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) err
 		return err
 	}
 	if !found.Valid {
-		return message.New("%s failed verification with %d faults.", c.Export, found.FaultCount)
+		return message.New("%s failed verification with %s.", c.Export, Count(found.FaultCount, "fault"))
 	}
 	return nil
 }
@@ -255,10 +255,10 @@ func (v *Verification) printExport(found *exportVerification) error {
 		if err := writeTable(v.Out, faultColumns, found.Faults); err != nil {
 			return err
 		}
-		verdict = fmt.Sprintf("NOT sound: %d faults", found.FaultCount)
+		verdict = "NOT sound: " + Count(found.FaultCount, "fault")
 	}
-	_, err := fmt.Fprintf(v.Out, "%s: %s. The file covers lines %d to %d of account %s, and contains %d lines and %d events.\n",
-		found.File, verdict, found.FirstSeq, found.LastSeq, visible(found.Account), found.Lines, found.Events)
+	_, err := fmt.Fprintf(v.Out, "%s: %s. The file covers lines %d to %d of account %s, and contains %s and %s.\n",
+		found.File, verdict, found.FirstSeq, found.LastSeq, visible(found.Account), Count(found.Lines, "line"), Count(found.Events, "event"))
 	for _, capability := range slices.Sorted(maps.Keys(found.Totals)) {
 		if err == nil {
 			_, err = fmt.Fprintf(v.Out, "  %s %s\n", visible(capability), found.Totals[capability])

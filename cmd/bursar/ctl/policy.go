@@ -30,7 +30,7 @@ type policyCmd struct {
 	Effective policyEffectiveCmd `cmd:"" help:"Show the combined rules of all policies that apply to a key or an entity, and which limit is strictest."`
 }
 
-// policyTable prints policies. Allowances and limits on the life of keys have a column only where there is one.
+// policyTable prints policies. A rare setting has a column only where a policy has it.
 func policyTable(ctx context.Context, s *Conn) printer[client.Policy, client.Policy] {
 	allowance := column[client.Policy]{title: "ALLOWANCE", optional: true, cell: func(p client.Policy) string {
 		a := p.Allowance
@@ -45,7 +45,11 @@ func policyTable(ctx context.Context, s *Conn) printer[client.Policy, client.Pol
 		}
 		return strconv.Itoa(*p.MaxKeyDays)
 	}}
-	return table(s, append(slices.Clone(policyColumns), allowance, keyLife))
+	strict := column[client.Policy]{title: "STRICT", optional: true, cell: func(p client.Policy) string {
+		return map[bool]string{true: "yes"}[p.Strict]
+	}}
+	lowBalance := lowBalanceColumn(ctx, s, func(p client.Policy) []client.Budget { return p.Budgets })
+	return table(s, append(slices.Clone(policyColumns), allowance, keyLife, strict, lowBalance))
 }
 
 var policyColumns = []column[client.Policy]{

@@ -80,7 +80,7 @@ func (c *pricesRefreshCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		set, err := s.PutPriceRefresh(ctx, client.PriceRefresh{URL: c.From, Now: c.Now, TakeOver: c.TakeOver})
 		if err == nil && !c.Off && c.TakeOver == "" && layers.OwnImports > 0 {
-			fmt.Fprintf(k.Stderr, "note: The refresh does not update the prices that you imported (%d models). To overwrite them too, use --take-over all.\n", layers.OwnImports)
+			fmt.Fprintf(k.Stderr, "note: The refresh does not update the prices that you imported (%s). To overwrite them too, use --take-over all.\n", Count(layers.OwnImports, "model"))
 		}
 		return table(s, refreshColumns).one(set, err)
 	})

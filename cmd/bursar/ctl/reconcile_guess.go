@@ -88,7 +88,7 @@ func (rc *comparison) writeGuesses(all []guessedDoc) {
 		if i == 0 {
 			fmt.Fprintln(rc.Out, "\nEstimated, because the provider reported no usage:")
 		}
-		fmt.Fprintf(rc.Out, "  %s: %s of the ledger's total is an estimate. Usage was estimated for %d calls, and %d other calls were charged the amount reserved for them. For the days and models that include estimates, the ledger differs from the bill by %s.\n",
-			g.Capability, g.Amount, g.Counted, g.Held, g.Difference)
+		fmt.Fprintf(rc.Out, "  %s: %s of the ledger's total is an estimate. Usage was estimated for %s, and the reserved amount was charged for %s. For the days and models that include estimates, the ledger differs from the bill by %s.\n",
+			g.Capability, g.Amount, Count(g.Counted, "call"), Count(g.Held, "other call"), g.Difference)
 	}
 }

@@ -124,7 +124,7 @@ func (rc *comparison) write(ctx context.Context, doc *ComparedDoc) error {
 		return err
 	}
 	if doc.LeftOut.Rows > 0 {
-		fmt.Fprintf(rc.Out, "\n%d rows of the bill (%s USD) were not compared, because --only, --from or --to excluded them.\n", doc.LeftOut.Rows, doc.LeftOut.USD)
+		fmt.Fprintf(rc.Out, "\n--only, --from or --to excluded %s of the bill (%s USD) from the comparison.\n", Count(doc.LeftOut.Rows, "row"), doc.LeftOut.USD)
 	}
 	rc.writeGuesses(doc.Guessed)
 	return rc.writeBehind(ctx, doc.Items)

@@ -161,7 +161,7 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	if err := printPayable(w, s); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\nLedger records in this statement: %d. For audits, their SHA-256 checksum is %s\n%s", s.Lines.Count, s.Lines.Hash, writeOffNotes(s.WrittenOff))
+	_, err := fmt.Fprintf(w, "\nLedger records in this statement: %d, read up to line %d. For audits, their SHA-256 checksum is %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
 	return err
 }
 

@@ -135,7 +135,7 @@ func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
 		c.Warn("The nodes run different releases: "+strings.Join(versions, " and ")+".", fix)
 	case ahead >= 0:
 		m := cluster.Members[ahead]
-		c.Warn(fmt.Sprintf("An upgrade is unfinished. Node %s has been upgraded, but the cluster as a whole has not switched to the new version yet.", m.ID), fix)
+		c.Warn(fmt.Sprintf("An upgrade is unfinished. Node %s has been upgraded to version %d, but the cluster as a whole is still at version %d.", m.ID, *m.Version, cluster.Version), fix)
 	case len(versions) == 1:
 		c.OK("The nodes run " + versions[0] + ".")
 	default:

@@ -53,7 +53,7 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{"bursar_secrets_readable 1", 0, "WARN  master-key"},
 		{`bursar_certificate_expiry_timestamp_seconds{certificate="peer"} 86400`, 0, "FAIL  certificates  n: The peer certificate expired on 1970-01-02"},
 		{"bursar_ledger_segments NaN\nbursar_ledger_segments_short NaN", 0, "WARN  history       Bursar could not check that the ledger's files have enough copies"},
-		{copies(2, 0, time.Now().Unix()), 0, "WARN  history       Too few nodes have a verified copy of 2 of the ledger's files, and the archive has none. All files were checked in the last"},
+		{copies(2, 0, time.Now().Unix()), 0, "WARN  history       Too few nodes have a verified copy of 2 of the ledger's files, and the archive has none (total files: 9). All files were checked in the last"},
 		{copies(2, 1, time.Now().Unix()), 0, "FAIL  history       Too few nodes have a verified copy of 2 of the ledger's files, and the archive has none"},
 		{copies(0, 0, "NaN"), 0, "WARN  history       Every ledger file has a verified copy in the archive or on a majority of the nodes (total files: 9). It is not known when all the files were last checked"},
 		{copies(0, 0, time.Now().Add(-48*time.Hour).Unix()), 0, "WARN  history       Every ledger file has a verified copy in the archive or on a majority of the nodes (total files: 9). All files were checked in the last 48h"},

@@ -60,7 +60,7 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	if known && !math.IsNaN(checked) {
 		when = fmt.Sprintf("All files were checked in the last %v.", max(age, 0).Truncate(time.Minute)+time.Minute)
 	}
-	found := fmt.Sprintf("Too few nodes have a verified copy of %.0f of the ledger's files, and the archive has none. %s", short, when)
+	found := fmt.Sprintf("Too few nodes have a verified copy of %.0f of the ledger's files, and the archive has none (total files: %.0f). %s", short, segments, when)
 	if short == 0 {
 		found = fmt.Sprintf("Every ledger file has a verified copy in the archive or on a majority of the nodes (total files: %.0f). %s", segments, when)
 	}

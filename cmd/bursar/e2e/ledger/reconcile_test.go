@@ -196,7 +196,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{stray}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if out := c.Must("ledger", "unattributed", e2e.Account, "--admin", admin); !strings.Contains(out, "stray") || !strings.Contains(out, "requests=3") || !strings.Contains(out, "1 events: requests=3") {
+	if out := c.Must("ledger", "unattributed", e2e.Account, "--admin", admin); !strings.Contains(out, "stray") || !strings.Contains(out, "requests=3") || !strings.Contains(out, "1 event: requests=3") {
 		t.Errorf("unattributed events are not added up:\n%s", out)
 	}
 	if out := c.Must("ledger", "verify", e2e.Account, "--admin", admin); !strings.Contains(out, "passed verification") {

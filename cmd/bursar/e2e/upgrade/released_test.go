@@ -231,7 +231,7 @@ func TestExportsOfEveryReleaseVerifyUnlessChanged(t *testing.T) {
 		export := filepath.Join(dir, "ledger.ndjson")
 		c.Must("ledger", "verify", "--export", export)
 		changed := strings.Replace(string(readFile(t, export)), `"output_tokens":9`, `"output_tokens":8`, 1)
-		if code, said := c.Command("ledger", "verify", "--export", writeFile(t, filepath.Join(t.TempDir(), "x"), changed)); code == e2e.ExitDone || !strings.Contains(said, "1 faults") {
+		if code, said := c.Command("ledger", "verify", "--export", writeFile(t, filepath.Join(t.TempDir(), "x"), changed)); code == e2e.ExitDone || !strings.Contains(said, "1 fault") {
 			t.Errorf("a changed export: exit code %d\n%s", code, said)
 		}
 		if readRecording(t, dir).Key != "" {
