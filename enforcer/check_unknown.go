@@ -98,13 +98,12 @@ func (e *Enforcer) findUnknown(c *Call, d *Decision, sc *scratch, now int64) err
 }
 
 // omitsRequests reports whether a check is for a call of a model, and does not say how many requests that is. Its event
-// may still count one, as the clients' do when they read a provider's response.
+// may still count one, as the clients' do when they read a provider's response. Tokens without a model may be any work.
 func (sc *scratch) omitsRequests(c *Call) bool {
-	if sc.find(unitRequests) >= 0 || c.Repeated {
+	if len(c.Model) == 0 || c.Repeated || sc.find(unitRequests) >= 0 {
 		return false
 	}
-	paysForModel := len(c.Model) > 0 && sc.amountOf(unitUSD) > 0
-	return paysForModel || sc.amountOf(unitTokens) > 0
+	return sc.amountOf(unitUSD) > 0 || sc.amountOf(unitTokens) > 0
 }
 
 // unknownOf says what is unknown of one candidate of a check.

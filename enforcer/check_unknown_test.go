@@ -109,12 +109,12 @@ func TestACallThatOmitsItsRequestsNeedsOneLeft(t *testing.T) {
 	n := nodeWithBudget(t, fsm.CapRequests)
 	n.assign("team", fsm.CapRequests, 1e12, fsm.EveryDay, fsm.Hard) // the node's usual budget must refuse nothing
 	isCall := map[string]bool{
-		`"usage":{"tokens":5}`:                              true,
-		`"model":"small","usage":{"input_tokens":5}`:        true,
-		`"model":"small","usage":{"usd":5}`:                 true,
-		`"usage":{"tokens":5},"reserve_ttl_ms":1000`:        true,
-		`"model":"small","usage":{"tokens":5,"requests":0}`: false,
-		`"usage":{"usd":5}`:                                 false,
+		`"usage":{"tokens":5}`:                                       false,
+		`"model":"small","usage":{"input_tokens":5}`:                 true,
+		`"model":"small","usage":{"usd":5}`:                          true,
+		`"model":"small","usage":{"tokens":5},"reserve_ttl_ms":1000`: true,
+		`"model":"small","usage":{"tokens":5,"requests":0}`:          false,
+		`"usage":{"usd":5}`:                                          false,
 	}
 	n.record("most", `"usage":{"requests":999}`)
 	for check := range isCall {
@@ -123,6 +123,7 @@ func TestACallThatOmitsItsRequestsNeedsOneLeft(t *testing.T) {
 		}
 	}
 	call := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 9}}}
+	call.Model = []byte("small")
 	d := new(Decision)
 	if n.decides(t, call, d); call.needed != neededNobody {
 		t.Error("with 1 request left, a check has needed another node")
