@@ -348,4 +348,6 @@ const (
 	AllPoolsAreChecked Rule = 13
 	// GrantsKeepOnlyDebitTotals: A grant has neither Uncovered nor PeriodDebited, so a refund to a lapsed grant pays no debit.
 	GrantsKeepOnlyDebitTotals Rule = 13
+	// KeysIgnoreTimeResets: A reset of the time leaves the child keys, logins and overlaps that began ahead of it.
+	KeysIgnoreTimeResets Rule = 13
 )
