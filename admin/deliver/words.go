@@ -269,7 +269,8 @@ func cacheWording(a *client.Alert, n Names) wording {
 // operationsWording words the alerts about providers, prices, the books and the cluster.
 func operationsWording(a *client.Alert, n Names) wording {
 	var details struct {
-		StandIn      string `json:"stand_in"`
+		StandIn      string    `json:"stand_in"`
+		LastReportAt time.Time `json:"last_report_at"`
 		Summary, Fix string
 		notice.Expiry
 	}
@@ -302,6 +303,9 @@ func operationsWording(a *client.Alert, n Names) wording {
 		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
 		return say("The node "+loss.Node+" was lost", ", and %s. If the node's disk still exists, start the node one more time to add the missing calls to the ledger.", loss.Gap())
 	case fsm.EventBackupFailed:
+		if !details.LastReportAt.IsZero() {
+			return say("The cluster's backups have stopped", ". The backup job has reported nothing for over a day. Check that `bursar backups run` is running and that its token is valid.")
+		}
 		return say("A backup of the cluster failed", ". AI calls are not affected. To see why it failed, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:
 		return say("The ledger differs from the cost report "+a.Target, ". Some calls may have gone to the provider without passing through Bursar. To see which days and models differ, open the Providers page.")

@@ -6,6 +6,7 @@
 //
 // Package cluster does what keeps the cluster itself alive.
 //
+//	backups.go     announces a backup job that has stopped
 //	capacity.go    announces limits that are nearly reached
 //	children.go    removes child keys that have ended
 //	defaults.go    keeps idle spenders in line with their default budgets

@@ -41,6 +41,7 @@ func (d Duties) Except(names ...string) (list []cluster.Duty) {
 		"capacity":      duty.Capacity{Machine: d.Machine, Log: d.Log}.Run,
 		"leases":        duty.Leases{Machine: d.Machine, Log: d.Log}.Run,
 		"losses":        duty.Losses{Machine: d.Machine, Log: d.Log}.Run,
+		"backups":       duty.Backups{Machine: d.Machine, Log: d.Log}.Run,
 		"tokens":        duty.Tokens{Machine: d.Machine, Log: d.Log}.Run,
 		"spikes":        admin.Spikes{Machine: d.Machine, Log: d.Log}.Run,
 		"summaries":     admin.Summaries{Machine: d.Machine, Log: d.Log}.Run,

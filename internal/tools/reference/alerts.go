@@ -36,7 +36,7 @@ var alertEvents = map[string]string{
 	"statement.finalized":        "A month is closed.",
 	"reconciliation.differs":     "A day differs from a [cost report](../ledger.md#daily-reconciliation).",
 	"reconciliation.failed":      "Three runs of a cost report in a row fail.",
-	"backup.failed":              "A [scheduled backup](../backups.md#schedule-backups) fails.",
+	"backup.failed":              "A [scheduled backup](../backups.md#schedule-backups) fails, or its job has reported nothing for 25 hours.",
 }
 
 // AlertEvents returns the page of the events that an alert can have.
