@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ type EntryInfo struct {
 	At      int64
 	Actor   Actor
 	Targets string // the ids that it names, as Account="acme" ID="key_1"
+	Event   string // the first event among its targets, as acme/e1; empty: none
 }
 
 // String implements fmt.Stringer.
@@ -53,7 +55,7 @@ func (m *Machine) Describe(e Entry) (info EntryInfo) {
 	}
 	v := reflect.ValueOf(body)
 	info.Kind, info.At, info.Actor = commandName(v), cmd.At, cmd.Actor
-	info.Targets = strings.Join(appendTargets(nil, "", v), " ")
+	info.Targets = strings.Join(info.appendTargets(nil, "", v), " ")
 	return info
 }
 
@@ -75,23 +77,26 @@ var targetFields = []string{"Account", "ID", "Entity", "Assignment", "Policy", "
 
 const maxTargets = 8
 
-func appendTargets(targets []string, name string, v reflect.Value) []string {
+// appendTargets also sets info.Event.
+func (info *EntryInfo) appendTargets(targets []string, name string, v reflect.Value) []string {
 	if len(targets) >= maxTargets || name == "By" || name == "Author" {
 		return targets
 	}
 	switch v = reflect.Indirect(v); v.Kind() {
 	case reflect.Struct:
 		if e, ok := reflect.TypeAssert[Event](v); ok { // its Member is a person's name
-			return append(targets, fmt.Sprintf("Event=%q", e.Account+"/"+e.ID))
+			event := e.Account + "/" + e.ID
+			info.Event = cmp.Or(info.Event, event)
+			return append(targets, fmt.Sprintf("Event=%q", event))
 		}
 		for field, value := range v.Fields() {
 			if field.IsExported() {
-				targets = appendTargets(targets, field.Name, value)
+				targets = info.appendTargets(targets, field.Name, value)
 			}
 		}
 	case reflect.Slice:
 		for i := range min(v.Len(), maxTargets) {
-			targets = appendTargets(targets, name, v.Index(i))
+			targets = info.appendTargets(targets, name, v.Index(i))
 		}
 	case reflect.String, reflect.Bool:
 		target := fmt.Sprintf("%s=%#v", name, v)

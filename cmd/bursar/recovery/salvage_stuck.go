@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster"
@@ -58,20 +57,10 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 	switch {
 	case e.Index <= logEnd:
 		return fmt.Sprintf("to leave it out, run this again with --before %d", e.Index)
-	case e.Kind == "Reconcile": // beyond the log, each has one event
-		return "to leave it out, run this again with --drop-event " + eventArgument(e.Targets)
+	case e.Event != "": // beyond the log, an entry has at most one event
+		return "to leave it out, run this again with --drop-event " + input.ShellWord(e.Event)
 	}
 	return "this is a bug in Bursar that today's date triggers, so skipping the entry is not possible. Upgrade to a release that fixes the bug"
-}
-
-// eventArgument returns the first event among an entry's targets, as --drop-event takes it.
-func eventArgument(targets string) string {
-	_, quoted, _ := strings.Cut(targets, "Event=")
-	var name string
-	if _, err := fmt.Sscanf(quoted, "%q", &name); err != nil {
-		return "ACCOUNT/ID"
-	}
-	return input.ShellWord(name)
 }
 
 // listDropped prints what the backup leaves out on request.

@@ -1,22 +1,20 @@
 package recovery
 
-import "testing"
+import (
+	"strings"
+	"testing"
 
-func TestEventArgument(t *testing.T) {
-	for _, c := range []struct{ name, targets, want string }{
-		{"one event", `Event="acme/e1"`, "acme/e1"},
-		{"after another target", `Account="acme" Event="acme/e1"`, "acme/e1"},
-		{"the first of several", `Event="acme/e1" Event="acme/e2"`, "acme/e1"},
-		{"quoted for the shell", `Event="acme/two words"`, "'acme/two words'"},
-		{"escapes are undone", `Event="acme/say \"hi\""`, `'acme/say "hi"'`},
-		{"no event", `Account="acme"`, "ACCOUNT/ID"},
-		{"cut off", `Event="acme/e`, "ACCOUNT/ID"},
-		{"no targets", "", "ACCOUNT/ID"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			if got := eventArgument(c.targets); got != c.want {
-				t.Errorf("eventArgument(%q) = %q, want %q", c.targets, got, c.want)
-			}
-		})
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func TestAStuckEventIsNamedAsDropEventTakesIt(t *testing.T) {
+	part := fsm.Part{Events: []fsm.Event{{Account: "acme", ID: `say "hi"`}}}
+	data, err := fsm.Encode(&fsm.Command{ID: "c", Body: fsm.Reconcile{Parts: []fsm.Part{part}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	info := new(fsm.Machine).Describe(fsm.Entry{Index: 8, Data: data})
+	if got := new(SalvageCmd).wayAround(info, 7); !strings.HasSuffix(got, `--drop-event 'acme/say "hi"'`) {
+		t.Error(got)
 	}
 }
