@@ -96,18 +96,20 @@ func (id Identity) maySelfHost() bool {
 	return id.Seller.SelfHosted
 }
 
+// AskForModels ends every Warning.
+const AskForModels = " List the models that it has."
+
 // Warning says what is unclear about a provider's models beside others, and how to settle it; or nothing.
 func (id Identity) Warning(others []Identity) string {
-	const fix = " List the models that it has."
 	besideSeller := slices.ContainsFunc(others, func(o Identity) bool { return o.Seller != nil })
 	switch {
 	case !besideSeller:
 		return ""
 	case id.Scope == AnyModel:
-		return "Without a list of models, this provider gets prompts for other providers' models, too." + fix
+		return "Without a list of models, this provider gets prompts for other providers' models, too." + AskForModels
 	case id.Scope == SellersModels && id.isPrivate():
 		return "Without a list of models, this provider loses the names that another one sells, " +
-			"and may get a vendor's new models." + fix
+			"and may get a vendor's new models." + AskForModels
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/seller"
 )
 
 const (
@@ -61,7 +62,7 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 			c := r.Check("providers", strings.TrimPrefix(account+"/"+p.ID, "/"))
 			checkProvider(ctx, c, admin, account, p.ID)
 			for _, warning := range p.Warnings {
-				c.Warn(warning, fixOfProvider(&p, account))
+				c.Warn(warning, fixOfProvider(warning, p.ID, account))
 			}
 			for _, alias := range p.AliasesWithoutSpare {
 				fix := "Give a second provider the same alias."
@@ -160,18 +161,14 @@ func checkBackups(ctx context.Context, c Check, admin *client.Admin, maxAge time
 	}
 }
 
-// fixOfProvider has the commands for what a provider may be warned of: it lists no models, or it is self-hosted and has no price.
-func fixOfProvider(p *client.Provider, account string) string {
-	var fixes []string
-	if len(p.Models) == 0 {
-		command := input.Command("provider set %s --models NAMES", p.ID)
-		if account != "" {
-			command = input.Command("provider set %s --models NAMES --account %s", p.ID, account)
-		}
-		fixes = append(fixes, "To list the provider's models, run `"+command+"`.")
+// fixOfProvider returns the fix for a provider's warning: it lists no models, or it is self-hosted and has no price.
+func fixOfProvider(warning, id, account string) string {
+	if !strings.HasSuffix(warning, seller.AskForModels) {
+		return "To set a price, use `bursar prices set`. A price of 0 is allowed."
 	}
-	if isSelfHosted := p.OwnPrices != nil; isSelfHosted {
-		fixes = append(fixes, "To set a price, use `bursar prices set`. A price of 0 is allowed.")
+	command := input.Command("provider set %s --models NAMES", id)
+	if account != "" {
+		command = input.Command("provider set %s --models NAMES --account %s", id, account)
 	}
-	return strings.Join(fixes, " ")
+	return "To list the provider's models, run `" + command + "`."
 }
