@@ -48,7 +48,7 @@ func TestAGuardrailsParametersKeepTheirTypes(t *testing.T) {
 	for written, want := range map[string]string{
 		`"2.10"`: `"2.10"`, `2.10`: `2.1`, `False`: `false`, `"False"`: `"False"`, `off`: `false`, `n`: `"n"`, `010`: `8`, `1_000`: `1000`, `1e3`: `"1e3"`,
 		`!!str 5`: `"5"`, `~`: `null`, `2026-01-31`: `"2026-01-31"`, `12345678901234567890`: `"12345678901234567890"`, `[1, ~, {a: yes}]`: `[1,null,{"a":true}]`,
-		`os.environ/PROVIDER_KEY`: `"sk-provider-secret"`, `os.environ/YES`: `true`, `[os.environ/YES]`: `["os.environ/YES"]`,
+		`os.environ/YES`: `true`, `[os.environ/YES]`: `["os.environ/YES"]`,
 	} {
 		p := planOf(map[string]string{"config.yaml": `
 environment_variables: {"YES": "True"}
@@ -60,10 +60,21 @@ guardrails:
 			t.Fatalf("%s: %v, bound %v", written, p.Problems, p.Bound)
 		}
 		got, _ := json.Marshal(p.Guardrails[0].Params["x"])
-		changes := strings.HasPrefix(written, "os.") || strings.HasPrefix(written, "1234")
+		changes := strings.HasPrefix(written, "1234")
 		if notes := fmt.Sprint(p.Notes); string(got) != want || strings.Contains(notes, "params.x") != changes || strings.Contains(notes, "sk-provider") {
 			t.Errorf("%s is sent as %s, want %s; notes: %s", written, got, want, notes)
 		}
+	}
+}
+
+func TestAVariableIsNotStoredInAGuardrailsParameters(t *testing.T) {
+	p := planOf(map[string]string{"config.yaml": `
+guardrails:
+  - guardrail_name: cards
+    litellm_params: {guardrail: generic_guardrail_api, mode: pre_call, api_base: "https://h", additional_provider_specific_params: {x: {token: os.environ/PROVIDER_KEY}}}
+`})
+	if all := fmt.Sprint(p.Problems, p.Notes, p.Guardrails); len(p.Problems) != 1 || strings.Contains(all, "sk-provider") {
+		t.Error(all)
 	}
 }
 

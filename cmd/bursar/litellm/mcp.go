@@ -60,8 +60,8 @@ func (p *planner) readMCPServers() {
 		p.problem(p.config.file, "This file has %d MCP servers, but an account can have at most %d. Remove some from mcp_servers.", len(p.MCPServers), stored.MaxMCPServers)
 	}
 	if len(p.MCPServers) > 0 {
-		p.note(Refused, p.config.file, "Update your MCP clients to call each server at /mcp/ID, with that server's own tool names. Bursar has no shared /mcp endpoint. "+
-			"Keys that are not part of this import can call every tool, unless you restrict them with `bursar policy set --allow-tool`.")
+		p.note(Refused, p.config.file, "Update your MCP clients to call each server at /mcp/ID, with that server's own tool names. Bursar has no shared /mcp endpoint.")
+		p.note(Unlimited, p.config.file, "Keys that are not part of this import can call every MCP tool, unless you restrict them with `bursar policy set --allow-tool`.")
 	}
 }
 

@@ -327,11 +327,11 @@ func (p *planner) jsonValue(s *setting) any {
 	text := p.text(s)
 	where, path := s.locate()
 	if name, ok := s.variableName(); ok {
-		p.note(Changed, where, "%.200s takes its value from the environment variable %.60q, and Bursar stores that value unencrypted.", path, name)
 		if word := strings.ToLower(strings.TrimSpace(text)); word == "true" || word == "false" {
 			return word == "true"
 		}
-		return text
+		p.wrong(s, " comes from the environment variable %.60q, but Bursar stores a guardrail's parameters unencrypted and shows them in its API. If the value is a secret, send it in api_key or headers. Otherwise write the value in the file.", name)
+		return nil
 	}
 	digits := strings.ReplaceAll(text, "_", "")
 	switch {
