@@ -43,6 +43,9 @@ func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 	if c.Source == "" && s.makesUnprovenOperator(v, old, &next) {
 		return p, conflict("This member needs a new invitation from an owner before they can have this role. The role lets them operate the cluster, and a non-owner could have used their earlier invitation link.")
 	}
+	if c.Source == "" && s.outranksInviter(v, old, &next) {
+		return p, needsNewInvitation(old)
+	}
 	return s.change(v, old, &next, "member.roles")
 }
 

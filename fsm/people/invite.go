@@ -81,7 +81,11 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			return p, err
 		}
 	}
-	if s.makesUnprovenOperator(v, old, &next) {
+	needsProof := s.outranksInviter(v, old, &next)
+	if needsProof && s.mayRule(v, by, old) != nil {
+		return p, needsNewInvitation(old)
+	}
+	if needsProof || s.makesUnprovenOperator(v, old, &next) {
 		next.joinAnew(v.Now())
 	}
 	if next.Status == Invited {

@@ -58,6 +58,8 @@ type Member struct {
 	SignedInAt    int64 `msgpack:"si,omitempty"` // when they last began a session that opens the account
 	KeysRevokedAt int64 `msgpack:"kr,omitempty"` // trusted tokens that are not newer do not act as them
 
+	LinkSeenBy string `msgpack:"ls,omitempty"` // with Unproven: the inviter; empty: unknown
+
 	InvitationsRestAt int64 `msgpack:"ir,omitempty"` // when they may get InvitationBurst mails again
 
 	FormerTeams []FormerTeam `msgpack:"ft,omitempty"` // oldest first; read them with PlaceAt
@@ -241,6 +243,7 @@ func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	next := *m
 	next.Status, next.Invitation, next.Joined, next.Vouched, next.UpdatedAt = Active, nil, true, false, v.Now()
 	next.Unproven = false
+	next.LinkSeenBy = ""
 	next.Grants = slices.DeleteFunc(slices.Clone(m.Grants), func(g Grant) bool {
 		role := s.Role(m.Account, g.Role)
 		return g.Source == "" && (role == nil || !s.MayGive(v, s.rights(v, m.Account, By{ID: g.By}), m.ID, role, g.Entity))
@@ -271,12 +274,36 @@ func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 		}
 		next.Unproven = true
 	}
+	if next.Unproven && !v.Old(replay.AdminsPromoteUnprovenMembers) {
+		next.LinkSeenBy = m.Invitation.By
+	}
 	return next, nil
 }
 
 // needsProof reports whether groups give a new role to a member who may not be the person whom they mean.
 func (m *Member) needsProof(next *Member) bool {
 	return m.Unproven && !m.owns() && slices.ContainsFunc(next.Grants, func(g Grant) bool { return !slices.ContainsFunc(m.Grants, g.same) })
+}
+
+// outranksInviter reports whether a change by hand gives a role of the whole account to a member in whose place the inviter
+// may have accepted, and the inviter could not give that role. old may be nil.
+func (s *State) outranksInviter(v fsm.ModuleView, old, next *Member) bool {
+	mayBeInviter := old != nil && old.Unproven && old.Joined && old.LinkSeenBy != ""
+	if !mayBeInviter || old.holdsOwner() {
+		return false
+	}
+	inviter := s.rights(v, old.Account, By{ID: old.LinkSeenBy})
+	return slices.ContainsFunc(next.Grants, func(g Grant) bool {
+		role := s.Role(old.Account, g.Role)
+		isOfAccount := role != nil && role.Tier == TierAccount
+		isNew := !slices.ContainsFunc(old.Grants, g.same)
+		return isOfAccount && isNew && s.mayTake(v, inviter, g) != nil
+	})
+}
+
+// needsNewInvitation is the refusal for outranksInviter.
+func needsNewInvitation(m *Member) *fsm.Error {
+	return conflict("%s needs a new invitation to get this role, because the person who invited them saw the link and could have used it. An owner can invite them again with the role.", message.Member(m.ID))
 }
 
 // joinAnew shuts a member out until they come by an identity provider, or by the link of somebody who may give their roles.

@@ -97,7 +97,7 @@ func TestTheLastActiveOwnerStays(t *testing.T) {
 			t.Errorf("%+v: %v, want a conflict", c, err)
 		}
 	}
-	r.must(Body(accepted{"mem_invited"}))
+	r.must(Body(accepted{Member: "mem_invited"}))
 	r.must(Body(takings[0]))
 }
 
@@ -134,10 +134,10 @@ func TestAnInvitationIsJudgedAgainWhenItIsAccepted(t *testing.T) {
 	again.Invitation.Digest = digest("another")
 	r.must(Body(again))
 	r.must(Body(SetRoles{By: byRoot, Account: "acme", Member: "mem_org"}))
-	if err := r.apply(Body(accepted{"mem_ada"})); !conflicts(err) {
+	if err := r.apply(Body(accepted{Member: "mem_ada"})); !conflicts(err) {
 		t.Errorf("an invitation whose sender lost his role: %v, want a conflict", err)
 	}
-	r.must(Body(accepted{"mem_bob"}))
+	r.must(Body(accepted{Member: "mem_bob"}))
 	if got := r.state().Member("acme", "mem_bob").Grants; len(got) != 1 || got[0].Role != Ordinary {
 		t.Errorf("bob has %+v, want what the sender who still may has given", got)
 	}
@@ -306,4 +306,29 @@ func TestARoleThatNobodyHoldsChangesItsTier(t *testing.T) {
 			t.Errorf("the tier is %s, want %s", got, tier)
 		}
 	}
+}
+
+func TestAnInviterWhoSawTheLinkGainsNoRoleOfTheWholeAccount(t *testing.T) {
+	r := newRig(t)
+	held, beyond := Grant{Role: Ordinary, Entity: "search"}, Grant{Role: Finance, Entity: "acme"}
+	admin := r.member("admin", Grant{Role: ProjectAdmin, Entity: "search"})
+	first := invite(admin, "cfo", held)
+	first.Invitation.Shown = true
+	r.must(Body(first))
+	r.must(Body(accepted{Member: "mem_cfo", ByLink: true}))
+
+	if err := r.apply(Body(SetRoles{By: byRoot, Account: "acme", Member: "mem_cfo", Grants: []Grant{held, beyond}})); !conflicts(err) {
+		t.Errorf("a role of the whole account: %v, want a conflict", err)
+	}
+	r.must(Body(MoveMember{By: byRoot, Account: "acme", Member: "mem_cfo", From: "search", To: "crm"}))
+
+	again := invite(byRoot, "cfo", beyond)
+	again.Invitation.Digest = digest("another")
+	again.Invitation.Shown = true
+	r.must(Body(again))
+	if m := r.state().Member("acme", "mem_cfo"); m.Status != Invited {
+		t.Fatalf("before the new link is used, the member is %s", m.Status)
+	}
+	r.must(Body(accepted{Member: "mem_cfo", ByLink: true}))
+	r.must(Body(SetRoles{By: byRoot, Account: "acme", Member: "mem_cfo", Grants: []Grant{{Role: Owner, Entity: "acme"}}}))
 }

@@ -105,13 +105,14 @@ func digest(text string) (d [32]byte) {
 func (r *rig) member(name string, grants ...Grant) By {
 	r.t.Helper()
 	r.must(Body(invite(byRoot, name, grants...)))
-	r.must(Body(accepted{"mem_" + name}))
+	r.must(Body(accepted{Member: "mem_" + name}))
 	return By{ID: "mem_" + name}
 }
 
 // accepted is a command of the tests: a member of acme accepts his invitation.
 type accepted struct {
 	Member string `msgpack:"m"`
+	ByLink bool   `msgpack:"l"`
 }
 
 const kindAccepted kind = 255
@@ -123,7 +124,11 @@ func (c accepted) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) 
 	if m == nil {
 		return p, notFound("no member %q", c.Member)
 	}
-	next, err := s.Accept(v, m)
+	accept := s.Accept
+	if c.ByLink {
+		accept = s.acceptLink
+	}
+	next, err := accept(v, m)
 	if err == nil {
 		p.Do = func(t *fsm.Txn) { s.storeMember(t, next, "invitation.accept") }
 	}

@@ -350,4 +350,6 @@ const (
 	GrantsKeepOnlyDebitTotals Rule = 13
 	// KeysIgnoreTimeResets: A reset of the time leaves the child keys, logins and overlaps that began ahead of it.
 	KeysIgnoreTimeResets Rule = 13
+	// AdminsPromoteUnprovenMembers: A role that is given by hand needs no proof that the inviter is not the member.
+	AdminsPromoteUnprovenMembers Rule = 13
 )
