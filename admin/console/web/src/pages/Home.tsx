@@ -34,6 +34,8 @@ export function Home() {
   const activity = useActivity(me.member).data;
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const asked = useAsked(me.can("request:write") ? query.budget : undefined, budgets);
+  const isStopped = !!data?.stop && !data.stop.gateway_only;
+  const mayCall = !!data?.places.length && !isStopped;
   const add = !!data?.places.length && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>;
   return (
     <div className="page home">
@@ -52,7 +54,7 @@ export function Home() {
           </div>
           <div className="columns">
             <div className="stack">
-              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{data.places.length && (!data.stop || data.stop.gateway_only) ? "No budget limits your calls." : "There are no budgets to show."}</Note>}</Card>
+              <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Note>{mayCall ? "No budget limits your calls." : "There are no budgets to show."}</Note>}</Card>
               {me.sees("requests") && <Boundary name="Your requests" box="card"><OwnRequests /></Boundary>}
               {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
               {me.can("key:own") && <Boundary name="Cache misses" box="card"><MemberCache email={data.member.email} own /></Boundary>}
