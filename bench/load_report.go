@@ -119,7 +119,7 @@ func (s *kindStats) report(k Kind, elapsed time.Duration) KindReport {
 
 func (l *Load) warnings(r *LoadReport) (all []string) {
 	if r.Errors > 0 {
-		all = append(all, fmt.Sprintf("%d requests failed: check the endpoints, the token and the account. For a 400, send one of the checks by hand to see why", r.Errors))
+		all = append(all, fmt.Sprintf("%d requests failed. A 429 says that the cluster was overloaded. Otherwise check the endpoints, the token and the account. For a 400, send one of the checks by hand to see why", r.Errors))
 	}
 	if r.Ungoverned > 0 {
 		all = append(all, fmt.Sprintf("%d of %d calls were ungoverned: no budget applies to their entities and usage. For dollars or credits, give a model and its tokens with --checks", r.Ungoverned, r.Calls))
