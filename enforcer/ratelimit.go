@@ -104,7 +104,7 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				continue // its event still counts what it uses
 			case l.request:
 				claim.Amount = 1
-				if u := sc.find(l.unit); u >= 0 {
+				if u := sc.find(l.unit); u >= 0 && !sc.usage[u].unstated {
 					claim.Amount = sc.usage[u].amount
 				}
 			case c.ReserveTTL > 0:
