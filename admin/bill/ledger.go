@@ -142,8 +142,8 @@ func (s *Sheet) ProviderNotes() (notes []string) {
 	}
 	for _, id := range s.Coverage.Providers {
 		if !slices.Contains(s.providers, id) {
-			note := fmt.Sprintf("On these days, the ledger has no calls to the provider %s, only to %s", shown(id), listed(s.providers))
-			notes = append(notes, strings.TrimSuffix(note, ", only to ")+".")
+			note := fmt.Sprintf("On these days, no call in the ledger names the provider %s, only %s", shown(id), listed(s.providers))
+			notes = append(notes, strings.TrimSuffix(note, ", only ")+".")
 		}
 	}
 	return notes
