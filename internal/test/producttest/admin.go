@@ -169,16 +169,24 @@ func (t *tenant) move(s step) {
 	if !t.exists(parent) || slices.Contains(t.Setup().Chain(parent), name) {
 		return
 	}
-	customer := t.Setup().CustomerOf(parent)
-	isArrival := customer != "" && !slices.Contains(t.Setup().Chain(name), customer)
-	for b := range t.Setup().Budgets() {
-		if isArrival && slices.Contains(t.Setup().Chain(b.Entity), name) {
-			return // it would begin anew, which one_customer_test.go judges
-		}
+	if t.restartsBudgets(name, parent) {
+		return
 	}
 	t.change(http.MethodPost, "/entities/"+name+"/move", object{"parent": t.id(parent)}, func(setup oracle.Setup) {
 		setup.Entities[name] = oracle.Entity{Type: setup.Entities[name].Type, Parent: parent}
 	})
+}
+
+// restartsBudgets reports whether a move takes budgets to another customer. They begin anew, which one_customer_test.go judges.
+func (t *tenant) restartsBudgets(name, parent string) bool {
+	customer := t.Setup().CustomerOf(parent)
+	isArrival := customer != "" && !slices.Contains(t.Setup().Chain(name), customer)
+	for b := range t.Setup().Budgets() {
+		if isArrival && slices.Contains(t.Setup().Chain(b.Entity), name) {
+			return true
+		}
+	}
+	return false
 }
 
 // createKey may leave keys behind whose responses were lost. Nobody uses those.

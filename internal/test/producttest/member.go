@@ -53,7 +53,7 @@ func (t *tenant) createOwnKey(s step) {
 func (t *tenant) moveMember(s step) {
 	name, to := s.args[0], s.args[1]
 	from := t.Setup().Entities[name].Parent
-	if t.owners[name] == "" || from == to {
+	if t.owners[name] == "" || from == to || t.restartsBudgets(name, to) {
 		return
 	}
 	move := oracle.Move{Subject: ownerSubject}
