@@ -228,8 +228,8 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	if stem, found := strings.CutSuffix(noun, "y"); found {
-		noun = stem + "ie"
+	if stem, found := strings.CutSuffix(noun, "ry"); found {
+		noun = stem + "rie"
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"unicode"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 )
 
 // Status is the outcome of a check.
@@ -81,7 +83,7 @@ func (r *Report) Print(w io.Writer) error {
 			fmt.Fprintf(&b, "%20sFix: %s\n", "", printable(f.Fix))
 		}
 	}
-	fmt.Fprintf(&b, "\n%s, %s\n", count(r.Failures, "failure"), count(r.Warnings, "warning"))
+	fmt.Fprintf(&b, "\n%s, %s\n", ctl.Count(r.Failures, "failure"), ctl.Count(r.Warnings, "warning"))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -94,11 +96,4 @@ func printable(text string) string {
 		}
 		return ' '
 	}, text)
-}
-
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }
