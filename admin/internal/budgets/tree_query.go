@@ -107,7 +107,9 @@ type treePosition struct {
 // gaugeOf returns the amounts whose ratio is a row's utilization. A budget with credits is measured against its live
 // grants, and is full without any, unless a refund is left.
 func gaugeOf(r *fsm.TreeRow) (used, of int64) {
-	if used, of = r.Gauge(); r.Budget.Credits != nil && of <= 0 && used >= 0 {
+	used, of = r.Gauge()
+	lacksGrants := r.Budget.Credits != nil && of <= 0
+	if lacksGrants && used >= 0 {
 		return 1, 1
 	}
 	return used, of

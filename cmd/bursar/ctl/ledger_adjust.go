@@ -153,7 +153,8 @@ func (c *ledgerRepriceCmd) report(s *Conn, events []client.RepricedEvent, looked
 	if c.DryRun {
 		done = "would be repriced"
 	}
-	_, err := fmt.Fprintf(s.Out, "%d of %s %s. Their new cost is $%s, instead of $%s.\n", len(events), Count(looked, "event"), done, formatAmount(to, usdDecimals), formatAmount(from, usdDecimals))
+	oldCost, newCost := formatAmount(from, usdDecimals), formatAmount(to, usdDecimals)
+	_, err := fmt.Fprintf(s.Out, "%d of %s %s. Their new cost is $%s, instead of $%s.\n", len(events), Count(looked, "event"), done, newCost, oldCost)
 	return err
 }
 

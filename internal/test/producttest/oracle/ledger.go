@@ -33,7 +33,10 @@ type Forfeit struct {
 // forfeited returns the most that a forfeit has charged to p by t.
 func (j *judge) forfeited(p budgetPeriod, t Time) int64 {
 	mayHaveSpent := func(c *Call) bool {
-		return c.Admitted.From <= j.Forfeit.To && (j.mayCharge(c, p.Budget) || j.mayBeStrangerAt(c, p.Budget))
+		if c.Admitted.From > j.Forfeit.To {
+			return false
+		}
+		return j.mayCharge(c, p.Budget) || j.mayBeStrangerAt(c, p.Budget)
 	}
 	switch f := j.Forfeit; {
 	case !j.forfeitPrecedesCredits(p.Budget) || t < f.From || p.period.From > f.To:
