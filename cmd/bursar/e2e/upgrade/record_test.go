@@ -164,6 +164,9 @@ func (r *recorder) fill() {
 		r.fillPlans(north)
 		r.fillAuthority(north)
 	}
+	if strings.Contains(r.help("serve"), "--setup-link") {
+		r.fillSetup()
+	}
 	if r.has("key", "move") {
 		r.fillLeads()
 	}
@@ -181,15 +184,15 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("account", "set"), "align-budgets") {
 		r.fillEdits()
 	}
-	if strings.Contains(r.help("policy", "set"), "no-confine-objects") {
-		r.fillOptOuts()
-		r.fillObserving()
-	}
 	if strings.Contains(r.help("account", "set"), "refuse-unknown-entities") {
 		r.fillUnknownEntities()
 	}
 	if strings.Contains(r.help("default", "set"), "backfill") {
 		r.fillPeriods()
+	}
+	if strings.Contains(r.help("policy", "set"), "no-confine-objects") {
+		r.fillOptOuts()
+		r.fillObserving()
 	}
 	if strings.Contains(r.help("salvage"), "--before") {
 		r.fillZones()
@@ -206,9 +209,6 @@ func (r *recorder) fill() {
 	}
 	if r.has("key", "child") {
 		r.fillChildKeys()
-	}
-	if strings.Contains(r.help("serve"), "--setup-link") {
-		r.fillSetup()
 	}
 	if r.has("cost-report", "set") { // not among the paths: its status changes with each run
 		r.run("cost-report", "set", "bill", "--account", "north", "--kind", "openai", "--models", "gpt-*",
