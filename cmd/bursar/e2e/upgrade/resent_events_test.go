@@ -56,13 +56,20 @@ func resendEvents(c *e2e.Cluster, dir string) {
 
 // eventsKeepTheirHashes checks what makes a resent event a duplicate, also once the recorded ones are too old to be sent.
 func eventsKeepTheirHashes(t *testing.T, recorded *fsm.Machine, dir string) {
+	release := filepath.Base(filepath.Dir(dir))
+	hasPseudonyms := slices.Index(recordings, release) > slices.Index(recordings, "18e267ff") // they are a new account's default
 	for _, e := range readEvents(t, dir) {
 		sent := fsm.Event{Account: e.Account, ID: e.ID, Entities: e.Entities, Model: e.Model, Member: e.Member, At: e.At.UnixMilli(), Metadata: e.Metadata}
 		for _, capability := range slices.Sorted(maps.Keys(e.Usage)) {
 			sent.Usage = append(sent.Usage, fsm.Quantity{Capability: capability, Amount: e.Usage[capability]})
 		}
 		stored, _, found, err := recorded.Event(e.Account, e.ID)
-		if hash := enforcer.CanonicalHash(&sent, true); err != nil || !found || hash != stored {
+		hash := enforcer.CanonicalHash(&sent, true)
+		if hasPseudonyms {
+			sent.Member = ""
+			hash = fsm.SplitBodyHash([32]byte{}, enforcer.CanonicalHash(&sent, true)) // a line keeps only the part without names
+		}
+		if err != nil || !found || hash != stored {
 			t.Fatalf("event %s has the hash %x, and the release stored %x: %v", e.ID, hash, stored, err)
 		}
 	}
