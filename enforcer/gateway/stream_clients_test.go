@@ -144,13 +144,16 @@ var streamClients = []streamClient{
 // Behind a proxy, as in this test, Claude Code 2.0 gives fetch a dispatcher that Node.js 26 refuses before it sends anything.
 const withNodesDispatcher = `data:text/javascript,const own = fetch; globalThis.fetch = (url, init) => own(url, { ...init, dispatcher: undefined })`
 
+// With a shifted clock, Claude Code would take its new transcript for an old one, and delete it.
+const keepTranscripts = `{"cleanupPeriodDays":36500}`
+
 func claudeCodeCommand(folder, _, model, prompt string) []string {
 	packages := filepath.Join(folder, "node_modules", "@anthropic-ai")
 	program := []string{"node", "--use-env-proxy", "--import", withNodesDispatcher, filepath.Join(packages, "claude-code", "cli.js")}
 	if native, _ := filepath.Glob(filepath.Join(packages, "claude-code-*", "claude")); len(native) > 0 {
 		program = native[:1]
 	}
-	return append(program, "--print", "--model", model, prompt)
+	return append(program, "--print", "--settings", keepTranscripts, "--model", model, prompt)
 }
 
 func codexCommand(folder, url, model, prompt string) []string {

@@ -324,7 +324,7 @@ const setSteps = `
 	prices set own --out 4 => cache_read & per_image & max_output_tokens
 	prices set own --remove cached --remove price=output_cost_per_image => no "cache_read & no per_image": & cache_creation
 	! prices set own --remove cached => matches none of the model's prices
-	prices set own --in 1 --replace --effective-at 2026-01-01 => no "output_cost
+	prices set own --in 1 --replace --effective-at YESTERDAY => no "output_cost
 	prices set own --alias-of gpt-4o => no input_cost
 	! prices set unknown --fact max_output_tokens=99 => would have no price
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -300,7 +301,9 @@ func TestEachFlagOfASetCommandIsTried(t *testing.T) {
 
 // checkSteps runs setSteps.
 func (s *setter) checkSteps(t *testing.T) {
-	for line := range strings.Lines(strings.TrimSpace(setSteps)) {
+	yesterday := time.Now().AddDate(0, 0, -1).Format(time.DateOnly)
+	steps := strings.ReplaceAll(setSteps, "YESTERDAY", yesterday)
+	for line := range strings.Lines(strings.TrimSpace(steps)) {
 		line, want, _ := strings.Cut(strings.TrimSpace(line), " => ")
 		command, mustFail := strings.CutPrefix(line, "! ")
 		if command == "" {

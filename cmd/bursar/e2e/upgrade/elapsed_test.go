@@ -22,6 +22,8 @@ const (
 	balancesPath     = "/v1/accounts/north/balances"
 	entitiesPath     = "/v1/accounts/north/entities"
 	keysPath         = "/v1/accounts/north/keys"
+	defaultsPath     = "/v1/accounts/east/defaults"
+	tasksPath        = defaultsPath + "/tasks"
 )
 
 // responseAt returns the response that a path must have at a time, and whether that time has changed it.
@@ -49,6 +51,13 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 			balance["limit"], balance["credit_remaining"] = number(*x.Limit-x.lapsed), number(*x.CreditRemaining-x.lapsed)
 			changed = true
 		}
+		changed = r.beginMonths(t, items, now) || changed
+	case defaultsPath:
+		for _, item := range items {
+			forgetIdleValue(t, item.(map[string]any), now)
+		}
+	case tasksPath:
+		forgetIdleValue(t, list, now)
 	case alertsPath:
 		for _, x := range r.renewals(t, now) {
 			if x.lapsed == 0 {
@@ -60,6 +69,37 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 		}
 	}
 	return want, changed
+}
+
+// beginMonths moves the monthly balances whose month has ended to the present one. The recorder spends nothing of them.
+func (r recording) beginMonths(t *testing.T, items []any, now time.Time) (changed bool) {
+	for i, b := range recordedItems[client.Balance](t, r, balancesPath) {
+		if b.Cadence.Every != "month" || b.ResetsAt.After(now) {
+			continue
+		}
+		zone, err := time.LoadLocation(b.Cadence.Timezone)
+		if err != nil {
+			t.Fatal(err)
+		}
+		year, month, _ := now.In(zone).Date()
+		start := time.Date(year, month, 1, 0, 0, 0, 0, zone)
+		balance := items[i].(map[string]any)
+		balance["period_start"] = start.UTC().Format(time.RFC3339)
+		balance["resets_at"] = start.AddDate(0, 1, 0).UTC().Format(time.RFC3339)
+		changed = true
+	}
+	return changed
+}
+
+// forgetIdleValue expects no count of the tasks' values once the year of their one call is over; see fillPeriods.
+func forgetIdleValue(t *testing.T, rule map[string]any, now time.Time) {
+	created, err := time.Parse(time.RFC3339, fmt.Sprint(rule["created_at"]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if rule["id"] == "tasks" && now.After(created.AddDate(1, 0, 0)) {
+		delete(rule, "values")
+	}
 }
 
 // endedChildKeys returns the child keys that have expired, such as a login's. Each leaves with its entity.
