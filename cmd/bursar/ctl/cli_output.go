@@ -228,8 +228,10 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	if stem, found := strings.CutSuffix(noun, "ry"); found {
-		noun = stem + "rie"
+	stem, endsInY := strings.CutSuffix(noun, "y")
+	followsConsonant := strings.TrimRight(stem, "aeiou") == stem
+	if endsInY && followsConsonant {
+		noun = stem + "ie"
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
