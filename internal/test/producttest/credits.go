@@ -216,7 +216,8 @@ func (t *tenant) readCreditFigures(b oracle.Budget) {
 		hadCredits := slices.ContainsFunc(w.Grants, func(g *oracle.CreditGrant) bool { return g.Amount > 0 })
 		hadAllowance := slices.ContainsFunc(w.Moves, func(m *oracle.PlanMove) bool { return m.Amount > 0 })
 		_, exists := t.Balances[b]
-		isListed := exists && (hadCredits || hadAllowance)
+		wasFunded := hadCredits || hadAllowance
+		isListed := exists && wasFunded
 		if isListed && w.Figures == nil {
 			t.fail(oracle.WrongBalance, "account %s has no credit statement of %v", t.name, b)
 		}
