@@ -106,7 +106,7 @@ func eachRow(t *testing.T, state string, f func(key, value []byte)) {
 func TestAnExportLoadsIntoAnEmptyClusterAndHasNoSecrets(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
-	recorded := filepath.Join(releasedDir, newestRecording, stopped)
+	recorded := filepath.Join(releasedDir, lastRelease, stopped)
 	old, fresh := releasedCluster(t), releasedCluster(t)
 	old.Nodes = old.Nodes[:1]
 	old.Must("restore", "--node-id", old.Nodes[0].Name, "--data-dir", old.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(recorded, "backup.bursar"))

@@ -45,8 +45,6 @@ var recordings = []string{
 // lastRelease is the one from which a rolling upgrade works.
 const lastRelease = "18e267ff"
 
-var newestRecording = recordings[len(recordings)-1]
-
 var (
 	endings        = []string{stopped, killed}
 	outboxEvent    = client.Event{ID: "in-the-outbox", Account: spareAccount, Entities: []string{spareAccount}, Usage: client.Usage{"requests": 1}}
@@ -67,7 +65,7 @@ func eachRecording(t *testing.T, endings []string, f func(t *testing.T, dir stri
 	}
 	names := recordings
 	if !suite.Full() {
-		names = []string{recordings[0], newestRecording}
+		names = []string{recordings[0], lastRelease}
 	}
 	eachOf(t, names, endings, f)
 }
