@@ -73,6 +73,10 @@ test("a project's admin applies a policy to their project, and a mistyped one sa
   await page.getByRole("textbox", { name: "Name" }).fill("Careful");
   await addModel(page, "Blocked models", "o3");
   await page.getByRole("combobox", { name: "Applies to" }).fill("serach");
+  await page.keyboard.press("Tab");
+  // Both texts come later, and can move the button from under a click.
+  await expect(page.getByText("Nothing is called “serach”")).toBeVisible();
+  await expect(page.getByRole("dialog").getByRole("note").filter({ hasText: "o3*" })).toBeVisible();
   await page.getByRole("button", { name: "Create" }).click();
   await expect(page.getByRole("dialog").getByRole("alert")).toBeVisible();
   await expect(ask(`/v1/accounts/${account}/policies/careful`)).rejects.toThrow("404");
