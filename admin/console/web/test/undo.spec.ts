@@ -106,7 +106,7 @@ test("what is no address is pointed out, and a name beside an address is kept", 
   const page = await open(`/${account}/members?new=member`);
   const dialog = page.getByRole("dialog");
   const submit = dialog.getByRole("button", { name: /^Invite/ });
-  await dialog.getByRole("combobox", { name: /^At/ }).fill("search");
+  await expect(dialog.getByRole("combobox", { name: /^At/ })).toHaveValue("Search"); // the only project
   for (const text of [
     "ann@acme.test, bob.acme.test",
     "ann@acme.test bob.acme.test",
