@@ -114,6 +114,7 @@ func FuzzText(f *testing.F) {
 	for _, response := range responses {
 		f.Add(response)
 	}
+	f.Add(`data:"é`) // ends within a string
 	f.Fuzz(func(t *testing.T, body string) {
 		for _, text := range []*boundedText{assemble(body, rand.New(rand.NewPCG(1, 2))), questionOf([]byte(body))} {
 			if text.Len() > maxContent || !utf8.ValidString(text.String()) {

@@ -59,7 +59,8 @@ func Member(b []byte, name string) (value []byte) {
 
 // Text returns the text of a string, and "" for any other value.
 func Text(value []byte) string {
-	if len(value) < 2 || value[0] != '"' {
+	isQuoted := len(value) >= 2 && value[0] == '"' && value[len(value)-1] == '"'
+	if !isQuoted {
 		return ""
 	}
 	if bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value) {
