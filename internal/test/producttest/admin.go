@@ -100,6 +100,7 @@ func (t *tenant) putBudget(s step) {
 		body["mode"] = "allocated"
 	}
 	body["guarantee_allocations"] = terms.Guarantee
+	terms.Guarantee = terms.Guarantee && !terms.Soft // it ends with the hard limit, also if the write repeats it
 	t.change(http.MethodPut, "/assignments", object{"assignments": []object{body}}, func(setup oracle.Setup) { setup.Written[b] = terms })
 }
 
