@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	metricsprom "github.com/armon/go-metrics/prometheus"
+	metricsprom "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/admin"
