@@ -72,7 +72,7 @@ func TestAFieldThatAReleaseLacksSurvivesItsPuts(t *testing.T) {
 	types, compared := requestTypes(), 0
 	for _, release := range regexp.MustCompile(`(?m)^\| ([\d.]+) \| (\w+) \| (\d+) \|`).FindAllStringSubmatch(string(upgrading), -1) {
 		version, _ := strconv.Atoi(release[3])
-		if version < int(fsm.Version12) { // only the last release has a record
+		if version < int(fsm.OldestServingVersion) { // only the last release has a record
 			continue
 		}
 		released := releasedRequests(t, release[2])

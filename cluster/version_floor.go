@@ -46,12 +46,12 @@ var ErrPeerTooOld = errors.New("this node starts again with its old binary")
 
 // tooOldPeerError is that error.
 func tooOldPeerError(name string) error {
-	return fmt.Errorf("%w. To upgrade without a stop, roll all nodes to 0.11.0 first; %w", rollingUpgradeError(name), ErrPeerTooOld)
+	return fmt.Errorf("%w. To upgrade without a stop, roll all nodes to 0.12.0 first; %w", rollingUpgradeError(name), ErrPeerTooOld)
 }
 
 // rollingUpgradeError says that a node runs a release that is too old for a rolling upgrade, and what to do.
 func rollingUpgradeError(name string) error {
-	return fmt.Errorf("node %q runs a release before 0.11.0, which cannot run beside this one: "+
+	return fmt.Errorf("node %q runs a release before 0.12.0, which cannot run beside this one: "+
 		"stop all nodes, then start all of them with the new release (see docs/upgrading.md)", name)
 }
 

@@ -29,19 +29,6 @@ func TestCustomersAndUnknownNamesCostACheckNoAllocation(t *testing.T) {
 	}
 }
 
-// A node of the last release would give the name no budgets, and its state would differ.
-func TestAnUnknownNameGetsItsLimitOnceTheClusterIsUpgraded(t *testing.T) {
-	n := newSoloNodeAt(t, fsm.Version13-1).withCustomers()
-	const check = `{"account":"acme","entities":["x","nobody"],"usage":{"requests":51}}`
-	if a := n.post("/v1/check", check); a.json["code"] != "ungoverned" {
-		t.Errorf("before the upgrade: %s", a.text)
-	}
-	n.commit(fsm.Upgrade{To: fsm.Version13})
-	if a := n.post("/v1/check", check); a.json["code"] != "exceeds_limit" {
-		t.Errorf("after the upgrade: %s", a.text)
-	}
-}
-
 func TestAnEventKeepsTheCustomerOfItsExpiredReservation(t *testing.T) {
 	for parent, want := range map[string][]string{"y": {"x", "acme"}, "x": {"x", "acme", "x-ada"}} {
 		n := newSoloNode(t).withCustomers()

@@ -6,7 +6,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -228,7 +227,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 			id:             a.ID,
 			frozen:         a.Frozen,
 			pseudonyms:     a.Pseudonyms != nil,
-			capitalized:    v.HasCapitalizedEndUsers(a.ID) || v.Old(replay.EndUsersKeepTheirCase),
+			capitalized:    v.HasCapitalizedEndUsers(a.ID),
 			levels:         newLookup[level](),
 			pools:          newLookup[pool](),
 			unprovisioned:  newLookup[level](),

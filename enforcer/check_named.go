@@ -6,7 +6,6 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: the holder of a key can name any entity. If the name were taken at its word, a header would spend another
@@ -51,7 +50,7 @@ func (sc *scratch) keepsName(e *Enforcer, from int) bool {
 	case enforced != nil:
 		sc.namesRefusedBy = enforced
 		return false
-	case ofMember, !sc.namesAny(e):
+	case ofMember, !sc.namesAny():
 		return false
 	case !sc.path[from].provisioned: // a label, which has no balance and no markup
 		return true
@@ -117,14 +116,14 @@ func (sc *scratch) ownNamesPolicies() (enforced, observed *bound) {
 }
 
 // namesAny reports whether a policy of the key's chain lets it charge entities outside its own part.
-func (sc *scratch) namesAny(e *Enforcer) bool {
+func (sc *scratch) namesAny() bool {
 	optsOut := func(b *bound) bool { return b != nil && b.rules.AnyNames && !b.rules.Observe }
 	for _, at := range sc.keyChain() {
 		if g := at.guard; g != nil && (slices.ContainsFunc(g.bound, optsOut) || optsOut(g.floor)) {
 			return true
 		}
 	}
-	return e.roster.Load().version.Old(replay.ProtectionsNeedPolicies)
+	return false
 }
 
 // prepaidApartFrom reports whether the key pays from credit grants that the chain which begins at a level does not share.
@@ -158,17 +157,17 @@ func (e *Enforcer) hasCredits(it *planItem) bool {
 }
 
 // exemptsEndUsers reports whether the call draws on no end user's credits; see fsm/credit_end_user.go.
-func (sc *scratch) exemptsEndUsers(e *Enforcer) bool {
+func (sc *scratch) exemptsEndUsers() bool {
 	if sc.exempt || len(sc.owner()) == 0 {
 		return sc.exempt
 	}
 	enforced, _ := sc.ownNamesPolicies()
-	return enforced != nil || !sc.namesAny(e)
+	return enforced != nil || !sc.namesAny()
 }
 
 // skipsEndUserBudget reports whether the call leaves out a budget of its end user.
 func (sc *scratch) skipsEndUserBudget(e *Enforcer, it *planItem) bool {
-	if !sc.exemptsEndUsers(e) {
+	if !sc.exemptsEndUsers() {
 		return false
 	}
 	s := e.slotAt(&it.meter, it.terms, e.now())

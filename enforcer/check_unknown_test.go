@@ -199,19 +199,3 @@ func TestATotalIsPricedAsInput(t *testing.T) {
 	}
 	n.verified()
 }
-
-func TestATotalHasNoPriceUntilTheUpgrade(t *testing.T) {
-	t.Parallel()
-	n := newSoloNodeAt(t, fsm.Version13-1)
-	n.commit(prices(t, `{"small": {"input_cost_per_token": 1e-09, "output_cost_per_token": 2e-09}}`, 0))
-	const call = `"model":"small","usage":{"tokens":90}`
-	if l := n.record("before", call); !l.Event.Pricing.Unpriced {
-		t.Errorf("before the upgrade: %+v", l.Event.Pricing)
-	}
-	n.commit(fsm.Upgrade{To: fsm.Version13})
-	n.await("the upgrade", n.e.pricesTotals)
-	if l := n.record("after", call); l.Event.Pricing.Unpriced {
-		t.Errorf("after the upgrade: %+v", l.Event.Pricing)
-	}
-	n.verified()
-}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: a name without an entity stands directly under the root. So a user whose first call overtakes their
@@ -115,7 +114,7 @@ func (sc *scratch) namesUnprovisioned() bool {
 // addUnknownNames adds the levels that limit a call's unknown and foreign names. Beside an entity below the call's
 // customer, such a name is a label, and gets none.
 func (sc *scratch) addUnknownNames(e *Enforcer, ap *accountPlans, now int64) {
-	if sc.beginsWithKey() || e.roster.Load().version.Old(replay.UnknownNamesHaveNoLimits) {
+	if sc.beginsWithKey() {
 		return
 	}
 	place := sc.placeOfUnknownNames()

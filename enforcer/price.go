@@ -7,7 +7,6 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // If a call names a model and gives no usd, its usd is derived from the price book. A check uses
@@ -121,13 +120,8 @@ func (e *Enforcer) pricer(p *pricing) fsm.Pricer {
 	return fsm.Pricer{
 		Book: p.book, Version: p.Version, Revision: p.Revision,
 		Decimals: func(id string) uint8 { return e.decimals([]byte(id)) },
-
-		TotalsHaveNoPrice: !e.pricesTotals(),
 	}
 }
-
-// pricesTotals reports whether tokens that are neither input nor output are priced as input.
-func (e *Enforcer) pricesTotals() bool { return !e.roster.Load().version.Old(replay.TotalsHaveNoPrice) }
 
 // quantity adds one amount of a call, if its capability can have a price.
 func (e *Enforcer) quantity(q *price.Quantities, capability []byte, amount int64) {

@@ -113,7 +113,7 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	for i := range p.Usage {
 		e.quantity(&q, p.Usage[i].Capability, p.Usage[i].Amount)
 	}
-	if total, given := givenOf(p.Usage, fsm.CapTokens); given && e.pricesTotals() {
+	if total, given := givenOf(p.Usage, fsm.CapTokens); given {
 		q.SetTotal(total)
 	}
 	c := &p.Conditions

@@ -7,7 +7,6 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so a misspelled name passes any limit.
@@ -53,8 +52,7 @@ func (e *Enforcer) judgeUnpriced(c *Call, d *Decision, sc *scratch, now int64) (
 		row := t.row(e)
 		// Another provider may have no budget, so a gateway decides about a provider's.
 		isLeftToGateway := len(c.Provider) > 0 && row.Assignment.Spender().SubjectName() == fsm.SubjectProvider
-		isAllowed := d.AllowUnpriced || e.roster.Load().version.Old(replay.ProtectionsNeedPolicies)
-		if !isAllowed && !isLeftToGateway {
+		if !d.AllowUnpriced && !isLeftToGateway {
 			d.Code, d.Detail = CodeModelUnpriced, asSentences(whyUnpriced(c, d, &p, cost, counted))
 			return true, nil
 		}

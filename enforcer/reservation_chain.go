@@ -50,7 +50,7 @@ func (sc *scratch) pinChain(e *Enforcer) chain {
 		if at.isChild() {
 			flags |= chainChild
 		}
-		if i == 0 && len(sc.values) > 0 && sc.exemptsEndUsers(e) {
+		if i == 0 && len(sc.values) > 0 && sc.exemptsEndUsers() {
 			flags |= chainExempt
 		}
 		b = append(append(b, flags, byte(len(at.id))), at.id...)

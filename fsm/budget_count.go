@@ -65,28 +65,6 @@ func (s *BackfillSum) key() sumKey {
 	return sumKey{s.spender(), s.Capability, s.Within, s.Models.key(), strings.Join(s.Scope, "\x00"), s.Start, s.End}
 }
 
-// needs returns the cluster version that can apply a command with the history, or 0. h may be nil.
-func (h *History) needs() Version {
-	hasNewField := func(s BackfillSum) bool {
-		return s.Subject != "" || len(s.Models) > 0 || len(s.Scope) > 0 || s.From != 0 || s.Unfinished
-	}
-	if h != nil && slices.ContainsFunc(h.Used, hasNewField) {
-		return Version13
-	}
-	return 0
-}
-
-// Needs implements Versioned.
-func (c PutAssignments) Needs() Version {
-	if slices.ContainsFunc(c.Items, func(put AssignmentPut) bool { return put.Assignment.NoGuarantee || put.FromExport }) {
-		return Version13
-	}
-	return c.History.needs()
-}
-
-// Needs implements Versioned.
-func (c ApplyDefaults) Needs() Version { return c.History.needs() }
-
 // amountOf returns what an event of the sum's spender adds. A call with parts counts under the model of each part.
 func (s *BackfillSum) amountOf(e *Event) (amount int64) {
 	isOfCustomer := s.Within == "" || slices.Contains(e.Chain, s.Within)
@@ -172,11 +150,7 @@ func (s *state) backfillOf(r *record) BackfillSum {
 
 // BackfillsUnasked reports whether a budget counts its period so far, if its write does not say.
 func (v *View) BackfillsUnasked(a *Assignment) bool {
-	tn := v.s.accounts[a.Account]
-	if tn == nil || a.Cadence.Every == EveryNever {
-		return false
-	}
-	return !v.s.old(replay.BudgetsStartAtZero) || v.s.couldBackfill(tn, a)
+	return v.s.accounts[a.Account] != nil && a.Cadence.Every != EveryNever
 }
 
 // backfillsGiven reports whether a budget that a key or a policy gives counts its period so far.

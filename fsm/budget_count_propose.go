@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // How long the proposer of a command counts. The leader finishes what is left.
@@ -23,9 +21,6 @@ const (
 func (m *Machine) historyFor(ctx context.Context, account string, sums []BackfillSum, isForCall bool) (*History, error) {
 	if len(sums) == 0 {
 		return nil, nil
-	}
-	if m.Version().Old(replay.BudgetsStartAtZero) {
-		return m.wholeHistory(ctx, account, sums)
 	}
 	patience, maxLines := maxCountForWrite, 0
 	if isForCall {
@@ -53,11 +48,7 @@ func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
 			if ValidateCadence("cadence", a.Cadence) != nil || p.existing(a) != nil {
 				continue
 			}
-			sum := v.s.backfillFor(p.tn, a.Spender(), a)
-			if v.s.old(replay.BudgetsStartAtZero) {
-				sum = BackfillSum{Entity: sum.Entity, Capability: sum.Capability, Start: sum.Start, End: sum.End}
-			}
-			sums = append(sums, sum)
+			sums = append(sums, v.s.backfillFor(p.tn, a.Spender(), a))
 		}
 	})
 	return sums
@@ -110,7 +101,7 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 	if len(sums) == 0 {
 		return nil
 	}
-	h, err := m.wholeHistory(ctx, c.Account, sums)
+	h, _, err := m.countUsage(ctx, c.Account, sums, 0)
 	if err != nil {
 		return err
 	}
@@ -131,17 +122,6 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 		}
 	}
 	return nil
-}
-
-// wholeHistory returns the amounts of some sums, however many lines that takes.
-func (m *Machine) wholeHistory(ctx context.Context, account string, sums []BackfillSum) (*History, error) {
-	h, _, err := m.countUsage(ctx, account, sums, 0)
-	if m.Version().Old(replay.BudgetsStartAtZero) {
-		for i := range sums {
-			sums[i].From = 0
-		}
-	}
-	return h, err
 }
 
 // addNewLines adds the lines that have come during a long count, so that no entry has to read them.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // A budget that never resets has no time zone. But a zone is part of a budget's identity, and releases up to 0.5.0
@@ -75,7 +74,7 @@ func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
 			return append(stored, []*Assignment{balance})
 		}
 		stored = append(stored, v.OwnBudgetsOf(a.Account, Spender{Entity: e.Parent}))
-		if balance != nil && !v.Old(replay.PoolsAreNotGuaranteed) { // no pool further up is meant
+		if balance != nil { // no pool further up is meant
 			break
 		}
 	}

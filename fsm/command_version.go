@@ -24,12 +24,13 @@ const (
 	Version11         // reservations up to an output limit, the price of cached audio, and more
 	Version12         // tokens, roles and keys that end with what gave them, and more
 	Version13         // safe defaults in every account, and more
+	Version14         // the same forms as version 13 so far
 
-	LatestVersion = Version13
+	LatestVersion = Version14
 
 	// OldestServingVersion is the lowest cluster version at which this program serves: that of the previous release.
 	// Data of lower versions opens all the same, and the leader raises the version once every node runs this program.
-	OldestServingVersion = Version12
+	OldestServingVersion = Version13
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
@@ -51,6 +52,7 @@ var formats = [LatestVersion + 1]struct {
 	Version11: {log: 14, store: 11},
 	Version12: {log: 15, store: 12},
 	Version13: {log: 16, store: 13},
+	Version14: {log: 17, store: 14},
 }
 
 // versionOfLog returns the version that has a log format, or 0.
@@ -102,7 +104,7 @@ func (v Version) Admits(b Body, oldestServing Version) *Error {
 }
 
 // AwaitsUpgrade says why a cluster below OldestServingVersion does not serve, and what to do.
-const AwaitsUpgrade = "The cluster's data is from a release before 0.11.0, and is upgraded once every node runs this release. Start all nodes, or remove the lost ones with `bursar cluster remove`."
+const AwaitsUpgrade = "The cluster's data is from a release before 0.12.0, and is upgraded once every node runs this release. Start all nodes, or remove the lost ones with `bursar cluster remove`."
 
 // Old reports whether a cluster of version v follows an old rule.
 func (v Version) Old(rule replay.Rule) bool { return rule.HoldsAt(uint8(v)) }

@@ -51,14 +51,6 @@ func (s Switch) after(command Switch) Switch {
 	return cmp.Or(command, s)
 }
 
-// Needs implements Versioned.
-func (c PutEntities) Needs() Version {
-	if slices.ContainsFunc(c.Items, func(e Entity) bool { return e.Observe != SwitchUnset }) {
-		return Version13
-	}
-	return 0
-}
-
 // checkSwitch refuses a change of an entity's switch that nobody, or not this author, may make.
 func (p *entityPut) checkSwitch(e *Entity) *Error {
 	stored := cmp.Or(p.tn.entities[e.ID], &treeNode{}).Observe

@@ -31,9 +31,6 @@ type SyncStep struct {
 
 func (SyncEntities) kind() kind { return kindSyncEntities }
 
-// Needs implements Versioned.
-func (SyncEntities) Needs() Version { return Version13 }
-
 func (t *txn) applySyncEntities(c SyncEntities) *Error {
 	tn, err := t.account(c.Account)
 	if err != nil {

@@ -147,14 +147,6 @@ type ReplaceStandIns struct {
 	Unpriced bool `msgpack:"u,omitempty"`
 }
 
-// Needs implements Versioned.
-func (c ReplaceStandIns) Needs() Version {
-	if c.Unpriced {
-		return Version13
-	}
-	return 0
-}
-
 func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }
 
 func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {

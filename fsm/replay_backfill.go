@@ -115,16 +115,6 @@ func (h *History) usedBy(targets map[string][]backfillTarget) (used map[int]int6
 	return used, true
 }
 
-// couldBackfill reports whether a new budget accepts a backfill.
-func (s *state) couldBackfill(tn *tenant, a *Assignment) bool {
-	countsPart := len(a.Scope) > 0 || len(a.Models) > 0 || a.Subject != ""
-	if countsPart || ValidateCadence("cadence", a.Cadence) != nil {
-		return false
-	}
-	start, _ := s.period(a.Cadence, s.now)
-	return !tn.closed(start)
-}
-
 // addToEachInChain is spenderSums.add for sums of entities. An entity that a chain has twice counts twice.
 func (all spenderSums) addToEachInChain(e *Event) {
 	for _, id := range e.Chain {

@@ -65,10 +65,8 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 		r.trusts = signed
 		return nil, r
 	}
-	var version fsm.Version
-	v.c.Machine.View(func(w *fsm.View) { version = w.Version() })
 	matching := slices.DeleteFunc(slices.Clone(signed), func(x *trust.Trust) bool { return mismatch(x, claims) != nil })
-	if at := slices.IndexFunc(matching, func(x *trust.Trust) bool { return x.AcceptsTokens(version) }); at >= 0 {
+	if at := slices.IndexFunc(matching, (*trust.Trust).AcceptsTokens); at >= 0 {
 		return matching[at], nil
 	}
 	if len(matching) > 0 {

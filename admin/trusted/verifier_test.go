@@ -494,7 +494,6 @@ func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {
 	if err != nil || len(alerts) != 1 || alerts[0].Target != "open" {
 		t.Errorf("the alerts are %+v, %v", alerts, err)
 	}
-	r.accepts(r.issuer.Token(claims{"iss": github, "sub": "repo:acme@1/app@2:ref:refs/heads/main"}))
 	r.must(fromGitHub("open", "repo:acme*"))
 	for _, b := range []fsm.Body{fromGitHub("open", "repo:acm*"), fromGitHub("another", "repo:acme*"), fromGitHub("sound", "repo:acme*")} {
 		if err := r.apply(b); err == nil || !strings.Contains(err.Error(), "repository_owner_id") {
@@ -502,7 +501,6 @@ func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {
 		}
 	}
 	strangers := r.issuer.Token(claims{"iss": github, "sub": "repo:acme-other/app"})
-	r.accepts(strangers)
 	r.must(childOf("key_old", ""), fsm.Upgrade{To: fsm.Version13})
 	r.refuses(strangers, "the trust is unsafe")
 	r.wantChildren("after the upgrade")

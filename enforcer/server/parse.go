@@ -156,7 +156,7 @@ func (p *requestParser) once(seen *fieldSet, bit fieldSet, name []byte) bool {
 	return true
 }
 
-// unknown notes a field that the schema lacks. Clients of 0.11.0 match "is not a known field".
+// unknown notes a field that the schema lacks.
 func (p *requestParser) unknown(name []byte) {
 	p.problem(printable(name), "The name %s is not a known field. Check its spelling, or remove it.")
 }

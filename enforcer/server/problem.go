@@ -85,7 +85,7 @@ func sentence(err error) string {
 // Details that several endpoints give.
 const (
 	unexpectedError = "An unexpected error occurred. The node's log has the cause."
-	noSuchPath      = "there is no such path" // the CLI of 0.11.0 knows the data plane's port by exactly these words
+	noSuchPath      = "There is no such path."
 )
 
 // problemOf maps an error of the enforcer to its problem. If the error names a field, field is put

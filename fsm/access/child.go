@@ -50,14 +50,6 @@ type TrustedParent struct {
 	Trust   string `msgpack:"r,omitempty"` // see Key.Trust
 }
 
-// Needs implements fsm.Versioned.
-func (c MakeChild) Needs() fsm.Version {
-	if c.Trusted != nil && c.Trusted.Trust != "" {
-		return fsm.Version13
-	}
-	return 0
-}
-
 // parent returns the key that asks, or nil if it is not active.
 func (c *MakeChild) parent(s *State, now int64) *Key {
 	if c.Trusted == nil {

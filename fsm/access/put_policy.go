@@ -29,14 +29,6 @@ type PutPolicy struct {
 
 func (PutPolicy) kind() kind { return kindPutPolicy }
 
-// Needs implements fsm.Versioned.
-func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.AnyNames || c.Policy.ShareObjects {
-		return fsm.Version13
-	}
-	return 0
-}
-
 func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := &c.Policy
 	if v.Account(p.Account) == nil {

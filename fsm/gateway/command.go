@@ -33,16 +33,6 @@ type Command struct {
 	DeleteGuardrail *Name      `msgpack:"dg,omitempty"`
 }
 
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	sendsProtobuf := c.PutSink != nil && c.PutSink.Protobuf
-	hasOwnPrices := c.PutProvider != nil && c.PutProvider.OwnPrices
-	if sendsProtobuf || hasOwnPrices || c.WithBudgets {
-		return fsm.Version13
-	}
-	return 0
-}
-
 // Name names a provider, a sink, an MCP server or a guardrail.
 type Name struct {
 	Account string `msgpack:"a"`

@@ -5,7 +5,6 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
 // Each object has the project of the key that made it. It keeps that project
@@ -59,7 +58,7 @@ func HidesFrom(v fsm.ModuleView, account, key string) bool {
 
 // usesOthers reports whether a key's own policies let it use the objects of other projects.
 func usesOthers(v fsm.ModuleView, account, key string) bool {
-	isShared := v.Old(replay.ProtectionsNeedPolicies)
+	isShared := false
 	for p := range access.Of(v).Enforced(v, account, key) {
 		isShared = isShared || p.ShareObjects
 	}

@@ -27,14 +27,6 @@ type Command struct {
 	Part string `msgpack:"a,omitempty"`
 }
 
-// Needs implements fsm.Versioned.
-func (c Command) Needs() fsm.Version {
-	if c.Part != "" {
-		return fsm.Version13
-	}
-	return 0
-}
-
 // Name names a channel.
 type Name struct {
 	Account string `msgpack:"a"`

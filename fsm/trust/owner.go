@@ -116,9 +116,7 @@ func (x *Trust) CheckOwner(f *fsm.Faults) {
 func (x *Trust) sameAs(other *Trust) bool { return reflect.DeepEqual(x.document(), other.document()) }
 
 // AcceptsTokens reports whether a stored trust is in force. An unsafe one is not, until it is given an owner.
-func (x *Trust) AcceptsTokens(version fsm.Version) bool {
-	return version.Old(replay.UnsafeTrustsWork) || x.Unsafe() == ""
-}
+func (x *Trust) AcceptsTokens() bool { return x.Unsafe() == "" }
 
 // Upgraded implements fsm.UpgradeListener. It raises an alert for each unsafe trust when that is found, and when it stops.
 func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {

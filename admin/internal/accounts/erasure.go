@@ -29,9 +29,6 @@ type eraseInput struct {
 // erase answers with the plan of a moment before its entry. The audit entry has the counts of the entry itself.
 func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
-	if fsm.IsEndUserAddress(c.Subject) && h.Machine().Version() < fsm.Version13 {
-		return nil, api.Conflict("This person's data was not erased, because some nodes run an older release that could miss part of it. Upgrade every node, and then retry.")
-	}
 	preview, err := h.Machine().PreviewErasure(ctx, c)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 		return err
 	}
 	cmp.Or(a.origin, a).machine.View(func(v *fsm.View) {
-		who.actor.Operates = v.Version() >= fsm.Version13 && who.Operates(v)
+		who.actor.Operates = who.Operates(v)
 	})
 	read := revisionOf(ctx)
 	if read != nil {

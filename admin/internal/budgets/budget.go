@@ -137,8 +137,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 
 // mayRestore reports whether the caller's budgets can count as those of an export, which is for a whole account.
 func mayRestore(ctx context.Context, v *fsm.View, account string) bool {
-	isForAccount := !api.Caller(ctx).IsView() && mayRead(ctx, v, account, "assignment:write", account)
-	return isForAccount && v.Version() >= fsm.Version13
+	return !api.Caller(ctx).IsView() && mayRead(ctx, v, account, "assignment:write", account)
 }
 
 // allowAtTop judges the budgets that an embedded view writes at its own top.

@@ -37,8 +37,5 @@ func keepGuarantees(v *fsm.View, put *fsm.PutAssignments) {
 		if stored := budgets.find(a); stored != nil && stored.Guarantee && !a.NoGuarantee {
 			a.Guarantee = a.Leased()
 		}
-		if v.Version() < fsm.Version13 {
-			a.NoGuarantee = false
-		}
 	}
 }

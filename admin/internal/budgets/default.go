@@ -129,15 +129,15 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, cmp.Or(old, &d), "assignment:write")); err != nil {
 		return nil, err
 	}
+	switch {
+	case x.Backfill != nil:
+		d.Backfill = *x.Backfill
+	case old != nil:
+		d.Backfill = old.Backfill
+	default:
+		d.Backfill = true
+	}
 	h.Machine().View(func(v *fsm.View) {
-		switch {
-		case x.Backfill != nil:
-			d.Backfill = *x.Backfill
-		case old != nil:
-			d.Backfill = old.Backfill
-		default:
-			d.Backfill = d.Type != "" || v.Version() >= fsm.Version13
-		}
 		v.DropDefaultZones(&d)
 		own := fsm.Pointers(cmp.Or(old, new(fsm.Default)).Budgets)
 		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Under, d.Type, d.Subject))

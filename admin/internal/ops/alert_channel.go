@@ -168,7 +168,7 @@ func (h *Handlers) managedPart(ctx context.Context, c *notice.Channel) (part str
 	h.Machine().View(func(v *fsm.View) {
 		rights := api.Caller(ctx).In(c.Account)
 		whole := people.Of(v).Judge(v, rights, "alert:write", c.Account)
-		if !whole.Allowed() && v.Version() >= fsm.Version13 {
+		if !whole.Allowed() {
 			part = cmp.Or(rights.Within, people.Of(v).Judge(v, rights, "alert:write", placeOf(c)).At)
 		}
 	})

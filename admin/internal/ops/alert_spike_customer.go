@@ -14,9 +14,6 @@ import (
 
 // spikingCustomers returns up to spikeChecked customers that have a spike and no alert yet, the largest last.
 func (d *spendDays) spikingCustomers(ctx context.Context, raised map[string]bool) (found []spender, err error) {
-	if d.m.Version() < fsm.Version13 { // an older node would send the alert to other channels
-		return nil, nil
-	}
 	all, err := d.busyCustomers(ctx)
 	if err != nil {
 		return nil, err

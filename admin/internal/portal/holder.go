@@ -59,11 +59,7 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
 		trusted.Token = t.Fingerprint()
-		h.Machine().View(func(v *fsm.View) {
-			if v.Version() >= fsm.Version13 {
-				trusted.Trust = t.Trust
-			}
-		})
+		trusted.Trust = t.Trust
 	}
 	if err := h.children.take(who.Key(), time.Now()); err != nil {
 		return nil, err

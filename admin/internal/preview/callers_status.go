@@ -13,7 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -143,7 +142,7 @@ func (p *run) warnOfLostAccess(ctx context.Context) {
 func (p *run) childKeysOf(id string) (names []string) {
 	p.real.Machine().View(func(v *fsm.View) {
 		x := trust.Of(v).Trust(p.account, id)
-		if x == nil || v.Old(replay.ChildKeysOutliveTrusts) {
+		if x == nil {
 			return
 		}
 		for _, k := range access.Of(v).MadeByTrust(p.account, id, x.Key, api.Now()) {

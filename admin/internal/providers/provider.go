@@ -165,7 +165,7 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	p.OnHangup = check.Hangup()
 	p.GPTAPI = storedGPTAPI(p, old)
 	if x.OwnPrices == nil {
-		p.OwnPrices = h.usualOwnPrices(p, old)
+		p.OwnPrices = usualOwnPrices(p, old)
 	}
 	if x.Credential != "" {
 		var err error
@@ -197,12 +197,11 @@ func (h *Handlers) warnOfMissingPrice(x *client.Provider) {
 
 // usualOwnPrices returns own_prices for a write that leaves it out. A stored provider keeps its setting, since calls
 // that have a vendor's price today would be refused without it. old may be nil.
-func (h *Handlers) usualOwnPrices(p, old *stored.Provider) (own bool) {
+func usualOwnPrices(p, old *stored.Provider) bool {
 	if old != nil && identityOf(old).Seller == identityOf(p).Seller {
 		return old.OwnPrices
 	}
-	h.Machine().View(func(v *fsm.View) { own = identityOf(p).IsSelfHosted() && v.Version() >= fsm.Version13 })
-	return own
+	return identityOf(p).IsSelfHosted()
 }
 
 // translatesAtBedrock reports whether gpt_api applies to a provider, which may be nil.
@@ -229,7 +228,7 @@ func (h *Handlers) deleteProvider(ctx context.Context, account string, in *delet
 	hasSuccessor := h.isInEnvironment(in.ID)
 	setsBudgets := account == "" || h.Allow(ctx, account, "assignment:write", account) == nil
 	c := stored.Command{DeleteProvider: &stored.Name{Account: account, ID: in.ID}}
-	c.WithBudgets = setsBudgets && !in.KeepBudgets && !hasSuccessor && h.Machine().Version() >= fsm.Version13
+	c.WithBudgets = setsBudgets && !in.KeepBudgets && !hasSuccessor
 	if err := h.Propose(ctx, stored.Body(c)); err != nil {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 	if leavesOTLP && x.Encoding == old.Encoding() { // a write that changes only the type repeats the stored encoding
 		x.Encoding = ""
 	}
-	s.Protobuf = x.Type == export.SinkOTLP && h.encodingOf(x, old) == export.EncodingProtobuf
+	s.Protobuf = x.Type == export.SinkOTLP && encodingOf(x, old) == export.EncodingProtobuf
 	if x.Entity != nil {
 		s.Entity = *x.Entity
 	}
@@ -121,12 +121,8 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 }
 
 // encodingOf returns the encoding that a write gives an OTLP sink. old may be nil.
-func (h *Handlers) encodingOf(x *client.Sink, old *stored.Sink) string {
-	usual := export.EncodingProtobuf
-	if h.Machine().Version() < fsm.Version13 {
-		usual = export.EncodingJSON
-	}
-	return cmp.Or(x.Encoding, cmp.Or(old, new(stored.Sink)).Encoding(), usual)
+func encodingOf(x *client.Sink, old *stored.Sink) string {
+	return cmp.Or(x.Encoding, cmp.Or(old, new(stored.Sink)).Encoding(), export.EncodingProtobuf)
 }
 
 // sealHeaders encrypts the headers of a sink or a provider, and returns their names.

@@ -97,7 +97,6 @@ func TestAProviderIsDeletedWithTheBudgetsThatLimitNothingElse(t *testing.T) {
 		stored     []string
 		byOperator bool // the budget is set, before any provider is stored
 		deleted    string
-		version    fsm.Version
 		remains    bool
 	}{
 		"an account's own":                      {stored: []string{ownProvider}, deleted: ownProvider},
@@ -106,13 +105,9 @@ func TestAProviderIsDeletedWithTheBudgetsThatLimitNothingElse(t *testing.T) {
 		"beside an account's namesake":          {stored: []string{ownProvider, sharedProvider}, deleted: sharedProvider, remains: true},
 		"with a cap on a gateway's namesake":    {stored: []string{ownProvider}, byOperator: true, deleted: ownProvider, remains: true},
 		"pruned from a file":                    {stored: []string{ownProvider}, deleted: ownProvider + "?keep_budgets=true", remains: true},
-		"during an upgrade":                     {stored: []string{ownProvider}, deleted: ownProvider, version: fsm.Version12, remains: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := admintest.NewPlane(t)
-			if c.version != 0 {
-				p = admintest.NewPlaneAt(t, c.version)
-			}
 			author := p.Token(fsm.RoleAdmin, "acme")
 			if c.byOperator {
 				author = p.Root

@@ -58,12 +58,7 @@ func TestTheBudgetsThatAreWrittenForOneEntityAreBounded(t *testing.T) {
 		item := `{"entity":"acme","capability":"tokens","cadence":"month","models":["m#"],"backfill":false,` + fields + `}`
 		return `{"assignments":[` + numbered(item, first, n) + `]}`
 	}
-	p := admintest.NewPlaneAt(t, fsm.Version12)
-	p.Must("PUT", path, budgets(0, fsm.MaxWrittenBudgets, `"limit":1`))
-	p.Must("PUT", path, budgets(1000, 1, `"limit":1,"from_export":true`))
-	p.Must("PUT", path, budgets(1001, 1, `"limit":1`))
-
-	p = admintest.NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", path, budgets(0, fsm.MaxWrittenBudgets, `"limit":1`))
 	r := p.Call(p.Root, "PUT", path, budgets(999, 2, `"limit":1`))
 	if r.Status != http.StatusConflict || !strings.Contains(string(r.Body), "would have 1001 budgets, and can have at most 1000") {

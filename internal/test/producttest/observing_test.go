@@ -308,9 +308,6 @@ func TestAnObservingPlanStopsRefusingWithTheUpgrade(t *testing.T) {
 		x.do("PUT "+markedPath+"/policies/watched", object{"mode": "observe", "allowance": object{"capability": "requests", "amount": 9, "cadence": "month"}})
 		x.do("PUT "+markedPath+"/entities/hooli/plan", object{"plan": "watched"})
 		call := object{"account": "acme", "entities": []string{"hooli"}, "usage": object{"requests": 10}, "wait_ms": 5000}
-		if x.check(call).Allowed || x.as(rootToken, "PUT /entities", setSwitch("hooli", "customer", true)).ok() {
-			t.Error("a node observes a balance that nodes of the last release would still charge")
-		}
 		x.upgrade()
 		x.do("PUT "+markedPath+"/entities", setSwitch("hooli", "customer", nil))
 		if d := x.check(call); !d.Allowed || d.WouldRefuse == nil {

@@ -24,7 +24,7 @@ var authorityBugs = []bug{
 		name:   "authority: a key charges any name without an opt-out",
 		breaks: "one project spends another's budget",
 		file:   "enforcer/check_named.go",
-		old:    "case ofMember, !sc.namesAny(e):",
+		old:    "case ofMember, !sc.namesAny():",
 		new:    "case ofMember:",
 		test:   "TestScripts",
 		in:     "internal/test/producttest",

@@ -41,7 +41,7 @@ from .errors import (
 from .problems import *  # noqa: F403
 from .wire import CheckRequest, Decision, Event, EventDetails, IngestResponse, Part, ProviderUsage, Rejection, Usage
 
-__version__ = "0.11.0"
+__version__ = "0.12.0"
 
 __all__ = [
     "Admin",
