@@ -25,8 +25,6 @@ type Account struct {
 
 	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" replace:"keeps" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user, which a new account has; if omitted, they stay"`
 
-	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" replace:"keeps" unset:"false" label:"alignment of new budgets" doc:"always true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise"`
-
 	RefuseUnknownEntities *bool `json:"refuse_unknown_entities,omitempty" omitted:"stays" replace:"keeps" unset:"false" label:"refusal of unknown entities" doc:"true: a check without a key that names no existing entity is refused with entity_unknown. Otherwise it is allowed with that warning. Events are always recorded. Absent in a response: false; if omitted, it stays"`
 
 	Currency string `json:"currency,omitempty" readOnly:"true" doc:"of the prices of plans and packs, from the invoice settings; absent: USD"`
@@ -47,7 +45,7 @@ type Account struct {
 func (a *Admin) PutAccount(ctx context.Context, account Account) (Account, error) {
 	return write[Account](ctx, a, http.MethodPut, accountPath(account.ID), repeatable, Account{
 		Name: account.Name, Timezone: account.Timezone, DetectSubjects: account.DetectSubjects, Pseudonymize: account.Pseudonymize,
-		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins, AlignBudgets: account.AlignBudgets,
+		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins,
 		HelpText: account.HelpText, HelpURL: account.HelpURL, RefuseUnknownEntities: account.RefuseUnknownEntities,
 		Frozen: account.Frozen,
 	})

@@ -71,8 +71,6 @@ type Assignment struct {
 
 	// NoBackfill starts a new budget at zero. Otherwise a budget that resets counts its period, even if Backfill is false.
 	NoBackfill bool `json:"-"`
-	// Deprecated: DefaultBackfill has no effect, because it states the default.
-	DefaultBackfill bool `json:"-"`
 
 	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has written it last"`
 	OperatorManaged bool `json:"operator_managed,omitempty" readOnly:"true" doc:"an operator has set this cap at a shared provider, so only operators change it"`

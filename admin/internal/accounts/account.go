@@ -93,7 +93,7 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	if put.Name == "" {
 		old, err := h.readAccount(in.Account)
 		x := &in.Body
-		hasSettings := x.SignIn != nil || x.EmbedOrigins != nil || hasGatewaySettings(x) || x.Pseudonymize != nil || x.AlignBudgets != nil || x.RefuseUnknownEntities != nil
+		hasSettings := x.SignIn != nil || x.EmbedOrigins != nil || hasGatewaySettings(x) || x.Pseudonymize != nil || x.RefuseUnknownEntities != nil
 		isEmpty := !hasSettings && x.Timezone == ""
 		if err != nil || isEmpty {
 			return nil, api.InvalidField("name", "The account needs a name.")
@@ -204,7 +204,7 @@ func (h *Handlers) readAccount(id string) (*api.Response[client.Account], error)
 func describeAccount(registry huma.Registry) {
 	s := registry.SchemaFromRef(registry.Schema(reflect.TypeFor[client.Account](), true, "").Ref)
 	s.AnyOf = []*huma.Schema{{Required: []string{"name"}}, {Required: []string{"sign_in"}}, {Required: []string{"embed_origins"}}, {Required: []string{"detect_subjects"}}, {Required: []string{"pseudonymize"}},
-		{Required: []string{"end_user_header"}}, {Required: []string{"member_header"}}, {Required: []string{"align_budgets"}},
+		{Required: []string{"end_user_header"}}, {Required: []string{"member_header"}},
 		{Required: []string{"help_text"}}, {Required: []string{"help_url"}}, {Required: []string{"refuse_unknown_entities"}}}
 }
 
@@ -221,7 +221,6 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 		out.DetectSubjects = new(false)
 	}
 	out.HelpText, out.HelpURL = api.OrNull(settings.HelpText), api.OrNull(settings.HelpURL)
-	out.AlignBudgets = new(true)
 	if x.RefuseUnknownEntities {
 		out.RefuseUnknownEntities = new(true)
 	}

@@ -49,7 +49,7 @@ func changedFields(before, after map[string]string) []string {
 // neverEmpty has the optional fields that no PUT empties in the sample, by operation.
 var neverEmpty = map[string]string{
 	// They say what the resource is, or never change.
-	"put-account":      "name timezone align_budgets",
+	"put-account":      "name timezone",
 	"put-entities":     "parent",
 	"put-capabilities": "decimals",
 	"put-default":      "subject",

@@ -11,7 +11,6 @@ export type Acceptance = {
 };
 
 export type Account = {
-  "align_budgets"?: boolean;
   "created_at"?: string;
   "currency"?: string;
   "detect_subjects"?: boolean;

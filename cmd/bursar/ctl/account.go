@@ -134,8 +134,6 @@ type accountSetCmd struct {
 	HelpText *string `env:"-" help:"One line that tells people where to get help. It is added to refusals and shown on the console's Home page; '' for none." placeholder:"TEXT"`
 	HelpURL  *string `env:"-" help:"Link to a support page, shown after the text of --help-text; '' for none." placeholder:"URL"`
 
-	AlignBudgets *bool `negatable:"" env:"-" help:"Deprecated: this flag has no effect. New budgets already use the account's time zone and count the usage from earlier in the current period."`
-
 	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check if none of the teams, customers or other entities that it names exists, as with a misspelled ID. By default, such a check is allowed with a warning. Checks made with an API key are not affected."`
 
 	Pseudonymize []string `list:"adds" env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail from now on, as in --pseudonymize=member,end_user. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
@@ -164,9 +162,6 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 			columns = append(columns,
 				column[client.Account]{title: "HELP TEXT", cell: func(a client.Account) string { return orDash(a.HelpText) }},
 				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
-		}
-		if c.AlignBudgets != nil && !*c.AlignBudgets {
-			s.printWarnings("--no-align-budgets has no effect. New budgets use the account's time zone and count usage from earlier in the current period. When you create a budget, add --timezone UTC to use UTC, or --no-backfill to leave out earlier usage.")
 		}
 		if c.RefuseUnknownEntities != nil {
 			columns = append(columns, column[client.Account]{title: "REFUSE UNKNOWN ENTITIES", cell: func(a client.Account) string { return yes(a.RefuseUnknownEntities != nil) }})

@@ -108,7 +108,6 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	e.s.noteAlignment(account)
-	account.AlignBudgets = nil                                       // it is always on
 	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{}) // left out, a new account would get pseudonyms
 	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))

@@ -211,7 +211,6 @@ func decodeConfiguration(ctx context.Context, s *Conn, doc *yaml.Node) (*configu
 
 // putAccount writes an account. Without a name it must exist, and keeps the name that it has.
 func putAccount(ctx context.Context, s *Conn, a client.Account) error {
-	a.AlignBudgets = nil  // it is always on
 	if a.Timezone != "" { // a dry run does not write it, so it cannot read it back
 		s.noteAlignment(a)
 	}

@@ -17,7 +17,7 @@ import (
 const everyOption = `metrics: [{id: audio, unit: second, decimals: 3}]
 accounts:
 - id: acme
-  align_budgets: true
+  detect_subjects: true
   budgets: [{entity: web, metric: audio, limit: 1.5, cadence: 5h, backfill: false}, {entity: web, capability: usd, limit: unlimited, cadence: day}]
   defaults: [{id: all, subject: member, approval_limits: {usd: 50}, budgets: &budgets [usd=20/day@opus-*,
     {capability: usd, limit: 300, cadence: {every: month, timezone: Asia/Tokyo, anchor: 2027-01-15T00:00:00Z}, enforcement: soft, alert_thresholds: [80], carry_over: {max: 0.5, debt: true}}]}]
@@ -57,7 +57,8 @@ func TestAFileIsRefusedWithTheLineOfEachMistake(t *testing.T) {
 		{"limit: 1.5, ", "", "account acme: audio budget of web: limit: line 5: The amount is missing"},
 		{"limit: 300", "limit: ~", "default all: limit: line 7: The amount is missing"},
 		{"max: 0.5", "max: unlimited", `max: line 7: "unlimited" is not an amount`},
-		{"align_budgets", "frozen", `line 4: There is no field "frozen" here`},
+		{"detect_subjects", "frozen", `line 4: There is no field "frozen" here`},
+		{"detect_subjects", "align_budgets", `line 4: There is no field "align_budgets" here`},
 		{"name: ci", "id: key_1", `line 9: There is no field "id" here`},
 		{"metric: audio", "metric: audio, capability: usd", `There is no field "metric" here`},
 		{"policies: []", "policies: {a: b}", "line 9: expected a list"},

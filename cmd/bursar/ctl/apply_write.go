@@ -162,7 +162,6 @@ func (w *fileWriter) accounts(ctx context.Context, k *kind) error {
 }
 
 func (w *fileWriter) putAccount(ctx context.Context, k *kind, stored any, a client.Account) error {
-	a.AlignBudgets = nil // it is always on
 	if a.Name != "" && w.s.skips(ctx, k, a.ID, stored, &a) {
 		return nil
 	}

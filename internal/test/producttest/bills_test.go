@@ -19,7 +19,7 @@ const cursorHeadings = "Date,User,Kind,Model,Cost\n"
 
 func newFirm(t *testing.T, at time.Time) bookkeeping {
 	b := bookkeeping{newInstall(t, at, fsm.LatestVersion)}
-	b.do("PUT "+firm, object{"name": "Firm", "timezone": at.Location().String(), "align_budgets": true})
+	b.do("PUT "+firm, object{"name": "Firm", "timezone": at.Location().String()})
 	b.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})
 	b.place(kim, "t0")
 	b.place(lee, "t1")

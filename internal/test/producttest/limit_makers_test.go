@@ -25,7 +25,7 @@ type seller struct {
 
 func newSeller(t *testing.T, at time.Time) *seller {
 	s := &seller{install: newInstall(t, at, fsm.LatestVersion)}
-	s.do("PUT "+sellerPath, object{"name": "Seller", "timezone": "Asia/Kolkata", "align_budgets": true})
+	s.do("PUT "+sellerPath, object{"name": "Seller", "timezone": "Asia/Kolkata"})
 	s.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "customer"}, {"id": "team"}, {"id": "seat"}}})
 	s.put("/policies/big", object{"allowance": object{"capability": "requests", "amount": 10_000, "cadence": "month", "overage_price": 0.02}})
 	return s

@@ -15,7 +15,6 @@ SignInRule = TypedDict("SignInRule", {
 })
 
 Account = TypedDict("Account", {
-    "align_budgets": NotRequired[bool],
     "created_at": NotRequired[str],
     "currency": NotRequired[str],
     "detect_subjects": NotRequired[bool],

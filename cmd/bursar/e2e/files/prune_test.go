@@ -19,7 +19,6 @@ accounts:
 - id: acme
   name: Acme
   timezone: Asia/Tokyo
-  align_budgets: true
   entities: [{id: data, type: project}, {id: etl, type: team, parent: data}, {id: web, type: team}]
   budgets:
   - {entity: acme, metric: usd, limit: 9000, cadence: month}

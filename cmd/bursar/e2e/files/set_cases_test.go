@@ -291,7 +291,6 @@ const setSteps = `
 	default set acme keys --remove customer-managed --remove budget=usd/day => no "day" & no "customer_managed"
 	! default set acme other --type key => give --budget
 	! capability set songs --model-rate o3*=150 => Add --per-usd
-	account set acme --align-budgets
 
 	! provider set groq => give --kind or --preset
 	provider set groq --preset groq --models m1 --priority 4

@@ -117,7 +117,6 @@ func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
 
 func TestALimitInAFileCountsItsPeriodAsOneByTheAPIDoes(t *testing.T) {
 	s := startShared(t)
-	s.must(`PUT / {"align_budgets":true}`)
 	s.MustBursar(0, "ingest", "acme", "web", "--usage", "requests=7", "--endpoint", "http://"+s.Nodes[0].HTTP)
 	e2e.Eventually(t, 10*time.Second, func() error {
 		if len(change.Objects(s.must("GET /ledger?entity=web&capability=requests")["items"])) == 0 {

@@ -230,7 +230,7 @@ func TestEveryFieldOfAnAccountSurvivesAnExportOrIsNamed(t *testing.T) {
 	unusual := map[string]any{ // no default among them
 		"name": "Shop", "timezone": "Asia/Tokyo", "sign_in": map[string]any{"require": "second_factor"}, "detect_subjects": false,
 		"end_user_header": "X-User", "member_header": "X-Member", "pseudonymize": []any{"end_user"}, "embed_origins": []any{"https://app.example"},
-		"help_text": "Ask in #ai-help.", "help_url": "https://wiki.example/ai", "align_budgets": true, "refuse_unknown_entities": true, "days": 400.0, "require_export": true,
+		"help_text": "Ask in #ai-help.", "help_url": "https://wiki.example/ai", "refuse_unknown_entities": true, "days": 400.0, "require_export": true,
 	}
 	named := []string{"sign_in"} // all others must come back
 	old, fresh, dir := e2e.StartCluster(t, 1, nil), e2e.StartCluster(t, 1, nil), filepath.Join(t.TempDir(), "export")

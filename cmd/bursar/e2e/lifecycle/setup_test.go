@@ -79,9 +79,6 @@ func TestThreeNodesFromInitAreSetUpByOneLink(t *testing.T) {
 	if me, err := owner.Me(ctx); err != nil || !me.Operator || me.GatewayURL != "http://"+e2e.Loopback(port+e2e.DevGatewayOffset+2) {
 		t.Errorf("the owner: %+v, %v", me, err)
 	}
-	if account, err := owner.Account(ctx, "initech"); err != nil || account.AlignBudgets == nil || !*account.AlignBudgets {
-		t.Errorf("the new account does not align its budgets: %+v, %v", account, err)
-	}
 
 	// The same server on loopback is reached as the cluster's provider, and not as an account's own.
 	local := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -2,11 +2,10 @@ package upgrade
 
 import "github.com/bursar-dev/bursar/client"
 
-// fillEdits leaves an account that aligns its budgets, a backfill that the proposer has summed, carry-over in a default
+// fillEdits leaves an account with a time zone, a backfill that the proposer has summed, carry-over in a default
 // and a policy, and commands that name a revision.
 func (r *recorder) fillEdits() {
 	r.run("account", "create", "east", "East", "--timezone", "Asia/Tokyo")
-	r.run("account", "set", "east", "--align-budgets")
 	r.run("entity", "set", "east", "shop", "team")
 	r.run("ingest", "east", "shop", "--id", "before-the-budget", "--usage", "tokens=40")
 	r.run("budget", "set", "east", "shop", "tokens", "100", "--every", "month")

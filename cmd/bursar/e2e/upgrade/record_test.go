@@ -181,10 +181,8 @@ func (r *recorder) fill() {
 		r.run("account", "create", "helped", "Helped")
 		r.run("account", "set", "helped", "--help-text", "Ask in #ai-help.", "--help-url", "https://wiki.example/ai")
 	}
-	if strings.Contains(r.help("account", "set"), "align-budgets") {
-		r.fillEdits()
-	}
 	if strings.Contains(r.help("account", "set"), "refuse-unknown-entities") {
+		r.fillEdits()
 		r.fillUnknownEntities()
 	}
 	if strings.Contains(r.help("default", "set"), "backfill") {

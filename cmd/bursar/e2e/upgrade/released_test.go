@@ -429,12 +429,18 @@ func compareResponses(c *e2e.Cluster, i int, dir string) {
 // volatile are the fields that a restart or the passing of time may change.
 var volatile = []string{"as_of", "applied_index", "leased", "leases", "in_doubt", "available", "last_used_at", "next", "bytes", "disk_bytes"}
 
+// removedFields are the fields of responses that have gone with an upgrade step.
+var removedFields = []string{"align_budgets"}
+
 // lostValue says where is lacks a value of was, or returns "". It may have more fields; with grows, more items.
 func lostValue(was, is any, grows bool) string {
 	switch was := was.(type) {
 	case map[string]any:
 		is, _ := is.(map[string]any)
 		for name, v := range was {
+			if _, isShown := is[name]; !isShown && slices.Contains(removedFields, name) {
+				continue
+			}
 			if lost := lostValue(v, is[name], grows && name == "items"); lost != "" && !slices.Contains(volatile, name) {
 				return "." + name + lost
 			}
