@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -70,7 +69,7 @@ func openSetup(account string, sealed nodeapi.Setup, open func(secret []byte, ac
 		} else if *k.Sample > 0 { // the gateway takes 0 for all
 			s.sinks = append(s.sinks, export.Sink{
 				ID: k.ID, Account: account, Type: k.Type, URL: k.URL, Headers: headers, Entity: *k.Entity, Sample: *k.Sample, Content: !*k.Privacy,
-				Encoding: cmp.Or(k.Encoding, export.EncodingJSON), // a node of the previous release names none
+				Encoding: k.Encoding,
 			})
 		}
 	}

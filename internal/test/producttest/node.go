@@ -30,6 +30,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -194,10 +195,23 @@ func (n *node) run() error {
 func (n *node) adminConfig() admin.Config {
 	e := n.enforcer
 	return admin.Config{
-		Cluster: n.cluster, Machine: n.machine, Reserved: e.ClusterReserved, Rejected: e.ClusterRejected, Refusals: e.ClusterRefusals,
+		Cluster: programsCluster{n.cluster, n.version}, Machine: n.machine, Reserved: e.ClusterReserved, Rejected: e.ClusterRejected, Refusals: e.ClusterRefusals,
 		Ask: e.Ask, Ready: e.Ready, NodeName: n.name, Logger: n.log,
 		Providers: e.ClusterProviders, Vault: admin.NewVault(n.machine, n.masterKey), Cache: n.cache, Outside: n.outside,
 	}
+}
+
+// programsCluster proposes what the program of a cluster version did. Version 0 is the latest.
+type programsCluster struct {
+	*cluster.Node
+	version fsm.Version
+}
+
+func (c programsCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
+	if cmp.Or(c.version, fsm.LatestVersion).Old(replay.ProviderBudgetsAreOrdinary) {
+		actor.Operates = false
+	}
+	return c.Node.Propose(ctx, actor, body)
 }
 
 func (n *node) propose(ctx context.Context, body fsm.Body) error {

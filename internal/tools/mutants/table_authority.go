@@ -33,8 +33,8 @@ var authorityBugs = []bug{
 		name:   "authority: a model without a price needs a policy to be refused",
 		breaks: "a misspelt model passes a hard budget",
 		file:   "enforcer/price_missing.go",
-		old:    "if !isAllowed && !isLeftToGateway {",
-		new:    "if !isAllowed && !isLeftToGateway && false {",
+		old:    "if !d.AllowUnpriced && !isLeftToGateway {",
+		new:    "if !d.AllowUnpriced && !isLeftToGateway && false {",
 		test:   "TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget",
 	},
 	{

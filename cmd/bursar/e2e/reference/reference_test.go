@@ -192,6 +192,11 @@ func metrics(t *testing.T, c *e2e.Cluster) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
 	mustDo(t, err)
+	for _, name := range []string{"bursar_raft_commitTime", "bursar_raft_boltdb_storeLogs", "bursar_memberlist_gossip"} {
+		if families[name] == nil {
+			t.Errorf("the scrape lacks %s, which a library reports", name)
+		}
+	}
 	ours := 0
 	for name, f := range families {
 		if !strings.HasPrefix(name, "bursar_") || f.GetHelp() == name { // as the libraries' metrics have it
