@@ -14,8 +14,8 @@ const root = "../../.."
 
 // The last release, and its record.
 const (
-	lastRelease = "0.11.0"
-	lastRecord  = releasesDir + "/18e267ff"
+	lastRelease = "0.12.0"
+	lastRecord  = releasesDir + "/70de4778"
 )
 
 func readFile(t *testing.T, name string) string {

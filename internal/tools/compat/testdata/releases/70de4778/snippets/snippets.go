@@ -1,4 +1,4 @@
-// Package snippets has the Go of 0.11.0's manual that is not in its example.
+// Package snippets has the Go of 0.12.0's manual that is not in its example.
 package snippets
 
 import (
@@ -17,20 +17,6 @@ var (
 	used  client.Usage
 	reply struct{ ID string }
 )
-
-func readme() error {
-	reservation, err := c.Reserve(ctx, client.CheckRequest{
-		Account: "acme", Entities: []string{"alice"}, Model: "gpt-4o",
-		Usage: client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 500},
-	}, time.Minute)
-	if err != nil {
-		return err // refused, or undecided
-	}
-	defer reservation.Release(ctx) // does nothing after Commit
-	// call the model
-	used := client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 400}
-	return reservation.Commit(context.WithoutCancel(ctx), used)
-}
 
 func checkAndEvent() error {
 	c, err := client.New(client.Options{

@@ -1,27 +1,47 @@
 package main
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/bursartest"
 )
+
+// TestMain keeps the tests of a whole checkout from building the program once more. A copy of this folder needs none.
+func TestMain(m *testing.M) {
+	if os.Getenv("BURSAR_PROGRAM") == "" {
+		fmt.Println("skipped: BURSAR_PROGRAM does not name the bursar program")
+		return
+	}
+	m.Run()
+}
+
+func TestTheSecondCallIsRefused(t *testing.T) {
+	node := bursartest.Start(t)
+	node.Limit("globex-ada", "requests", 1)
+	a := &app{bursar: node.Client(client.Options{})}
+
+	first, second := post(a.ask, "globex-ada"), post(a.ask, "globex-ada")
+	if first != http.StatusOK || second != http.StatusTooManyRequests {
+		t.Errorf("the calls get %d and %d", first, second)
+	}
+	if used := node.Used("globex-ada"); used["output_tokens"] != 400 {
+		t.Errorf("the ledger has %v", used)
+	}
+}
 
 // startApp connects the application to a node of its own.
 func startApp(t *testing.T) *app {
 	t.Helper()
-	program := os.Getenv("BURSAR_PROGRAM")
-	if program == "" {
-		t.Skip("BURSAR_PROGRAM does not name the bursar program")
-	}
-	n, err := startNode(t.Context(), program)
-	if err != nil {
+	node := bursartest.Start(t, bursartest.WithAccount(account))
+	if err := defineCredits(t.Context(), node.Admin); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
-	a, err := connect(n)
+	a, err := connect(node.URL, node.AdminURL, node.RootToken)
 	if err != nil {
 		t.Fatal(err)
 	}

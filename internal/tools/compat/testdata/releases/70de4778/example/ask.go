@@ -18,7 +18,7 @@ func (a *app) ask(w http.ResponseWriter, r *http.Request) {
 	ctx := context.WithoutCancel(r.Context()) // the provider bills the call even if the user leaves
 	customer, user := signedIn(r)
 	prompt := r.FormValue("prompt")
-	reservation, err := a.bursar.Reserve(r.Context(), client.CheckRequest{
+	reservation, err := a.bursar.Reserve(ctx, client.CheckRequest{
 		Account: account, Entities: []string{customer, user}, Model: "gpt-4o",
 		Usage: client.Usage{"requests": 1, "input_tokens": maxInputTokens(prompt), "output_tokens": maxOutputTokens},
 	}, time.Minute)
@@ -65,8 +65,8 @@ func maxInputTokens(prompt string) int64 {
 	return int64(len(prompt)) + framing
 }
 
-// callModel is a stub. Give a real call a timeout below the reservation's minute, and pass its
-// response's usage to Reservation.CommitUsage.
+// callModel is a stub. Give a real call a timeout, and pass its response's usage
+// to Reservation.CommitUsage.
 func callModel(_ context.Context, prompt string, maxTokens int64) (string, client.Usage, error) {
 	used := client.Usage{"requests": 1, "input_tokens": int64(len(prompt)/4 + 1), "output_tokens": min(400, maxTokens)}
 	return "Hello from the model.", used, nil

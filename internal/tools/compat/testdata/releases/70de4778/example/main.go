@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/bursartest"
 )
 
 // account is the vendor's own. Its customers are entities in it.
@@ -24,12 +25,12 @@ type app struct {
 	admin  *client.Admin  // needs an admin token
 }
 
-func connect(n *node) (*app, error) {
-	bursar, err := client.New(client.Options{Endpoints: []string{n.dataURL}, Token: n.token})
+func connect(dataURL, adminURL, token string) (*app, error) {
+	bursar, err := client.New(client.Options{Endpoints: []string{dataURL}, Token: token, OnDecision: countDecision})
 	if err != nil {
 		return nil, err
 	}
-	admin, err := client.NewAdmin([]string{n.adminURL}, n.token)
+	admin, err := client.NewAdmin([]string{adminURL}, token)
 	if err != nil {
 		bursar.Close()
 		return nil, err
@@ -53,12 +54,16 @@ func main() {
 func run(address string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	n, err := startNode(ctx, os.Getenv("BURSAR_PROGRAM"))
+	log.Print("starting a temporary node; the first run builds it, unless BURSAR_PROGRAM names the bursar program")
+	node, err := bursartest.Launch(ctx, bursartest.WithAccount(account))
 	if err != nil {
 		return err
 	}
-	defer n.stop()
-	a, err := connect(n)
+	defer node.Close()
+	if err := defineCredits(ctx, node.Admin); err != nil {
+		return err
+	}
+	a, err := connect(node.URL, node.AdminURL, node.RootToken)
 	if err != nil {
 		return err
 	}
@@ -91,6 +96,7 @@ func (a *app) serve(ctx context.Context, address string) error {
 	mux.HandleFunc("POST /ask", a.ask)
 	mux.HandleFunc("POST /search", a.search)
 	mux.HandleFunc("GET /usage", a.usage)
+	mux.HandleFunc("GET /metrics", a.metrics)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()

@@ -12,6 +12,12 @@ import (
 // credit is one credit in the API's amounts: the metric has two decimals, and a credit is a cent of cost.
 const credit int64 = 100
 
+// defineCredits does what an operator does once: bursar metric set credits --unit credit --decimals 2 --per-usd 100
+func defineCredits(ctx context.Context, root *client.Admin) error {
+	_, err := root.PutCapabilities(ctx, []client.Capability{{ID: "credits", Unit: "credit", Decimals: 2, FromCost: &client.FromCost{Rate: "100"}}})
+	return err
+}
+
 // publishPlan sells 5,000 credits a month. A customer without a plan has none. It is safe to repeat.
 func (a *app) publishPlan(ctx context.Context) error {
 	allowance := client.PlanAllowance{Capability: "credits", Amount: 5000 * credit, Cadence: client.Cadence{Every: "month"}}

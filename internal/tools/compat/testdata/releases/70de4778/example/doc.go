@@ -4,12 +4,12 @@
 //	go run ./client/example
 //
 // It starts a temporary Bursar node, and its model is a stub, so it needs no account anywhere.
-// Replace startNode with your cluster's addresses and tokens, callModel with your provider's SDK,
+// Replace bursartest.Launch with your cluster's addresses and tokens, callModel with your provider's SDK,
 // and signedIn with your sessions.
 //
 //	main.go      the server's start and shutdown
 //	customer.go  the plan, a customer's sign-up, and its tree
 //	ask.go       the handler that calls the model under a hard limit
 //	search.go    a handler with a fixed price, which checks and then records
-//	node.go      a temporary node, for this demo and for tests
+//	metrics.go   counts of decisions, and of commits that wait
 package main
