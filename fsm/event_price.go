@@ -47,7 +47,8 @@ type Pricer struct {
 	// Former is price.Call's, to verify older lines.
 	Former bool
 
-	// TotalsHaveNoPrice follows the rule of that name in package replay.
+	// TotalsHaveNoPrice prices a line from before cluster version 13: tokens that are not split into input and output
+	// cost nothing.
 	TotalsHaveNoPrice bool
 
 	at int64 // of the event that is being priced

@@ -320,8 +320,6 @@ const (
 	RateLimitsUseAttempts Rule = 13
 	// TokensVouchForOperators: In the operators' account, a link that an account's token has seen counts as an owner's.
 	TokensVouchForOperators Rule = 13
-	// TotalsHaveNoPrice: Tokens that a call does not split into input and output cost nothing.
-	TotalsHaveNoPrice Rule = 13
 	// EndUsersKeepTheirCase: Each spelling of an end user's address can get budgets, and is erased by itself.
 	EndUsersKeepTheirCase Rule = 13
 	// UnsafeTrustsWork: A stored trust accepts tokens although strangers can get them.
