@@ -111,9 +111,9 @@ type scaleAccount struct {
 // newScaleAccount lays an account out.
 func newScaleAccount(id string, callers int) *scaleAccount {
 	l := Ladder{Entities: callers, Depth: scaleDepth}
-	a := &scaleAccount{setup: setup{
+	a := &scaleAccount{
 		account: id, types: []client.EntityType{{ID: typeGroup, Name: typeGroup}, {ID: typeCaller, Name: typeCaller}}, entities: l.entities(id),
-	}}
+	}
 	limit := int64(ladderLimit)
 	budget := func(entity, capability, every string) {
 		a.budgets = append(a.budgets, client.Assignment{Entity: entity, Capability: capability, Limit: &limit, Enforcement: "hard", Cadence: client.Cadence{Every: every}})
@@ -230,7 +230,7 @@ func (s *Scale) load(a *scaleAccount, rate int) *Load {
 
 // checks measures the accounts in turn.
 func (s *Scale) checks(ctx context.Context, small, large *scaleAccount, r *ScaleReport) error {
-	again := &scaleAccount{setup: setup{account: large.account}, callers: spread(large.callers, len(small.callers))}
+	again := &scaleAccount{account: large.account, callers: spread(large.callers, len(small.callers))}
 	r.Again.Entities = len(again.callers)
 	s.say("one check of each of %d callers of account %s", len(again.callers), again.account)
 	if err := s.callEach(ctx, again); err != nil {

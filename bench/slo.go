@@ -41,7 +41,7 @@ func (s *SLO) UnmarshalText(b []byte) error {
 	if len(b) == 0 {
 		return nil
 	}
-	for _, text := range strings.Split(s.text, ",") {
+	for text := range strings.SplitSeq(s.text, ",") {
 		t, err := parseTerm(strings.TrimSpace(text))
 		if err != nil {
 			return fmt.Errorf("%q: %w", text, err)

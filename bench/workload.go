@@ -50,7 +50,7 @@ func (w *Workload) UnmarshalText(b []byte) error {
 	if text == Mixed {
 		text = mixedWeights
 	}
-	for _, part := range strings.Split(text, ",") {
+	for part := range strings.SplitSeq(text, ",") {
 		name, weight, weighed := strings.Cut(part, "=")
 		at := slices.Index(kinds, Kind(name))
 		n := 1

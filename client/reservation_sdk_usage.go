@@ -105,7 +105,7 @@ func (e *Event) readUsage(fields map[string]json.RawMessage) error {
 	e.Usage, e.Basis, e.ServiceTier = amounts(main), "", knownTier(main.Tier)
 	e.Speed, e.Region = cmp.Or(term(main.Speed), e.Speed), cmp.Or(term(main.Region), e.Region)
 	for _, p := range parts[1:] {
-		part := Part{Model: p.Model, ServiceTier: knownTier(p.Tier), Usage: amounts(p), Conditions: Conditions{Speed: term(p.Speed), Region: term(p.Region)}}
+		part := Part{Model: p.Model, ServiceTier: knownTier(p.Tier), Usage: amounts(p), Speed: term(p.Speed), Region: term(p.Region)}
 		delete(part.Usage, "requests")
 		e.Parts = append(e.Parts, part)
 	}

@@ -155,7 +155,7 @@ func (g *Governed) unpricedOthers(ctx context.Context, h hold) (others []Part, e
 			return nil, err
 		}
 		if lacksPrice(q, g.request) != "" {
-			others = append(others, Part{Model: p.Model, Conditions: Conditions{PriceAs: p.PriceAs}})
+			others = append(others, Part{Model: p.Model, PriceAs: p.PriceAs})
 		}
 	}
 	return others, nil
@@ -187,7 +187,7 @@ func (g *Governed) toolsPriced(ctx context.Context) error {
 		var q Quote
 		if tool.Usage != "" {
 			var err error
-			if q, err = g.t.Client.Quote(ctx, QuoteRequest{Model: main.Model, Conditions: Conditions{PriceAs: main.PriceAs}, Usage: Usage{tool.Usage: 1}}); err != nil {
+			if q, err = g.t.Client.Quote(ctx, QuoteRequest{Model: main.Model, PriceAs: main.PriceAs, Usage: Usage{tool.Usage: 1}}); err != nil {
 				return err
 			}
 		}

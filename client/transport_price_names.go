@@ -19,7 +19,7 @@ func (r *Route) routerFee(said string, inputTokens int64) []Part {
 		return nil
 	}
 	return []Part{{
-		Model: pricename.ModelRouter, Conditions: Conditions{PriceAs: names, PriceFactor: r.PriceFactor},
+		Model: pricename.ModelRouter, PriceAs: names, PriceFactor: r.PriceFactor,
 		Usage: Usage{"input_tokens": inputTokens, "tokens": 0}, // limits of tokens have counted the prompt already
 	}}
 }

@@ -104,10 +104,11 @@ func (g *Governed) part(p provider.Part) Part {
 	if len(names) == 1 && names[0] == p.Asked && p.Model == "" {
 		names = nil
 	}
-	return Part{Model: cmp.Or(p.Model, p.Asked), ServiceTier: term(p.Tier), Conditions: Conditions{
+	return Part{
+		Model: cmp.Or(p.Model, p.Asked), ServiceTier: term(p.Tier),
 		PriceAs: names[:min(len(names), MaxPriceNames)], PriceFactor: g.route.PriceFactor,
 		Speed: term(p.Speed), Region: term(cmp.Or(p.Region, g.route.Region)), Size: term(p.Size), Quality: term(p.Quality),
-	}}
+	}
 }
 
 // mainPart returns how the request's own model is priced.

@@ -108,7 +108,7 @@ func (t *heartbeatTransport) heartbeat(rpc raft.RPC) {
 	default: // the loop is behind, and several heartbeats come within one timeout
 	}
 	rpc.Respond(&raft.AppendEntriesResponse{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: req.ProtocolVersion}, Term: req.Term, LastLog: r.LastIndex(), Success: true,
+		ProtocolVersion: req.ProtocolVersion, Term: req.Term, LastLog: r.LastIndex(), Success: true,
 	}, nil)
 }
 
@@ -122,7 +122,7 @@ func (t *heartbeatTransport) forgetLeader() {
 	}
 	term := r.CurrentTerm()
 	if leader, _ := r.LeaderWithID(); leader != "" && r.State() == raft.Candidate {
-		t.handOver(unanswered(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}))
+		t.handOver(unanswered(&raft.AppendEntriesRequest{ProtocolVersion: raft.ProtocolVersionMax, Term: term}))
 	}
 }
 

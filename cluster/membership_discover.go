@@ -291,8 +291,7 @@ func (n *Node) probeAll(addrs []string) (found []*introduction, foreign *peer.Fo
 			n.join.unreached.note(addr, err)
 			mu.Lock()
 			defer mu.Unlock()
-			var f *peer.ForeignCluster
-			if errors.As(err, &f) {
+			if f, ok := errors.AsType[*peer.ForeignCluster](err); ok {
 				foreign = f
 			}
 			if err != nil || i.Run == n.run {

@@ -287,7 +287,7 @@ func TestStalledDiskOfTheLeaderEndsItAndTheOthersGoOn(t *testing.T) {
 func TestFailedAppendEndsTheNode(t *testing.T) {
 	full := errors.New("no space left on device")
 	var got error
-	w := newWatchdog(&failingStores{memStores: memStores{InmemStore: raft.NewInmemStore()}, err: full}, time.Second, func(err error) { got = err })
+	w := newWatchdog(&failingStores{InmemStore: raft.NewInmemStore(), err: full}, time.Second, func(err error) { got = err })
 	if err := w.StoreLogs(nil); !errors.Is(err, full) {
 		t.Errorf("append: %v", err)
 	}

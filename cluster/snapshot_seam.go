@@ -47,6 +47,6 @@ func (t *heartbeatTransport) acceptCovered(rpc raft.RPC, req *raft.InstallSnapsh
 	_, err := io.Copy(io.Discard, rpc.Reader)
 	term := t.raft.Load().CurrentTerm()
 	rpc.Respond(&raft.InstallSnapshotResponse{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: req.ProtocolVersion}, Term: term, Success: term == req.Term,
+		ProtocolVersion: req.ProtocolVersion, Term: term, Success: term == req.Term,
 	}, err)
 }

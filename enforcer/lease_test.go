@@ -28,7 +28,7 @@ func TestTheIndexOfSlotsAgreesWithAMap(t *testing.T) {
 }
 
 func TestASlotThatTheTickPassesOverWouldAskForNothing(t *testing.T) {
-	rng, r, passed := rand.New(rand.NewPCG(2, 2)), &roster{Roster: fsm.Roster{Shares: fsm.DefaultShares, Live: []fsm.NodeNum{1}, Version: uint8(fsm.Version4)}}, 0
+	rng, r, passed := rand.New(rand.NewPCG(2, 2)), &roster{Shares: fsm.DefaultShares, Live: []fsm.NodeNum{1}, Version: uint8(fsm.Version4)}, 0
 	for range 2000 {
 		s, lease := newSlot(fsm.BudgetKey{}, fsm.Forever, "acme"), rng.Int64N(1<<rng.IntN(20))
 		s.Open(1, fsm.Budget{Limit: 1 << 30, Avg: rng.Int64N(1 << rng.IntN(20)), Leased: true, Leases: []fsm.Lease{{Node: 1, Amount: lease}}}, 1, &r.Roster)

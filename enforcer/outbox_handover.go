@@ -101,7 +101,7 @@ func (e *Enforcer) concludeRefused(ctx context.Context, items []*IngestItem) err
 			}
 		}
 		if !corrected {
-			e.refusedUnheard([]*shipment{{outboxEntry: outboxEntry{ev: it.Event}, outcome: it.Outcome}})
+			e.refusedUnheard([]*shipment{{ev: it.Event, outcome: it.Outcome}})
 		}
 	}
 	return nil

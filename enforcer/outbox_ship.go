@@ -226,7 +226,7 @@ func (s *shipper) claim(ev *fsm.Event, b *shipBatch) (mine, other *shipment) {
 	if len(s.events) == 0 {
 		s.idle = make(chan struct{})
 	}
-	mine = &shipment{outboxEntry: outboxEntry{ev: ev}, key: key, batch: b, taken: b.admission.at}
+	mine = &shipment{ev: ev, key: key, batch: b, taken: b.admission.at}
 	s.link(mine)
 	return mine, nil
 }

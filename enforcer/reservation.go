@@ -79,7 +79,7 @@ func holdIn(holds *[]holdOf, key fsm.BudgetKey) *holdOf {
 	i := slices.IndexFunc(*holds, func(h holdOf) bool { return h.Budget == key })
 	if i < 0 {
 		i = len(*holds)
-		*holds = append(*holds, holdOf{Placed: hold.Placed{Budget: key}})
+		*holds = append(*holds, holdOf{Budget: key})
 	}
 	return &(*holds)[i]
 }

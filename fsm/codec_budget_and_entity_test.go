@@ -11,8 +11,8 @@ import (
 func everyField(t *testing.T, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			everyField(t, v.Field(i))
+		for _, field := range v.Fields() {
+			everyField(t, field)
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 20, 20)) // more than a short list holds

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -148,9 +149,7 @@ func TestEveryRowIsShownOnceWhateverChangesMeanwhile(t *testing.T) {
 					return // it starts over after the rows of this lock, which are as they were
 				}
 				there := d.present(root)
-				for num, depth := range there {
-					ever[num] = depth
-				}
+				maps.Copy(ever, there)
 				for num := range throughout {
 					if _, still := there[num]; !still {
 						delete(throughout, num)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"sort"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -61,11 +62,12 @@ func (x *Repricer) ownPrices(then *Pricer, p *CallPart, q price.Quantities, look
 	}
 	var next int64
 	x.m.View(func(v *View) { next = v.PriceEditionAt(then.at).Until })
-	key := fmt.Sprintf("%d %q %q", next, p.Model, p.Conditions.PriceAs)
+	var key strings.Builder
+	fmt.Fprintf(&key, "%d %q %q", next, p.Model, p.Conditions.PriceAs)
 	for _, u := range p.Usage {
-		key += fmt.Sprint(u.Capability, u.Amount > 0)
+		fmt.Fprint(&key, u.Capability, u.Amount > 0)
 	}
-	first, known := x.first[key]
+	first, known := x.first[key.String()]
 	if !known {
 		var err error
 		if p.namesStandIn() && !hadMakersPrice { // the cloud's price wins over the maker's, even if it came later
@@ -77,7 +79,7 @@ func (x *Repricer) ownPrices(then *Pricer, p *CallPart, q price.Quantities, look
 		if err != nil {
 			return nil, err
 		}
-		x.first[key] = first
+		x.first[key.String()] = first
 	}
 	if first != nil {
 		first.at = then.at

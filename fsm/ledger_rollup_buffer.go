@@ -387,7 +387,7 @@ func (c *sumBuffers) load(r kv.Reader) error {
 			return false, fmt.Errorf("key %q: %w", key, errRollup)
 		}
 		if number := binary.BigEndian.Uint64(key[1:]); len(all) == 0 || all[len(all)-1].number != number {
-			all = append(all, &storedBuffer{sumBuffer: sumBuffer{number: number}})
+			all = append(all, &storedBuffer{number: number})
 		}
 		switch b := all[len(all)-1]; key[kindAt] {
 		case bufferHeadRow:

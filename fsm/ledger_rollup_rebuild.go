@@ -126,7 +126,7 @@ func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines ui
 	if through == 0 {
 		return nil, nil
 	}
-	p := &rebuildPiece{BreakDownLines: BreakDownLines{Account: account, From: through + 1, Through: through}, maxLines: maxLines, open: map[string]*openSum{}}
+	p := &rebuildPiece{Account: account, From: through + 1, Through: through, maxLines: maxLines, open: map[string]*openSum{}}
 	err = m.ReadLedger(ctx, account, func(l *Ledger) error {
 		p.zone = l.zone
 		return p.read(l.h)
@@ -200,10 +200,10 @@ func (p *rebuildPiece) addShare(e *Event, events int64) {
 	key = appendTexts(key, []string{o.member, o.provider, o.sharedKey, o.childKey, o.session, e.Model})
 	s := p.open[string(key)]
 	if s == nil {
-		s = &openSum{SumOfHour: SumOfHour{
+		s = &openSum{
 			At: e.At, Chain: e.Chain, Model: e.Model,
 			Member: o.member, Provider: o.provider, SharedKey: o.sharedKey, ChildKey: o.childKey, Session: o.session,
-		}}
+		}
 		p.open[string(key)] = s
 		p.bytes += len(key)
 	}

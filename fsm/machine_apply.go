@@ -1,6 +1,9 @@
 package fsm
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Entry is one committed log entry. An entry without Data has no command (it is a membership change
 // or a barrier) and only moves the applied index.
@@ -215,10 +218,8 @@ func (c *Command) check() error {
 // first live node takes its place, so that no budget gets a dead node as its holder.
 func (s *state) proposerRoster(leader NodeNum) Roster {
 	roster := s.roster(leader)
-	for _, node := range roster.Live {
-		if node == leader {
-			return roster
-		}
+	if slices.Contains(roster.Live, leader) {
+		return roster
 	}
 	roster.Leader = 0
 	if len(roster.Live) > 0 {

@@ -104,7 +104,7 @@ func (h *History) usedBy(targets map[string][]backfillTarget) (used map[int]int6
 	for entity, list := range targets {
 		for _, target := range list {
 			i := slices.IndexFunc(h.Used, func(s BackfillSum) bool {
-				return s.key() == sumKey{Spender: Spender{Entity: entity}, capability: target.capability, start: target.start, end: target.end}
+				return s.key() == sumKey{Entity: entity, capability: target.capability, start: target.start, end: target.end}
 			})
 			if i < 0 {
 				return nil, false

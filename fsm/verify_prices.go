@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -103,13 +104,14 @@ func (c *priceCheck) decimalsOf(id string) uint8 {
 
 // describePricing describes a pricing for a person.
 func describePricing(p *Pricing) string {
-	s := fmt.Sprintf("model %q", p.Model)
+	var s strings.Builder
+	fmt.Fprintf(&s, "model %q", p.Model)
 	for i := range p.Terms {
 		t := &p.Terms[i]
-		s += fmt.Sprintf(", %d/10^%d %s at %s (%s)", t.Quantity, t.Decimals, t.Usage, t.Price, t.Field)
+		fmt.Fprintf(&s, ", %d/10^%d %s at %s (%s)", t.Quantity, t.Decimals, t.Usage, t.Price, t.Field)
 	}
 	if p.Unpriced {
-		s += ", unpriced"
+		s.WriteString(", unpriced")
 	}
-	return s
+	return s.String()
 }

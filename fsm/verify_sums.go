@@ -354,13 +354,14 @@ func (c *sumCheck) name(key []byte) string {
 
 // String writes a row for a person.
 func (r *rollup) String() string {
-	s := fmt.Sprintf("events %d", r.events)
+	var s strings.Builder
+	fmt.Fprintf(&s, "events %d", r.events)
 	for _, sum := range r.sums {
 		if n, fits := sum.amount(); fits {
-			s += fmt.Sprintf(", %s %d of %d", sum.capability, n, sum.events)
+			fmt.Fprintf(&s, ", %s %d of %d", sum.capability, n, sum.events)
 		} else {
-			s += fmt.Sprintf(", %s %d·2^64+%d of %d", sum.capability, sum.hi, sum.lo, sum.events)
+			fmt.Fprintf(&s, ", %s %d·2^64+%d of %d", sum.capability, sum.hi, sum.lo, sum.events)
 		}
 	}
-	return s
+	return s.String()
 }

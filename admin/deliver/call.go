@@ -152,8 +152,7 @@ func why(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "there was no response within " + callTimeout.String()
 	}
-	var of *url.Error
-	if errors.As(err, &of) {
+	if of, ok := errors.AsType[*url.Error](err); ok {
 		err = of.Err
 	}
 	text := err.Error()

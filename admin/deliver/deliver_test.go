@@ -308,7 +308,7 @@ func TestBothSecretsSignDuringTheOverlap(t *testing.T) {
 	r := newRig(t)
 	x := receive(t, fine)
 	r.channel(notice.Channel{ID: "hook", Type: notice.Webhook, URL: x.URL})
-	r.must(notice.Body(notice.Command{Rotate: &notice.Rotate{Name: notice.Name{Account: "acme", ID: "hook"}, Sealed: []byte("whsec_" + secretTwo), OverlapMS: 60_000}}))
+	r.must(notice.Body(notice.Command{Rotate: &notice.Rotate{Account: "acme", ID: "hook", Sealed: []byte("whsec_" + secretTwo), OverlapMS: 60_000}}))
 	r.lead(nil)
 	r.alert("key_1")
 	r.eventually("it arrives", func() bool { return x.count() == 1 })

@@ -14,8 +14,8 @@ func TestASummaryReadsAsAReport(t *testing.T) {
 	details, _ := json.Marshal(client.WeeklySummary{
 		From: "2026-12-21", Through: "2026-12-27", Spent: 1300*dollar + 4_000_000, Before: 700 * dollar, Other: 100 * dollar,
 		Teams: []client.TeamWeek{{
-			SpendChange: client.SpendChange{ID: "web", Name: "Web\nLargest changes", Spent: 1200 * dollar, Before: 650 * dollar},
-			Month:       2900 * dollar, Forecast: 3300 * dollar, Budget: &client.TeamBudget{Limit: 3000 * dollar, Period: "month"},
+			ID: "web", Name: "Web\nLargest changes", Spent: 1200 * dollar, Before: 650 * dollar,
+			Month: 2900 * dollar, Forecast: 3300 * dollar, Budget: &client.TeamBudget{Limit: 3000 * dollar, Period: "month"},
 		}},
 		Drivers: []client.SpendDriver{{ID: "calls", USD: -50 * dollar}, {ID: "context", USD: 650 * dollar}, {ID: "other", USD: 4_000_000}},
 		Changes: []client.SpendChange{{ID: "key_1", Name: "nightly", Spent: 542 * dollar, Before: 2 * dollar}, {Before: 5 * dollar}},

@@ -9,8 +9,8 @@ var sonnet = rates{plain: 3000, read: 300, write5m: 3750, write1h: 6000, output:
 
 // turn is a call that writes all that it has not read, for five minutes.
 func turn(minute, input, cached int64) call {
-	c := call{at: minute * 60_000, judged: true, hasLifetimes: true, rates: sonnet}
-	c.usage = usage{input: input, cached: cached, write5m: input - cached}
+	c := call{at: minute * 60_000, judged: true, hasLifetimes: true, rates: sonnet,
+		usage: usage{input: input, cached: cached, write5m: input - cached}}
 	c.usd = int64(sonnet.inputCost(c.usage))
 	return c
 }

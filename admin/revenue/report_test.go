@@ -16,8 +16,8 @@ func randomCustomers(r *rand.Rand) (all []*Customer, earned, cost int64) {
 	for i := range r.IntN(8) {
 		c := &Customer{ID: fmt.Sprint("c", i), Cost: some(), Features: map[string]Use{}}
 		for j := range r.IntN(4) {
-			g := Grant{Capability: "credits"}
-			g.GrantAccount = fsm.GrantAccount{Grant: fmt.Sprint("g", j), Plan: fmt.Sprint(r.IntN(3)), Pricing: fsm.GrantPricing(r.IntN(3))}
+			g := Grant{Capability: "credits",
+				GrantAccount: fsm.GrantAccount{Grant: fmt.Sprint("g", j), Plan: fmt.Sprint(r.IntN(3)), Pricing: fsm.GrantPricing(r.IntN(3))}}
 			if g.Credits.Used = some(); g.Pricing == fsm.GrantPaid {
 				g.OpenOverage = some()
 				g.OpeningMoney, g.Money = some(), fsm.Revenue{Sold: some(), Earned: some(), Lapsed: some(), TakenBack: some()}

@@ -19,8 +19,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-func ptr[T any](v T) *T { return &v }
-
 var berlin = func() *time.Location {
 	l, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -32,26 +30,26 @@ var berlin = func() *time.Location {
 // sample is a statement with names that are meant to break what writes them.
 func sample() *client.Statement {
 	from, to := time.Date(2026, 10, 1, 0, 0, 0, 0, berlin), time.Date(2026, 11, 1, 0, 0, 0, 0, berlin)
-	s := &client.Statement{StatementHead: client.StatementHead{
-		ID: ptr("2026-10"), Account: "acme", Final: true, From: from, To: to, Timezone: "Europe/Berlin", Previous: ptr("2026-09"),
-		AfterSeq: 10, ThroughSeq: 99, Chained: true, FinalizedAt: ptr(to.Add(25 * time.Hour)),
-		Lines: client.StatementLines{Count: 4, FirstSeq: ptr(uint64(11)), LastSeq: ptr(uint64(98)), Late: 1, Hash: strings.Repeat("ab", 32)},
+	s := &client.Statement{
+		ID: new("2026-10"), Account: "acme", Final: true, From: from, To: to, Timezone: "Europe/Berlin", Previous: new("2026-09"),
+		AfterSeq: 10, ThroughSeq: 99, Chained: true, FinalizedAt: new(to.Add(25 * time.Hour)),
+		Lines: client.StatementLines{Count: 4, FirstSeq: new(uint64(11)), LastSeq: new(uint64(98)), Late: 1, Hash: strings.Repeat("ab", 32)},
 		Totals: []client.StatementTotal{
 			{Capability: "input_tokens", Unit: "token", Opening: 5, Usage: 1_200_000, Adjustments: -200, Total: 1_199_800, Closing: 1_199_805},
 			{Capability: "usd", Unit: "USD", Decimals: 9, Opening: 7, Usage: 1_234_500_000_001, Adjustments: -500_000_000, Total: 1_234_000_000_001, Closing: 1_234_000_000_008},
 		},
 		Invoice: client.Invoice{
-			Number: ptr("INV-0007"), Date: ptr(to.Add(25 * time.Hour)), Due: ptr(to.Add(15 * 24 * time.Hour)), TaxNote: "Reverse charge.",
+			Number: new("INV-0007"), Date: new(to.Add(25 * time.Hour)), Due: new(to.Add(15 * 24 * time.Hour)), TaxNote: "Reverse charge.",
 			Seller:   client.Party{Name: "Bürsar <script>alert(1)</script> GmbH", Address: []string{"Straße 1", "10115 Berlin"}, TaxID: "DE123", Contact: "billing@seller.test"},
 			Buyer:    client.Party{Name: "東京 Ключ Ελλάδα עברית Ltd", Address: []string{"a & b"}},
 			Currency: "USD", Capability: "usd", Decimals: 9, Total: 1_234_000_000_001,
 		},
-	}}
+	}
 	s.Usage = []client.StatementUsage{
 		{Entity: nil, Model: nil, Events: 1, Usage: map[string]int64{"usd": 1}},
-		{Entity: ptr("proj"), Name: "=1+1", Model: ptr("@cf/meta/llama \"3\""), Events: 2, Usage: map[string]int64{"input_tokens": 1_200_000, "usd": 1_234_500_000_000}},
+		{Entity: new("proj"), Name: "=1+1", Model: new("@cf/meta/llama \"3\""), Events: 2, Usage: map[string]int64{"input_tokens": 1_200_000, "usd": 1_234_500_000_000}},
 	}
-	s.Adjustments = []client.StatementAdjustment{{Kind: "void", Period: from.AddDate(0, -1, 0), Entity: ptr("proj"), Model: ptr("gpt"), Reason: "</td>\r\nbilled, twice 🎉", Lines: 2, Events: -2,
+	s.Adjustments = []client.StatementAdjustment{{Kind: "void", Period: from.AddDate(0, -1, 0), Entity: new("proj"), Model: new("gpt"), Reason: "</td>\r\nbilled, twice 🎉", Lines: 2, Events: -2,
 		Usage: map[string]int64{"input_tokens": -200, "usd": -500_000_000}}}
 	return s
 }
@@ -176,7 +174,7 @@ func TestPDFIsTheSameEachTime(t *testing.T) {
 	s := sample()
 	s.Invoice.Buyer.Name = "Ключ Ελλάδα"
 	for i := range 400 {
-		s.Usage = append(s.Usage, client.StatementUsage{Entity: ptr(fmt.Sprint("p", i/7)), Name: strings.Repeat("long ", i%40), Model: ptr(strings.Repeat("x", i)), Events: int64(i), Usage: map[string]int64{"usd": int64(i) * 1_000_000_000}})
+		s.Usage = append(s.Usage, client.StatementUsage{Entity: new(fmt.Sprint("p", i/7)), Name: strings.Repeat("long ", i%40), Model: new(strings.Repeat("x", i)), Events: int64(i), Usage: map[string]int64{"usd": int64(i) * 1_000_000_000}})
 	}
 	var first, second bytes.Buffer
 	if err := PDF(&first, s, berlin); err != nil {

@@ -68,7 +68,7 @@ func (p *Person) Workday() []Turn {
 			break
 		}
 		turns = append(turns, Turn{
-			Usage:   Usage{Model: x.model, Input: x.input, Output: x.output, Cached: x.cached, Written: x.written},
+			Model: x.model, Input: x.input, Output: x.output, Cached: x.cached, Written: x.written,
 			Session: x.session,
 			Repeats: repeats,
 			Pause:   time.Duration(pauseSeconds.draw(dice)) * time.Second,

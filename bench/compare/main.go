@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -136,8 +137,8 @@ func write(w io.Writer, format string, rep interface{ WriteText(io.Writer) error
 type servers []io.Closer
 
 func (s servers) close() (err error) {
-	for i := len(s) - 1; i >= 0; i-- {
-		err = errors.Join(err, s[i].Close())
+	for _, v := range slices.Backward(s) {
+		err = errors.Join(err, v.Close())
 	}
 	return err
 }

@@ -31,8 +31,8 @@ func TestASinkWithoutContentGetsNoNameThatHasAPseudonym(t *testing.T) {
 		{"plain", false, "ada@x.test", maps.Clone(all)},
 		{"people", true, "ada@x.test", maps.Clone(all)},
 	} {
-		other := &queued{Record: Record{Account: "plain", Member: "cy@x.test"}}
-		r := &queued{Record: Record{Account: c.account, Member: "ada@x.test", Subjects: all}}
+		other := &queued{Account: "plain", Member: "cy@x.test"}
+		r := &queued{Account: c.account, Member: "ada@x.test", Subjects: all}
 		x.withholdNames(&Sink{Content: c.content}, []*queued{other, r})
 		if r.Member != c.member || !maps.Equal(r.Subjects, c.subjects) || other.Member == "" {
 			t.Errorf("%+v: the sink gets %q and %v, and %q of another account", c, r.Member, r.Subjects, other.Member)

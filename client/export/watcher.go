@@ -52,7 +52,7 @@ func (w *Watcher) Began(r *provider.Request, call *client.Governed) func(*http.R
 	record := w.exporter.Begin(w.sinks, e, append([]string{e.Key}, e.Entities...), r.Endpoint.Path, r.Stream, func() []byte { return r.Body(r.Model) })
 	return func(resp *http.Response) {
 		record.ContinueTrace(call.Trace())
-		o := attempt.Outcome{Target: attempt.Target{Provider: by, Kind: by}, FirstByte: call.Age(), Took: call.Age()}
+		o := attempt.Outcome{Provider: by, Kind: by, FirstByte: call.Age(), Took: call.Age()}
 		o.Failure = cmp.Or(call.Failure(), client.FailureConnection)
 		if resp != nil {
 			o.Status, o.Failure = resp.StatusCode, strconv.Itoa(resp.StatusCode)

@@ -19,8 +19,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-func some[T any](v T) *T { return &v }
-
 // lines are one with everything in it, one with as little as can be, and a correction.
 func lines() []client.LedgerLine {
 	at := time.Date(2026, 11, 22, 10, 0, 0, 123_000_000, time.UTC)
@@ -28,24 +26,24 @@ func lines() []client.LedgerLine {
 	return []client.LedgerLine{
 		{
 			Seq: 1, EventID: "evt-1", Kind: "usage", Account: "acme", Entities: []string{"alice", "p"}, Chain: []string{"alice", "team", "p", "acme"},
-			Key: some("key_1"), Member: some("a@b.test"), Model: some("gpt-4o"),
+			Key: new("key_1"), Member: new("a@b.test"), Model: new("gpt-4o"),
 			Usage:        map[string]int64{"requests": 1, "input_tokens": 800, "output_tokens": 400, "cached_tokens": 7, "tokens": 1200, "usd": math.MaxInt64, "images": 3},
-			PriceVersion: some(int64(4)), PriceModel: some("gpt-*"), ServiceTier: "batch", Basis: "counted", Unpriced: true,
+			PriceVersion: new(int64(4)), PriceModel: new("gpt-*"), ServiceTier: "batch", Basis: "counted", Unpriced: true,
 			PriceTerms: []client.PriceTerm{{Usage: "input_tokens", Field: "input_cost_per_token", Quantity: 793, Decimals: 0, Price: "0.0000025"}, {Usage: "output_tokens", Field: "x", Quantity: 400, Decimals: 3, Price: "1"}},
-			At:         at, ReceivedAt: at.Add(time.Second), SettledAt: at.Add(2 * time.Second), Node: "n1", NodeNumber: 1, Index: 99, Reservation: some("rsv_1"),
+			At:         at, ReceivedAt: at.Add(time.Second), SettledAt: at.Add(2 * time.Second), Node: "n1", NodeNumber: 1, Index: 99, Reservation: new("rsv_1"),
 			Overage: true, Late: true, Unattributed: true, Metadata: map[string]string{"trace": "ä\n\"", "": "x"},
-			Charges:  []client.LedgerCharge{{Assignment: some("asg_1"), AssignmentNumber: 7, PeriodStart: at, Amount: 1200, Drawn: 1000, DrawnOn: 2}, {AssignmentNumber: 8, PeriodStart: at, Amount: 1}},
-			BodyHash: "00ff", Hash: some("ff00"),
+			Charges:  []client.LedgerCharge{{Assignment: new("asg_1"), AssignmentNumber: 7, PeriodStart: at, Amount: 1200, Drawn: 1000, DrawnOn: 2}, {AssignmentNumber: 8, PeriodStart: at, Amount: 1}},
+			BodyHash: "00ff", Hash: new("ff00"),
 			Conditions: conditions, PriceSource: "override", PriceRevision: 2, RequestedModel: "router", CostStated: true,
 			Uncertain: []string{"usage.foo"}, ProviderUsage: client.ProviderUsage{"foo": "1.50"}, Subjects: client.Subjects{"end_user": "u-17"},
 			Parts: []client.LedgerPart{{Model: "gpt-4o", Usage: map[string]int64{"usd": 1}}, {
-				Model: "advisor", ServiceTier: "flex", Conditions: conditions, Usage: map[string]int64{"tokens": 3, "usd": 2}, PriceVersion: some(int64(4)),
-				PriceModel: some("a*"), PriceSource: "builtin", PriceTerms: []client.PriceTerm{{Usage: "output_tokens", Field: "x", Quantity: 3, Price: "1"}}, Unpriced: true,
+				Model: "advisor", ServiceTier: "flex", Conditions: conditions, Usage: map[string]int64{"tokens": 3, "usd": 2}, PriceVersion: new(int64(4)),
+				PriceModel: new("a*"), PriceSource: "builtin", PriceTerms: []client.PriceTerm{{Usage: "output_tokens", Field: "x", Quantity: 3, Price: "1"}}, Unpriced: true,
 			}},
 		},
 		{Seq: 2, EventID: "evt-2", Kind: "usage", Account: "acme", Usage: map[string]int64{"tokens": 5}, ServiceTier: "standard", At: at, ReceivedAt: at, SettledAt: at},
 		{Seq: 3, EventID: "evt-1", Kind: "void", Account: "acme", Usage: map[string]int64{"usd": math.MinInt64, "requests": -1}, At: at, ReceivedAt: at, SettledAt: at,
-			Corrects: some(uint64(1)), Correction: some("adj_1"), Reason: "sent twice", Metadata: map[string]string{}},
+			Corrects: new(uint64(1)), Correction: new("adj_1"), Reason: "sent twice", Metadata: map[string]string{}},
 	}
 }
 

@@ -73,8 +73,7 @@ type wireError struct {
 }
 
 func toWire(err error) *wireError {
-	var rejection *fsm.Error
-	if errors.As(err, &rejection) {
+	if rejection, ok := errors.AsType[*fsm.Error](err); ok {
 		return &wireError{Code: codeRejected, Message: rejection.Message, Rejection: rejection}
 	}
 	for _, s := range sentinels {

@@ -78,7 +78,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 		c.record, c.recorded = g.beginRecord(c.r, c.exported(), event), true
 	}
 	a := &providerAttempt{
-		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target(), Request: c.retryKey},
+		Account: c.governed.Event().Account, Target: to.target(), Request: c.retryKey,
 		governed: c.governed, record: c.record, memory: g.bodies.Lease(c.who.Account, responsePatience),
 		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), dropped: to.dropped, screen: c.screen,
 		external: to.external, key: c.who.KeyID, requestID: c.requestID(), spender: spenderOf(&c.who),

@@ -219,10 +219,11 @@ func (g *Gateway) submitTo(
 		return err
 	}
 	maps.Copy(noted, map[string]string{"provider": at.ID, "provider_scope": at.scope()})
-	b := &batch{key: c.who.KeyID, batchRecord: batchRecord{
-		ID: draft.ID, Account: c.who.Account, Provider: at.ID, Scope: at.scope(), Path: c.path, Requests: int64(len(all)), Metadata: noted,
+	b := &batch{
+		key: c.who.KeyID,
+		ID:  draft.ID, Account: c.who.Account, Provider: at.ID, Scope: at.scope(), Path: c.path, Requests: int64(len(all)), Metadata: noted,
 		APIVersion: c.r.Header.Get("Anthropic-Version"), Betas: c.r.Header.Values("Anthropic-Beta"),
-	}}
+	}
 	if err := g.batches.add(b); err != nil {
 		return err
 	}

@@ -346,7 +346,7 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 // respond answers a call. It returns the rest of a successful response, so that a stream does not wait below the
 // frames that refer to the request.
 func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) (rest *passing) {
-	c := &call{received: received{w: w, r: r, isDirect: true}}
+	c := &call{w: w, r: r, isDirect: true}
 	defer func() {
 		if c.early != nil {
 			c.early.stop()

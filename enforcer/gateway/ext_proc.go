@@ -107,7 +107,7 @@ func (e *envoyCall) serve() (err error) {
 	case r.Method != http.MethodPost || endpoint == nil:
 		g.refuse(w, r, dialect, provider.NotFound, "", "Bursar does not let "+oneLine(r.Method+" "+r.URL.Path, maxModelBytes)+" through Envoy, because the cost of such a request cannot be calculated. Check the method and the path.")
 	default:
-		c := &call{received: received{w: w, r: r, via: e}}
+		c := &call{w: w, r: r, via: e}
 		if !g.respondCarried(w, r, endpoint, func() (*providerAttempt, error) { return g.serveCall(c, endpoint) }) {
 			return errBrokenOff
 		}

@@ -67,7 +67,7 @@ type mcpExchange struct {
 }
 
 func (g *Gateway) serveMCP(w http.ResponseWriter, r *http.Request) {
-	x := &mcpExchange{call: call{received: received{w: w, r: r}}, g: g}
+	x := &mcpExchange{w: w, r: r, g: g}
 	defer func() {
 		x.memory.Release()
 		x.end(toolNotSent)

@@ -133,7 +133,7 @@ func (g *Gateway) serveFree(w http.ResponseWriter, r *http.Request) {
 	for i := range objectRoutes {
 		o := &objectRoutes[i]
 		if ids, ok := o.match(r.Method, path); ok {
-			c := &objectCall{w: w, r: r, kind: o.kind, objectRequest: objectRequest{method: r.Method, path: path, query: url.Values{}}}
+			c := &objectCall{w: w, r: r, kind: o.kind, method: r.Method, path: path, query: url.Values{}}
 			if err := g.serveObject(c, o, ids); err != nil {
 				g.deny(w, r, dialectOf(r), err)
 			}

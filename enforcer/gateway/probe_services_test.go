@@ -106,7 +106,7 @@ func TestProbeNamesTheSameCausesForEveryKindOfService(t *testing.T) {
 		{Probe{AllowShared: probeLoopback}, server.URL + "/200", client.CausePrivateAddress},
 	} {
 		for kind, got := range map[string]client.ServiceTest{
-			"MCP server": c.probe.TestMCPServer(t.Context(), &MCPServer{MCPServer: client.MCPServer{URL: c.url}, Own: true}),
+			"MCP server": c.probe.TestMCPServer(t.Context(), &MCPServer{URL: c.url, Own: true}),
 			"guardrail":  c.probe.TestGuardrail(t.Context(), "acme", client.Guardrail{Type: "http", URL: c.url}),
 			"Bedrock":    c.probe.TestGuardrail(t.Context(), "acme", client.Guardrail{Type: "bedrock", URL: c.url, Credential: "k", GuardrailID: "g", GuardrailVersion: "1"}),
 		} {

@@ -243,7 +243,7 @@ func (s *session) change(r *reserved, want realtime.Want) error {
 
 // callFor returns a call of the session that has taken no step yet.
 func (s *session) callFor(want realtime.Want) *call {
-	return &call{received: received{w: newRefusalRecorder(), r: s.calls, via: &sessionCall{session: s, want: want}}}
+	return &call{w: newRefusalRecorder(), r: s.calls, via: &sessionCall{session: s, want: want}}
 }
 
 // newCall admits a call that the provider may begin.
@@ -266,7 +266,7 @@ func (s *session) newCall(want realtime.Want) (*reserved, error) {
 
 // requestMore files a request for more if a budget has refused and a policy has such requests. A session cannot wait for it.
 func (s *session) requestMore(refusal error) error {
-	c := &call{received: received{r: s.calls}, who: s.caller(), request: &provider.Request{Model: s.model}}
+	c := &call{r: s.calls, who: s.caller(), request: &provider.Request{Model: s.model}}
 	return s.g.withApproval(c, 0, func() error { return refusal })
 }
 

@@ -208,7 +208,7 @@ func (l *lane) run(t turn) {
 	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(t.frame)), int64(len(t.frame))
 	w := &turnWriter{refusalRecorder: newRefusalRecorder(), lane: l}
 	w.events = socket.Messages{To: l.conn, Edit: w.edit}
-	c := &call{received: received{w: w, r: r, via: l}}
+	c := &call{w: w, r: r, via: l}
 	var parentLost bool
 	whole := l.g.respondCarried(w, r, l.endpoint, func() (*providerAttempt, error) {
 		a, err := l.g.serveCall(c, l.endpoint)

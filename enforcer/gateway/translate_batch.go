@@ -32,7 +32,7 @@ func (g *Gateway) embedInParts(whole *call, e *provider.Endpoint, size int) erro
 	header, cost, priced := http.Header{}, int64(0), true
 	for body := range translate.SplitBatch(whole.sent, size) {
 		part := &heldResponse{header: http.Header{}, memory: memory}
-		a, err := g.serveCall(&call{received: received{w: part, r: whole.r, sent: body, memory: memory.Another()}}, e)
+		a, err := g.serveCall(&call{w: part, r: whole.r, sent: body, memory: memory.Another()}, e)
 		if err != nil {
 			return err
 		}

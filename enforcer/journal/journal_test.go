@@ -603,7 +603,7 @@ func TestJournalSurvivesKill(t *testing.T) {
 		}
 		mustDo(t, child.Process.Kill())
 		rest, _ := io.ReadAll(out)
-		for _, line := range bytes.Split(rest, []byte("\n")) {
+		for line := range bytes.SplitSeq(rest, []byte("\n")) {
 			var id int
 			if n, _ := fmt.Sscan(string(line), &id); n == 1 {
 				answered[id] = true

@@ -50,12 +50,12 @@ func TestAModelIsJudgedByAllItsNames(t *testing.T) {
 		{"g*o", "", "gpt-4o go", "gpt-4"},
 	} {
 		p := Compile(&access.Policy{Models: access.Lists{Allow: strings.Fields(tc.allow), Block: strings.Fields(tc.block)}})
-		for _, m := range strings.Fields(tc.passes) {
+		for m := range strings.FieldsSeq(tc.passes) {
 			if v := p.Judge(facts(book, m)); v != Passes {
 				t.Errorf("allow %q, block %q: %s is refused: %s", tc.allow, tc.block, m, v.Detail(facts(book, m)))
 			}
 		}
-		for _, m := range strings.Fields(tc.refused) {
+		for m := range strings.FieldsSeq(tc.refused) {
 			if p.Judge(facts(book, m)) == Passes {
 				t.Errorf("allow %q, block %q: %s passes", tc.allow, tc.block, m)
 			}

@@ -42,7 +42,7 @@ func (s *shares) add(e *entry, path [levels + 1]uint64) {
 	}
 	s.clock++
 	e.in = s
-	e.share = share{groupName: groupName{parent: parent}, entry: e}
+	e.share = share{parent: parent, entry: e}
 	heap.Push(&parent.parts, &e.share)
 	for at := &e.share; at != &s.root; at = at.parent {
 		at.bytes += e.size

@@ -160,10 +160,11 @@ func GatewaySetup(v *fsm.View, account string) (out nodeapi.Setup) {
 		out.Providers = append(out.Providers, x)
 	}
 	for _, k := range s.Sinks(account) {
-		out.Sinks = append(out.Sinks, nodeapi.SealedSink{Sealed: k.Sealed, Sink: client.Sink{
-			ID: k.ID, Type: k.Type, Encoding: k.Encoding(), URL: k.URL,
+		out.Sinks = append(out.Sinks, nodeapi.SealedSink{
+			Sealed: k.Sealed,
+			ID:     k.ID, Type: k.Type, Encoding: k.Encoding(), URL: k.URL,
 			Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
-		}})
+		})
 	}
 	addServices(&out, s, account)
 	if k := vault.Of(v); k != nil {

@@ -303,8 +303,8 @@ func fillAll(v reflect.Value) {
 	case kind == reflect.Array:
 		fillAll(v.Index(0))
 	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			fillAll(v.Field(i))
+		for _, field := range v.Fields() {
+			fillAll(field)
 		}
 	}
 }

@@ -112,8 +112,7 @@ func malformedJSON(body []byte) error {
 		return fmt.Errorf("%w: it is not valid UTF-8", errMalformed)
 	}
 	var raw json.RawMessage
-	var syntax *json.SyntaxError
-	if errors.As(json.Unmarshal(body, &raw), &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(body, &raw)); ok {
 		return fmt.Errorf("%w: it is not valid JSON at byte %d", errMalformed, syntax.Offset)
 	}
 	return fmt.Errorf("%w: a \\u escape in a string is only half of a surrogate pair", errMalformed)

@@ -120,8 +120,8 @@ func fillOut(v reflect.Value) {
 			fillOut(v.Index(i))
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			fillOut(v.Field(i))
+		for _, field := range v.Fields() {
+			fillOut(field)
 		}
 	}
 }

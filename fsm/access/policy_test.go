@@ -226,7 +226,7 @@ func TestRandomCommandsKeepMemoryAndStoreAlike(t *testing.T) {
 			case 4:
 				c = BindPolicy{Account: "acme", ID: id, Keys: some("key_1", "key_2", "key_3"), Entities: some("acme", "team", "alice"), Seed: Seed{byte(n), 2}}
 			case 5:
-				c = ChangeKey{Account: "acme", ID: key, Disabled: ptr(rng.IntN(2) == 0)}
+				c = ChangeKey{Account: "acme", ID: key, Disabled: new(rng.IntN(2) == 0)}
 			default:
 				p := policy(id, monthly(pick(capabilities...), int64(n)))
 				p.Policy.Default, p.Policy.Observe, p.Seed = rng.IntN(3) == 0, rng.IntN(4) == 0, Seed{byte(n), 3}

@@ -8,9 +8,9 @@ import (
 
 func TestARenewalIsShownInItsGrantsZoneAndAnExpiryInTheAccounts(t *testing.T) {
 	c := Credits{Timezone: "Europe/Berlin", Grants: []CreditGrant{
-		{Until: 1, CreditTerms: CreditTerms{Renews: &period.Cadence{Timezone: "Asia/Kolkata"}}},
+		{Until: 1, Renews: &period.Cadence{Timezone: "Asia/Kolkata"}},
 		{Until: 2},
-		{Until: 3, CreditTerms: CreditTerms{Renews: &period.Cadence{}}},
+		{Until: 3, Renews: &period.Cadence{}},
 	}}
 	for at, want := range map[int64]string{1: "Asia/Kolkata", 2: "Europe/Berlin", 3: ""} {
 		if got := c.ZoneAt(at); got != want {

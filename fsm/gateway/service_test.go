@@ -13,7 +13,7 @@ import (
 func TestAnMCPServerKeepsItsSecretsAndSessionsOnlyAtItsURL(t *testing.T) {
 	r := newRig(t)
 	put := func(url, sealed, sessionKey string) *fsm.Error {
-		m := &MCPServer{Service: Service{Account: "acme", ID: "exa", URL: url}, Prices: []ToolPrice{{"search", 5}}, SessionKey: []byte(sessionKey)}
+		m := &MCPServer{Account: "acme", ID: "exa", URL: url, Prices: []ToolPrice{{"search", 5}}, SessionKey: []byte(sessionKey)}
 		if sealed != "" {
 			m.Sealed = []byte(sealed)
 		}
@@ -55,7 +55,7 @@ func TestAPolicyNamesOnlyGuardrailsThatExist(t *testing.T) {
 		refusal string
 	}{
 		{naming("pii"), `There is no guardrail with the ID "pii"`},
-		{Body(Command{PutGuardrail: &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http"}}), ""},
+		{Body(Command{PutGuardrail: &Guardrail{Account: "acme", ID: "pii", URL: "https://h", Type: "http"}}), ""},
 		{naming("pii", "pii"), "is in the list twice"},
 		{naming("pii"), ""},
 		{remove, `The guardrail "pii" cannot be deleted, because the policy "p" uses it`},
@@ -92,7 +92,7 @@ func TestWrongServicesAreRefusedByField(t *testing.T) {
 
 func TestAGuardrailsProvidersAreCheckedAndNeedVersion6(t *testing.T) {
 	for want, providers := range map[string][]string{"providers[1]": {"vendor", ""}, "at most 100": make([]string, MaxProviders+1)} {
-		g := &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http", Providers: providers}
+		g := &Guardrail{Account: "acme", ID: "pii", URL: "https://h", Type: "http", Providers: providers}
 		var f fsm.Faults
 		g.Check(&f)
 		if err := f.Err(); err == nil || !strings.Contains(err.Error(), want) {

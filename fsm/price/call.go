@@ -102,7 +102,7 @@ func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
 		return Cost{}, nil
 	}
 	m = b.dated(m, c.At)
-	t := tally{Cost: Cost{Model: m.Name, Layer: m.layer, Name: name, Complete: q.odd == 0}, factor: c.Factor}
+	t := tally{Model: m.Name, Layer: m.layer, Name: name, Complete: q.odd == 0, factor: c.Factor}
 	t.Free = m.free()
 	if borrows {
 		t.StandIn = true

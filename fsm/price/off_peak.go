@@ -207,11 +207,12 @@ func (o *OffPeak) compactWord() string {
 	for _, s := range o.Spans {
 		spans = append(spans, fmt.Sprintf("%d-%d", s.From, s.To))
 	}
-	word := offPeakWord + strings.Join(spans, ",")
+	var word strings.Builder
+	word.WriteString(offPeakWord + strings.Join(spans, ","))
 	for _, p := range o.Prices {
-		word += ";" + p.compactWord()
+		word.WriteString(";" + p.compactWord())
 	}
-	return word
+	return word.String()
 }
 
 // parseOffPeakWord reads what follows offPeakWord, or returns nil.

@@ -181,14 +181,15 @@ func appendSchedule(b []byte, schedule []Change) []byte {
 const changeWord = "from:"
 
 func (c Change) compactWord() string {
-	word := changeWord + c.timestamp()
+	var word strings.Builder
+	word.WriteString(changeWord + c.timestamp())
 	for _, p := range c.Prices {
-		word += ";" + p.compactWord()
+		word.WriteString(";" + p.compactWord())
 	}
 	for _, field := range c.Removed {
-		word += ";-" + before(Price{Field: field}.compactWord(), '=')
+		word.WriteString(";-" + before(Price{Field: field}.compactWord(), '='))
 	}
-	return word
+	return word.String()
 }
 
 // parseChangeWord reads what follows changeWord.

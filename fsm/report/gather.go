@@ -123,7 +123,7 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 			return err
 		}
 		p.translate(names)
-		readers[i] = &storedReader{page: page{plan: p, m: r.m}, want: &wants[i], names: names, arrivals: arrivals}
+		readers[i] = &storedReader{plan: p, m: r.m, want: &wants[i], names: names, arrivals: arrivals}
 		needsBreakdowns = needsBreakdowns || p.place != ""
 	}
 	err := r.readLedger(ctx, account, func(l *fsm.Ledger) error {

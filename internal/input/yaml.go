@@ -223,8 +223,7 @@ func (t *typer) fieldsOf(s reflect.Type) map[string]reflect.Type {
 		return all
 	}
 	all := map[string]reflect.Type{}
-	for i := range s.NumField() {
-		f := s.Field(i)
+	for f := range s.Fields() {
 		switch name, options, _ := strings.Cut(f.Tag.Get(t.tag), ","); {
 		case f.Type.Kind() == reflect.Struct && (options == "inline" || t.tag == "json" && f.Anonymous):
 			maps.Copy(all, t.fieldsOf(f.Type))

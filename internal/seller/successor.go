@@ -44,7 +44,7 @@ func PredecessorEntries(names []string, entries iter.Seq[string]) (found []strin
 		prefix := n.namespace + n.family()
 		for entry := range entries {
 			if len(entry) >= len(prefix) && strings.EqualFold(entry[:len(prefix)], prefix) { // parsing is slow
-				family = append(family, &model{Model: Model{Name: entry}, name: parse(entry)})
+				family = append(family, &model{Name: entry, name: parse(entry)})
 			}
 		}
 		if m := latestBefore(family, &n); m != nil {

@@ -43,7 +43,7 @@ func NewWalk(t *testing.T) *Walk {
 	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: api.TokenDigest("zebra")}})
 	w.Event("zebra-event", "quagga", "zebra-user", "zebra", "eng", "acme")
 	at := time.Now().UnixMilli()
-	p.Refusals = []enforcer.NodeRefusal{{Node: 1, Refusal: enforcer.Refusal{At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}}
+	p.Refusals = []enforcer.NodeRefusal{{Node: 1, At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}
 	return w
 }
 

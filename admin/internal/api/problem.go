@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"strconv"
 	"time"
@@ -132,9 +133,7 @@ func (p *Problem) headers() http.Header {
 
 // Write sends p as the answer. Nothing may have been sent before.
 func (p *Problem) Write(w http.ResponseWriter) {
-	for k, v := range p.headers() {
-		w.Header()[k] = v
-	}
+	maps.Copy(w.Header(), p.headers())
 	w.Header().Set("Content-Type", ProblemContentType)
 	w.WriteHeader(p.Status)
 	_ = writeJSON(w, p.Problem) // fails only if the caller has gone
@@ -143,13 +142,14 @@ func (p *Problem) Write(w http.ResponseWriter) {
 // NewProblem returns a problem with a status, one of the codes, and a detail for the caller.
 func NewProblem(status int, code, format string, args ...any) *Problem {
 	text := message.New(format, args...)
-	return &Problem{text: text, Problem: client.Problem{
+	return &Problem{
+		text:   text,
 		Type:   problemType,
 		Title:  http.StatusText(status),
 		Status: status,
 		Code:   code,
 		Detail: Shown(text.Error()),
-	}}
+	}
 }
 
 // Text returns the problem's detail as an argument for another message.

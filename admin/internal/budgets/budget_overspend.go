@@ -28,7 +28,7 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 		return nil, api.NotFound("There is no budget with the ID %q.", in.ID)
 	}
 	row := &rows[0]
-	sum := overspendSum{Overspend: client.Overspend{Capability: x.Capability, PeriodStart: time.UnixMilli(row.start).UTC(), Causes: []client.OverspendCause{}}}
+	sum := overspendSum{Capability: x.Capability, PeriodStart: time.UnixMilli(row.start).UTC(), Causes: []client.OverspendCause{}}
 	known, err := knownUsage(ctx, rows)
 	if err != nil {
 		return nil, err

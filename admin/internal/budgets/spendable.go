@@ -92,8 +92,8 @@ func (r *limitReader) gatesOf(ctx context.Context, v *fsm.View, budgets []api.He
 			continue
 		}
 		g := gate{
-			LimitingBudget: client.LimitingBudget{Entity: held.Entity, Name: held.HolderName(), Capability: held.Capability},
-			isConcealed:    !v.Within(r.account, held.Entity, top) || who.Screen().HidesBudget(held.Assignment),
+			Entity: held.Entity, Name: held.HolderName(), Capability: held.Capability,
+			isConcealed: !v.Within(r.account, held.Entity, top) || who.Screen().HidesBudget(held.Assignment),
 		}
 		if mayRead(ctx, v, r.account, "assignment:read", held.Entity) {
 			g.Assignment, g.Subject = held.ID, held.Subject

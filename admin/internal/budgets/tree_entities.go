@@ -64,7 +64,7 @@ type rowChoice struct {
 }
 
 func (q *treeQuery) newChoice(capability string) rowChoice {
-	return rowChoice{standing: standing{isInLedger: true}, capability: capability, isScoped: q.scope == scopeScoped}
+	return rowChoice{isInLedger: true, capability: capability, isScoped: q.scope == scopeScoped}
 }
 
 // consider reports whether a budget is the row's so far. One for some models says nothing of the entity's other calls.

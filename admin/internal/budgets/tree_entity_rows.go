@@ -135,10 +135,12 @@ func budgetsOf(rows []builtRow) []budgetRow {
 // buildEntityRow returns the row at a position, but for what the ledger has to say.
 func (p *treePage) buildEntityRow(v *fsm.View, e *fsm.Entity, at treePosition) builtRow {
 	capability := at.Assignment
-	row := builtRow{at: at}
-	row.Entity = *e
-	row.Assignment = fsm.Assignment{Entity: e.ID, Capability: capability}
-	row.End = fsm.Forever
+	row := builtRow{
+		at:         at,
+		Entity:     *e,
+		Assignment: fsm.Assignment{Entity: e.ID, Capability: capability},
+		End:        fsm.Forever,
+	}
 	row.Budget.Unlimited = true
 	choice := p.query.newChoice(capability)
 	for r := range v.UpcomingRows(e, p.now) {

@@ -208,13 +208,14 @@ func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node
 		out.Requested[q.Capability] = q.Amount
 	}
 	if d := x.DeniedBy; d != nil {
-		out.DeniedBy = &client.RefusedBudget{Assignment: d.Assignment.ConfiguredID(), Denial: client.Denial{
-			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: api.OrNone(d.Assignment.Scope),
+		out.DeniedBy = &client.RefusedBudget{
+			Assignment: d.Assignment.ConfiguredID(),
+			Entity:     d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: api.OrNone(d.Assignment.Scope),
 			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default, Unallocated: d.Assignment.RestOf != 0,
 			Cadence: wire.Cadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
 			HasBookings: d.HasBookings,
 			ResetsAt:    endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
-		}}
+		}
 	}
 	out.Message = refusalMessage(v, &x.Refusal, out.DeniedBy)
 	return out

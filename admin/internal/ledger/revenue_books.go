@@ -159,7 +159,7 @@ func (b *revenueBooks) holderOf(s *fsm.CreditStatement) *creditHolder {
 		}
 	}
 	if b.customers[key] == nil {
-		b.customers[key] = &creditHolder{Customer: revenue.Customer{ID: key.Entity + key.Subject}, above: above}
+		b.customers[key] = &creditHolder{ID: key.Entity + key.Subject, above: above}
 	}
 	return b.customers[key]
 }

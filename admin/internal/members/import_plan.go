@@ -104,7 +104,7 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 	if err == nil && row.Team != "" {
 		team, err = p.teams.find(v, row.Team)
 	}
-	c := &memberChange{ImportedMember: client.ImportedMember{Line: row.line, Email: row.Email, Name: row.Name, Action: actionUnchanged}}
+	c := &memberChange{Line: row.line, Email: row.Email, Name: row.Name, Action: actionUnchanged}
 	switch {
 	case err != nil:
 	case m == nil:
@@ -134,9 +134,9 @@ func (p *importPlan) skipFormerAddress(row sheetRow) {
 	}
 	p.listed[row.Email] = row
 	p.former = append(p.former, row.Email)
-	p.changes = append(p.changes, &memberChange{ImportedMember: client.ImportedMember{
+	p.changes = append(p.changes, &memberChange{
 		Line: row.line, Email: row.Email, Name: row.Name, Action: actionUnchanged, Note: "skipped: a member's former address",
-	}})
+	})
 }
 
 // notes returns the warnings about the whole sheet.
@@ -341,7 +341,7 @@ func (p *importPlan) noteMissing(ctx context.Context, v *fsm.View, m *people.Mem
 	if !isSeen {
 		return
 	}
-	c := &memberChange{member: m.ID, ImportedMember: client.ImportedMember{Email: seen.Email, Name: seen.Name, Action: actionMissing}}
+	c := &memberChange{member: m.ID, Email: seen.Email, Name: seen.Name, Action: actionMissing}
 	if team := v.Entity(p.account, seen.Team); team != nil {
 		c.Team = nameOf(team)
 	}

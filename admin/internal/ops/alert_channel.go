@@ -282,7 +282,7 @@ func (h *Handlers) rotateChannel(ctx context.Context, in *rotateChannelInput) (*
 			return nil, err
 		}
 	}
-	rotate := notice.Rotate{Name: notice.Name{Account: in.Account, ID: in.ID}, Sealed: made[0].Sealed, OverlapMS: in.Body.OverlapMS}
+	rotate := notice.Rotate{Account: in.Account, ID: in.ID, Sealed: made[0].Sealed, OverlapMS: in.Body.OverlapMS}
 	if err := h.Propose(ctx, notice.Body(notice.Command{Rotate: &rotate})); err != nil {
 		return nil, err
 	}
@@ -297,7 +297,7 @@ func (h *Handlers) testChannel(ctx context.Context, in *api.ObjectInput) (*api.R
 		return nil, err
 	}
 	id := ulid.Make()
-	if err := h.Propose(ctx, notice.Body(notice.Command{Test: &notice.Test{Name: notice.Name{Account: in.Account, ID: in.ID}, Delivery: id}})); err != nil {
+	if err := h.Propose(ctx, notice.Body(notice.Command{Test: &notice.Test{Account: in.Account, ID: in.ID, Delivery: id}})); err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(testPatience); ; {

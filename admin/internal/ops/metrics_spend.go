@@ -68,7 +68,7 @@ func SpendMetrics(m *fsm.Machine, log *slog.Logger) prometheus.Collector {
 		}
 		return s
 	}
-	return &spendCollector{paced: paced[spend]{read: read, rest: spendRest}}
+	return &spendCollector{read: read, rest: spendRest}
 }
 
 type spendCollector struct{ paced[spend] }

@@ -151,7 +151,7 @@ func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 				if !seen || search != "" && fold.RankOf(search, x.Email, x.Name) == fold.None {
 					continue
 				}
-				r := spendRow{MemberSpend: client.MemberSpend{Member: x}, stored: m, name: strings.ToLower(cmp.Or(x.Name, x.Email))}
+				r := spendRow{Member: x, stored: m, name: strings.ToLower(cmp.Or(x.Name, x.Email))}
 				readsOwn := who.Is(id) && mayReadHome(&who) == nil
 				if readsOwn || sight.MemberSpend(m) {
 					s := sums[strings.ToLower(cmp.Or(x.LedgerEmail, x.Email))]

@@ -153,8 +153,8 @@ func (w *week) read(ctx context.Context, now int64) (out client.WeeklySummary, e
 	for _, t := range report.Items[:min(len(report.Items), summaryTeams)] {
 		out.Other = saturate.Sub(out.Other, this.teams[t.ID])
 		out.Teams = append(out.Teams, client.TeamWeek{
-			SpendChange: client.SpendChange{ID: t.ID, Name: t.Name, Spent: this.teams[t.ID], Before: before.teams[t.ID]},
-			Month:       t.Spend.Month, Forecast: t.Spend.Forecast, Budget: t.Budget,
+			ID: t.ID, Name: t.Name, Spent: this.teams[t.ID], Before: before.teams[t.ID],
+			Month: t.Spend.Month, Forecast: t.Spend.Forecast, Budget: t.Budget,
 		})
 	}
 	w.m.View(func(v *fsm.View) { out.Bills = ledger.BookedBills(v, account) })

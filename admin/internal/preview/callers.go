@@ -135,7 +135,7 @@ type finding struct {
 }
 
 func found(code, detail string) finding {
-	return finding{WriteWarning: client.WriteWarning{Code: code, Detail: detail}}
+	return finding{Code: code, Detail: detail}
 }
 
 func (f finding) expectedIf(condition bool) finding {

@@ -167,8 +167,8 @@ func (h *Handlers) putMCPServer(ctx context.Context, account, id string, x *clie
 // checkMCPServer returns the stored form of a valid server, without its secrets.
 func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer, error) {
 	m := &stored.MCPServer{
-		Service: stored.Service{Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS},
-		Prices:  stored.ToolPrices(x.Prices), FreeErrors: x.FreeErrors, SessionKey: []byte(rand.Text()),
+		Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS,
+		Prices: stored.ToolPrices(x.Prices), FreeErrors: x.FreeErrors, SessionKey: []byte(rand.Text()),
 	}
 	var f fsm.Faults
 	m.Check(&f)
@@ -200,8 +200,8 @@ func (h *Handlers) putGuardrail(ctx context.Context, account, id string, x *clie
 // checkGuardrail returns the stored form of a valid guardrail, without its secrets.
 func checkGuardrail(account, id string, x *client.Guardrail) (*stored.Guardrail, error) {
 	g := &stored.Guardrail{
-		Service: stored.Service{Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS},
-		Type:    x.Type, Scan: x.Scan, Mode: x.Mode, FailOpen: x.FailOpen, Region: x.Region, GuardrailID: x.GuardrailID, GuardrailVersion: x.GuardrailVersion,
+		Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS,
+		Type: x.Type, Scan: x.Scan, Mode: x.Mode, FailOpen: x.FailOpen, Region: x.Region, GuardrailID: x.GuardrailID, GuardrailVersion: x.GuardrailVersion,
 		Providers: x.Providers,
 	}
 	if len(x.Params) > 0 {

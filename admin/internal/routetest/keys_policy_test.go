@@ -102,9 +102,9 @@ func TestRefusalsShowWhyAndWhere(t *testing.T) {
 	p := admintest.NewPlane(t)
 	p.Company()
 	p.Refusals = []enforcer.NodeRefusal{
-		{Node: 2, Refusal: enforcer.Refusal{At: 1795341600000, Code: enforcer.CodeModelBlocked, Key: "key_1", Entities: []string{"alice"}, Model: "m",
-			Requested: []fsm.Quantity{{Capability: "tokens", Amount: 7}}, Policy: "strict", BoundTo: "team-a", Detail: "because"}},
-		{Node: 1, Refusal: enforcer.Refusal{Code: enforcer.CodeBudgetExhausted, DeniedBy: &enforcer.Denied{Assignment: p.Assignment("team-a", "tokens"), EntityType: "team", Limit: 5, Used: 4, Requested: 2, ResetsAt: fsm.Forever}}},
+		{Node: 2, At: 1795341600000, Code: enforcer.CodeModelBlocked, Key: "key_1", Entities: []string{"alice"}, Model: "m",
+			Requested: []fsm.Quantity{{Capability: "tokens", Amount: 7}}, Policy: "strict", BoundTo: "team-a", Detail: "because"},
+		{Node: 1, Code: enforcer.CodeBudgetExhausted, DeniedBy: &enforcer.Denied{Assignment: p.Assignment("team-a", "tokens"), EntityType: "team", Limit: 5, Used: 4, Requested: 2, ResetsAt: fsm.Forever}},
 	}
 	r := p.Must("GET", "/v1/accounts/acme/refusals", "")
 	first := r.JSON["items"].([]any)[0].(map[string]any)

@@ -21,7 +21,7 @@ func TestPagesOfRefusalsHaveEachOnce(t *testing.T) {
 	var want []string
 	for i, at := range []int64{9000, 9000, 9000, 9000, 9000, 8999, 7000, 7000, 5000} {
 		want = append(want, strconv.Itoa(i))
-		p.Refusals = append(p.Refusals, enforcer.NodeRefusal{Refusal: enforcer.Refusal{At: at, Request: want[i]}})
+		p.Refusals = append(p.Refusals, enforcer.NodeRefusal{At: at, Request: want[i]})
 	}
 	for limit := 1; limit <= len(want); limit++ {
 		if got := everyPage(p, p.Root, fmt.Sprint("/v1/accounts/acme/refusals?limit=", limit), "request_id"); !slices.Equal(got, want) {
@@ -50,7 +50,7 @@ func TestANameThatACallDoesNotChargeShowsNobodyItsRefusal(t *testing.T) {
 func TestAnErasureCountsRefusals(t *testing.T) {
 	t.Parallel()
 	w := admintest.NewWalk(t)
-	w.Refusals = append(w.Refusals, enforcer.NodeRefusal{Refusal: enforcer.Refusal{Subjects: fsm.Subjects("end_user:ghost\n")}})
+	w.Refusals = append(w.Refusals, enforcer.NodeRefusal{Subjects: fsm.Subjects("end_user:ghost\n")})
 	r := w.Must("POST", "/v1/accounts/acme/erasures", `{"subject":"end_user:ghost","dry_run":true}`)
 	if got := admintest.Decoded[client.Erasure](t, r.Body).Removed; got["refusals"] != 1 {
 		t.Errorf("it would remove %v", got)

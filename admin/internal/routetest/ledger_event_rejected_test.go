@@ -24,13 +24,13 @@ func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
 		switch account {
 		case "acme":
 			return []enforcer.NodeRejected{
-				{Node: 1, RejectedReply: enforcer.RejectedReply{Since: at(0), Codes: map[string]int64{"invalid_time": 40, "id_conflict": 1}, Events: []enforcer.Rejected{
+				{Node: 1, Since: at(0), Codes: map[string]int64{"invalid_time": 40, "id_conflict": 1}, Events: []enforcer.Rejected{
 					{At: at(9), Account: "acme", ID: "e2", Code: "id_conflict", Detail: "id e2 was used before with another body", Token: "tok_1"},
 					{At: at(3), Account: "acme", ID: "e1", Code: "invalid_time", Detail: "at must be a time", Token: "tok_1"},
-				}}},
-				{Node: 2, RejectedReply: enforcer.RejectedReply{Since: at(1), Codes: map[string]int64{"invalid_time": 1}, Events: []enforcer.Rejected{
+				}},
+				{Node: 2, Since: at(1), Codes: map[string]int64{"invalid_time": 1}, Events: []enforcer.Rejected{
 					{At: at(5), ID: "e3", Code: "invalid_time", Detail: "at must be a time", Token: "tok_2"},
-				}}},
+				}},
 			}
 		case "":
 			return []enforcer.NodeRejected{{Node: 1, Silent: true}}

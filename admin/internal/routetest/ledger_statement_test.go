@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -103,9 +104,7 @@ func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
 func cloneJSON(t *testing.T, m map[string]any) map[string]any {
 	t.Helper()
 	out := map[string]any{}
-	for k, v := range m {
-		out[k] = v
-	}
+	maps.Copy(out, m)
 	return out
 }
 

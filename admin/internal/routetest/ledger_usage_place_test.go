@@ -156,7 +156,7 @@ func (x *changingTree) charged(lines []client.LedgerLine, root, letters string, 
 		}
 		var group []string
 		within := root
-		for _, letter := range strings.Fields(letters) {
+		for letter := range strings.FieldsSeq(letters) {
 			i := slices.IndexFunc(l.Chain, func(id string) bool {
 				return strings.HasPrefix(id, letter) && slices.Contains(x.above[l.EventID][id], within)
 			})

@@ -66,9 +66,9 @@ func kinds() []*kind {
 		arrange: (*specBuilder).usedCapabilities,
 	}, {
 		key: "accounts", noun: "account", route: "accounts", previewed: true,
-		source: source{declare: change.Of[client.Account]},
-		check:  checkBy((*fileCheck).accountEntry),
-		putAll: (*fileWriter).accounts,
+		declare: change.Of[client.Account],
+		check:   checkBy((*fileCheck).accountEntry),
+		putAll:  (*fileWriter).accounts,
 	}, {
 		key: "entities", noun: "entity", route: "entities", previewed: true, record: "entities",
 		source:  listOf((*Conn).Entities),
@@ -104,7 +104,7 @@ func kinds() []*kind {
 		omits:  omitIf(func(s *client.InvoiceSettings) bool { return s.UpdatedAt == nil }),
 	}, {
 		key: "buyers", noun: "buyer of", route: "buyers", previewed: true, countAs: "invoice_settings",
-		source:  source{declare: change.Of[client.Party]},
+		declare: change.Of[client.Party],
 		putAll:  (*fileWriter).buyers,
 		arrange: (*specBuilder).buyers,
 	}, {
@@ -124,10 +124,10 @@ func kinds() []*kind {
 		remove: (*Conn).DeletePolicy,
 	}, {
 		key: "bindings", noun: "bindings of policy", route: "bindings", previewed: true, // a file has them in its policies
-		source: source{declare: change.Of[client.Bindings]},
-		others: (*survey).bindings,
-		place:  "entities",
-		remove: (*Conn).unbind,
+		declare: change.Of[client.Bindings],
+		others:  (*survey).bindings,
+		place:   "entities",
+		remove:  (*Conn).unbind,
 	}, {
 		key: "keys", noun: "key", route: "keys", previewed: true, record: "keys",
 		source:  listByEntity((*Conn).Keys),

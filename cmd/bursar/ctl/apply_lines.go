@@ -282,8 +282,7 @@ func (w *lineWrite) explain(err error) error {
 	if first == last {
 		where = fmt.Sprintf("line %d", first)
 	}
-	var p *client.Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*client.Problem](err); ok {
 		for _, f := range p.Errors {
 			if m := itemField.FindStringSubmatch(f.Field); m != nil {
 				if i, _ := strconv.Atoi(m[1]); i < len(w.lines) {

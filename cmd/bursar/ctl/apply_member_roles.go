@@ -197,7 +197,7 @@ func hasPassed(t *time.Time) bool { return t != nil && t.Before(time.Now()) }
 
 // member exports the roles that were given by hand. An invitation would undo a suspension, so those members are left out.
 func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
-	entry := memberEntry{MemberRow: client.MemberRow{Email: m.Email, Name: m.Name}, EndsAt: m.EndsAt}
+	entry := memberEntry{Email: m.Email, Name: m.Name, EndsAt: m.EndsAt}
 	for _, r := range m.Roles {
 		if r.Source == "" {
 			entry.Roles = append(entry.Roles, roleEntry{r.Role, r.Entity, r.EndsAt})

@@ -93,15 +93,16 @@ func (a *applied) counts() string {
 
 // String has the secrets of what was made.
 func (a *applied) String() string {
-	text := a.counts()
+	var text strings.Builder
+	text.WriteString(a.counts())
 	for _, i := range a.Invitations {
-		text += fmt.Sprintf("\nInvitation of %s to %s: %s", i.Email, i.Account, i.Link)
+		fmt.Fprintf(&text, "\nInvitation of %s to %s: %s", i.Email, i.Account, i.Link)
 	}
 	for _, k := range a.Secrets {
-		text += fmt.Sprintf("\nNew key %s of %s in %s: %s", k.Name, k.Entity, k.Account, k.Secret)
+		fmt.Fprintf(&text, "\nNew key %s of %s in %s: %s", k.Name, k.Entity, k.Account, k.Secret)
 	}
 	for _, x := range a.OtherSecrets {
-		text += fmt.Sprintf("\nNew %s in %s: %s", x.Name, x.Account, x.Secret)
+		fmt.Fprintf(&text, "\nNew %s in %s: %s", x.Name, x.Account, x.Secret)
 	}
-	return text
+	return text.String()
 }

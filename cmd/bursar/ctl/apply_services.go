@@ -55,8 +55,8 @@ func (c *fileCheck) mcpServer(_ context.Context, where string, m *client.MCPServ
 
 func (c *fileCheck) guardrail(_ context.Context, where string, g *client.Guardrail) {
 	form := fsmgateway.Guardrail{
-		Service: fsmgateway.Service{URL: g.URL, TimeoutMS: g.TimeoutMS},
-		Type:    g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region,
+		URL: g.URL, TimeoutMS: g.TimeoutMS,
+		Type: g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region,
 		GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion, Providers: g.Providers,
 	}
 	c.fields(where, func(f *fsm.Faults) { form.Check(f) })

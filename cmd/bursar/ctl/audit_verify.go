@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -172,11 +173,12 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 	case c.Output == OutputJSON:
 		return WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
 	}
-	text := fmt.Sprintf("The audit trail of %s is intact: %s.", visible(*last.Account), Count(*last.AccountSeq, "entry"))
+	var text strings.Builder
+	fmt.Fprintf(&text, "The audit trail of %s is intact: %s.", visible(*last.Account), Count(*last.AccountSeq, "entry"))
 	for _, p := range checkpoints {
-		text += fmt.Sprintf(" The first %d entries match the checkpoint taken at %s.", p.Seq, p.At.Format(time.RFC3339))
+		fmt.Fprintf(&text, " The first %d entries match the checkpoint taken at %s.", p.Seq, p.At.Format(time.RFC3339))
 	}
-	_, err = fmt.Fprintln(out, text)
+	_, err = fmt.Fprintln(out, text.String())
 	return err
 }
 

@@ -45,8 +45,8 @@ func TestAFileMayNotHaveAnUnsafeTrust(t *testing.T) {
 		{"new", "repository_owner_id", "123", false},
 	} {
 		check := &fileCheck{Conn: s}
-		check.part = sectionOf(&accountEntry{Account: client.Account{ID: "acme"}})
-		check.trust(t.Context(), "trust", &trustEntry{Trust: client.Trust{ID: c.id, Issuer: gitHubIssuer, Audience: "a", Key: "key_1", Claims: map[string]string{c.claim: c.pattern}}})
+		check.part = sectionOf(&accountEntry{ID: "acme"})
+		check.trust(t.Context(), "trust", &trustEntry{ID: c.id, Issuer: gitHubIssuer, Audience: "a", Key: "key_1", Claims: map[string]string{c.claim: c.pattern}})
 		if got := fmt.Sprint(check.problems); strings.Contains(got, "whose tokens to accept") != c.refused {
 			t.Errorf("%+v: %s", c, got)
 		}

@@ -112,11 +112,12 @@ func ratesText(from *client.FromCost) string {
 	if from == nil {
 		return ""
 	}
-	text := from.Rate
+	var text strings.Builder
+	text.WriteString(from.Rate)
 	for _, x := range from.Exceptions {
-		text += " " + strings.Join(x.Models, ",") + "=" + x.Rate
+		text.WriteString(" " + strings.Join(x.Models, ",") + "=" + x.Rate)
 	}
-	return text
+	return text.String()
 }
 
 // parseFeatureRates reads the values of --feature-rate. It returns nil for none.

@@ -308,11 +308,12 @@ func refuse(r *http.Request, detail string) *http.Response {
 
 // accountPath returns the path of something in an account.
 func accountPath(account string, parts ...string) string {
-	path := "/v1/accounts/" + url.PathEscape(account)
+	var path strings.Builder
+	path.WriteString("/v1/accounts/" + url.PathEscape(account))
 	for _, part := range parts {
-		path += "/" + url.PathEscape(part)
+		path.WriteString("/" + url.PathEscape(part))
 	}
-	return path
+	return path.String()
 }
 
 // warnOf previews a write, and prints what its author may not expect. A command that goes on to write ignores the error.

@@ -9,12 +9,12 @@ import (
 
 func TestARowOfTheTreeHasItsNotes(t *testing.T) {
 	at := time.Date(2027, 4, 14, 9, 0, 0, 0, time.UTC)
-	late := &balanceRow{Balance: client.Balance{CountsFrom: &at}}
+	late := &balanceRow{CountsFrom: &at}
 	for want, row := range map[string]treeRow{
 		"": {},
 		"moved here 2027-04-14T09:00:00Z, so its usage may include calls from before the move": {movedAt: &at},
 		"the limit counts only usage since 2027-04-14T09:00:00Z":                               {balance: late},
-		"earlier usage is still being counted":                                                 {balance: &balanceRow{Balance: client.Balance{Counting: true}}},
+		"earlier usage is still being counted":                                                 {balance: &balanceRow{Counting: true}},
 	} {
 		if got := describeNotes(row); got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -147,13 +147,14 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 			return s.ExportLedger(ctx, c.Account, f, client.NDJSON, s.Out)
 		}
 		row := func(l client.LedgerLine) ledgerRow {
-			usage := usageText(ctx, s, l.Usage)
+			var usage strings.Builder
+			usage.WriteString(usageText(ctx, s, l.Usage))
 			for _, p := range l.Parts {
 				if c.Parts && len(p.Usage) > 0 {
-					usage += " [" + p.Model + ": " + usageText(ctx, s, p.Usage) + "]"
+					usage.WriteString(" [" + p.Model + ": " + usageText(ctx, s, p.Usage) + "]")
 				}
 			}
-			return ledgerRow{LedgerLine: l, usage: usage}
+			return ledgerRow{LedgerLine: l, usage: usage.String()}
 		}
 		return tableOf(s, ledgerColumns, row).upTo(s.Ledger(ctx, c.Account, f), c.Limit)
 	})

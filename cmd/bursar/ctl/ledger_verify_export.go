@@ -70,8 +70,8 @@ func (c *exportCheck) fault(kind string, seq uint64, event, where, expected, fou
 // CheckExport reads an export to its end. step is called after each line with the bytes read.
 func CheckExport(ctx context.Context, name string, r io.Reader, step func(bytes int)) (*exportVerification, error) {
 	c := &exportCheck{
-		exportVerification: exportVerification{File: name, Totals: map[string]*big.Int{}, Faults: []client.LedgerFault{}},
-		seed:               maphash.MakeSeed(), ids: map[uint64]uint64{}, voided: map[uint64]bool{}, nodes: map[int]string{},
+		File: name, Totals: map[string]*big.Int{}, Faults: []client.LedgerFault{},
+		seed: maphash.MakeSeed(), ids: map[uint64]uint64{}, voided: map[uint64]bool{}, nodes: map[int]string{},
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxExportLine)

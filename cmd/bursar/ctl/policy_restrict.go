@@ -48,7 +48,7 @@ func (c *policyRestrictCmd) Run(ctx context.Context, k *kong.Context) error {
 			Body: change.Encode(client.Bindings{Keys: []string{}, Entities: []string{c.Account}}),
 		}
 		// Somebody who may not bind it to the account must not leave a policy behind.
-		if _, err := s.Preview(ctx, client.PreviewRequest{Write: client.Write{Method: bind.Method, Path: bind.Path, Body: bind.Body}, After: []client.Write{write}}); err != nil {
+		if _, err := s.Preview(ctx, client.PreviewRequest{Method: bind.Method, Path: bind.Path, Body: bind.Body, After: []client.Write{write}}); err != nil {
 			return err
 		}
 		for _, w := range []client.Write{write, bind} {

@@ -53,7 +53,7 @@ func TestForfeitedCreditsAreFoundUntilTheyAreReturned(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer admin.Close()
-	prepaid := &client.Balance{Assignment: "asg_1", Entity: "globex", Capability: "usd", Forfeited: 999_997_900_000, CreditBalance: client.CreditBalance{Overdraft: new(int64(0))}}
+	prepaid := &client.Balance{Assignment: "asg_1", Entity: "globex", Capability: "usd", Forfeited: 999_997_900_000, Overdraft: new(int64(0))}
 	plain := &client.Balance{Assignment: "asg_2", Entity: "web", Capability: "usd", Forfeited: 5}
 	pack, past, future := client.CreditGrant{ID: "pack", Used: 1e12}, time.Now().Add(-time.Hour), time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 	const nothing = "0 failures, 0 warnings"

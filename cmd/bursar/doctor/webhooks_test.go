@@ -51,7 +51,7 @@ func TestDebtAfterTheLastPeriodIsListed(t *testing.T) {
 		"/capabilities": `{"items":[{"id":"credits","decimals":2}]}`,
 	}), &Report{}
 	owing := func(id string) *client.Balance {
-		return &client.Balance{Entity: id, Capability: "credits", CreditBalance: client.CreditBalance{Overdraft: new(int64(30_025))}}
+		return &client.Balance{Entity: id, Capability: "credits", Overdraft: new(int64(30_025))}
 	}
 	checkFinalDebts(t.Context(), r.Check("credits", "acme"), admin, "acme", []*client.Balance{owing("left"), owing("unpaid")})
 	if got := fmt.Sprint(r.Findings); len(r.Findings) != 1 || !strings.Contains(got, "left still owes 300.25 credits") {

@@ -135,9 +135,10 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 	if !exact {
 		p.note(Changed, where, "%s resets every %s, which Bursar does not support. The budget is imported with the same limit and this period: %s.", field, duration, strings.Replace(onWire.Period(), "never", "lifetime", 1))
 	}
-	b = Budget{Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0), Assignment: client.Assignment{
+	b = Budget{
+		Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0),
 		Capability: fsm.CapUSD, Limit: new(nanos(*limit)), Cadence: onWire,
-	}}
+	}
 	if cadence.Every == period.EveryNever {
 		return b, true
 	}

@@ -151,8 +151,8 @@ func (p *planner) genericGuardrail(where string, params *setting) client.Guardra
 // checkGuardrail finds what the cluster would refuse, so that an import does not stop halfway.
 func (p *planner) checkGuardrail(where string, g *client.Guardrail) {
 	form := stored.Guardrail{
-		Service: stored.Service{URL: g.URL, TimeoutMS: g.TimeoutMS},
-		Type:    g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion,
+		URL: g.URL, TimeoutMS: g.TimeoutMS,
+		Type: g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion,
 	}
 	if len(g.Params) > 0 {
 		params, _ := json.Marshal(g.Params) // jsonValue has made them

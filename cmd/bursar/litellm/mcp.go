@@ -141,7 +141,7 @@ func (p *planner) checkMCPServer(where string, x *client.MCPServer) {
 	if slices.ContainsFunc(p.MCPServers, func(o client.MCPServer) bool { return o.ID == x.ID }) {
 		faults.Add("alias", "Another MCP server already has this name or alias.")
 	}
-	(&stored.MCPServer{Service: stored.Service{ID: x.ID, URL: x.URL, TimeoutMS: x.TimeoutMS}, Prices: stored.ToolPrices(x.Prices)}).Check(&faults)
+	(&stored.MCPServer{ID: x.ID, URL: x.URL, TimeoutMS: x.TimeoutMS, Prices: stored.ToolPrices(x.Prices)}).Check(&faults)
 	p.checkService(where, &faults, x.Headers)
 }
 

@@ -227,9 +227,10 @@ func (p *planner) key(digest string, r *row) {
 		p.note(Unlimited, r.where, "This key's end_user_budget_id is not imported, so its customers do not get that budget. To give a budget to the customers of all keys, use `bursar default set`.")
 	}
 	_, name := r.identity(kindKey)
-	k := Key{Where: r.where, KeyImport: client.KeyImport{
+	k := Key{
+		Where:   r.where,
 		Account: p.Account, SHA256: digest, EndsWith: r.end(), Name: displayName(name), Entity: p.Account, Disabled: r.Blocked,
-	}}
+	}
 	owners := p.owners(r)
 	for _, n := range owners {
 		k.Entity, k.Disabled = owners[0].id, k.Disabled || n.blocked

@@ -218,7 +218,7 @@ func TestAWSIsAskedAtTheAddressOfItsPartitionAndMode(t *testing.T) {
 }
 
 func TestAWSsLibraryTakesNothingFromTheProcess(t *testing.T) {
-	for _, name := range strings.Fields(`AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_PROFILE AWS_REGION AWS_ENDPOINT_URL AWS_ENDPOINT_URL_STS
+	for name := range strings.FieldsSeq(`AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_PROFILE AWS_REGION AWS_ENDPOINT_URL AWS_ENDPOINT_URL_STS
 		AWS_EC2_METADATA_SERVICE_ENDPOINT AWS_EXECUTION_ENV AWS_LAMBDA_FUNCTION_NAME _X_AMZN_TRACE_ID`) {
 		t.Setenv(name, "unasked")
 	}

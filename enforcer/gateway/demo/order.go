@@ -41,7 +41,7 @@ func (x *exchange) readOrder() (order, error) {
 	if all == nil {
 		return o, nil
 	}
-	for _, word := range strings.Fields(all[len(all)-1][1]) {
+	for word := range strings.FieldsSeq(all[len(all)-1][1]) {
 		if err := o.set(strings.Cut(word, "=")); err != nil {
 			return o, fmt.Errorf("%w: %s", errOrder, word)
 		}

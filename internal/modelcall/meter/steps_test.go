@@ -17,7 +17,7 @@ func endedEarly(random *rand.Rand, streams int, length int64, sameSpeed bool) (e
 	left, running := int64(streams)*(length+spare), make([]*stream, streams)
 	for i := range running {
 		left -= firstOutput
-		running[i] = &stream{Amount: Amount{output: firstOutput}, steps: growthStepsFrom(Usage{"tokens": left}), speed: 30}
+		running[i] = &stream{output: firstOutput, steps: growthStepsFrom(Usage{"tokens": left}), speed: 30}
 		if !sameSpeed {
 			running[i].speed = 20 + random.Int64N(11)
 		}

@@ -140,11 +140,11 @@ func EventLines(event []byte) iter.Seq[[]byte] {
 // EventField cuts a line of an event into a field's name and its value. A comment has no name. The value of a line
 // without a colon is nil.
 func EventField(line []byte) (name, value []byte) {
-	colon := bytes.IndexByte(line, ':')
-	if colon < 0 {
+	name, value, hasColon := bytes.Cut(line, []byte{':'})
+	if !hasColon {
 		return line, nil
 	}
-	return line[:colon], bytes.TrimPrefix(line[colon+1:], []byte(" "))
+	return name, bytes.TrimPrefix(value, []byte(" "))
 }
 
 // SplitEvent returns the name of an event, and the text of its data lines; nil: it has none. Nearly all events have

@@ -76,9 +76,9 @@ func (b *batch) complete(lines map[string][]ledgerLine) {
 			b.Settled.To = max(b.Settled.To, l.SettledAt.Sub(t.midnight)+decisionTime)
 		}
 	}
-	b.Holds = []oracle.Hold{{Span: oracle.Span{From: b.Admitted.From, To: t.faults.DoneBy(b.Settled.To)}, Total: most}}
+	b.Holds = []oracle.Hold{{From: b.Admitted.From, To: t.faults.DoneBy(b.Settled.To), Total: most}}
 	if t.faults.During(b.Admitted) {
-		b.Orphan = &oracle.Hold{Span: oracle.Span{From: b.Admitted.From, To: oracle.Never}, Total: most}
+		b.Orphan = &oracle.Hold{From: b.Admitted.From, To: oracle.Never, Total: most}
 	}
 	if len(b.Bills) == 0 {
 		t.refusedByGateway(b.Call, b.Admitted, most, b.response)

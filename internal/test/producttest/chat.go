@@ -282,14 +282,14 @@ func (c *chat) complete(lines []ledgerLine) {
 	}
 	if c.step.has("stream") && t.strands(c.response.Header().Get(client.HeaderEvent), oracle.Span{From: books.arrived, To: c.span.To}) { // another node may have reserved it anew, beside its first reservation
 		c.Admitted.To = c.span.To
-		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.span.To + time.Minute)}, Total: c.most()}
+		c.Orphan = &oracle.Hold{From: c.span.From, To: t.faults.DoneBy(c.span.To + time.Minute), Total: c.most()}
 	}
-	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.Admitted.From, To: c.Settled.To}, Total: c.most()}}
+	c.Holds = []oracle.Hold{{From: c.Admitted.From, To: c.Settled.To, Total: c.most()}}
 	if c.strict { // it had a smaller reservation before it waited
-		c.Holds = append([]oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.span.From + decisionTime}, Total: c.most()}}, c.Holds...)
+		c.Holds = append([]oracle.Hold{{From: c.span.From, To: c.span.From + decisionTime, Total: c.most()}}, c.Holds...)
 	}
 	if c.step.has("stream") && strings.Contains(c.refusal(), "udget") {
-		t.addRefusal(oracle.Refusal{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Call: c.Call, Wanted: c.most()})
+		t.addRefusal(oracle.Refusal{From: c.Admitted.From, To: c.span.To, Call: c.Call, Wanted: c.most()})
 	}
 	if !slices.ContainsFunc(t.chats, c.learnsFrom) {
 		c.Unforeseen = deployments[books.model]
@@ -305,7 +305,7 @@ func (c *chat) complete(lines []ledgerLine) {
 	case !c.step.has("stream"):
 		c.Grants = []oracle.Grant{{Span: c.Admitted, Total: c.granted()}}
 	case !t.faults.During(life): // otherwise it goes on for seconds without a growth
-		c.Grants = []oracle.Grant{{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Total: c.granted()}}
+		c.Grants = []oracle.Grant{{From: c.Admitted.From, To: c.span.To, Total: c.granted()}}
 	}
 }
 
@@ -317,7 +317,7 @@ func (c *chat) mayHaveLeftItsCheck(books order) bool {
 
 // orphan returns what a check may have reserved whose response was lost.
 func (c *chat) orphan() *oracle.Hold {
-	return &oracle.Hold{Span: oracle.Span{From: c.span.From, To: c.t.faults.DoneBy(c.Admitted.To + time.Minute)}, Total: c.most()}
+	return &oracle.Hold{From: c.span.From, To: c.t.faults.DoneBy(c.Admitted.To + time.Minute), Total: c.most()}
 }
 
 // settles sets the span in which the call's event, or its release, takes effect.
@@ -358,7 +358,7 @@ func (c *chat) notSent() {
 		c.Admitted.From = c.span.From
 	}
 	// A policy's full hold follows a smaller one, which is released if the full one is refused.
-	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.Settled.To}, Total: c.most()}}
+	c.Holds = []oracle.Hold{{From: c.span.From, To: c.Settled.To, Total: c.most()}}
 	if !c.step.has("stream") && c.finding.mark == "" && !c.strict && !triedAnthropic { // a request is scanned while it has its reservation
 		c.Holds = nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -36,9 +37,7 @@ const (
 
 func byHand(fields object) func(object) object {
 	return func(budget object) object {
-		for name, value := range fields {
-			budget[name] = value
-		}
+		maps.Copy(budget, fields)
 		return object{"assignments": []object{budget}}
 	}
 }

@@ -350,7 +350,7 @@ func (r *reservation) complete() {
 		first, most = r.Holds[0].Total, r.Holds[len(r.Holds)-1].Total
 	}
 	if r.expires.To > 0 && faults.During(r.Admitted) {
-		r.Orphan = &oracle.Hold{Span: oracle.Span{From: r.Admitted.From, To: faults.DoneBy(r.Admitted.To + r.ttl)}, Total: first}
+		r.Orphan = &oracle.Hold{From: r.Admitted.From, To: faults.DoneBy(r.Admitted.To + r.ttl), Total: first}
 	}
 	reserved := r.handle != nil && r.handle.ID() != ""
 	switch {

@@ -1,6 +1,7 @@
 package producttest
 
 import (
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -12,9 +13,7 @@ import (
 // chatWith sends a small call of a key through the gateway, with further fields, and lets it settle.
 func (t *tenant) chatWith(key string, fields object) *httptest.ResponseRecorder {
 	body := object{"model": "large", "max_tokens": 1, "messages": messages(t.provider.expect(&order{}))}
-	for name, value := range fields {
-		body[name] = value
-	}
+	maps.Copy(body, fields)
 	w := httptest.NewRecorder()
 	t.gateways[ownGateway].ServeHTTP(w, t.gatewayRequest(newStep("chat", "c", key), http.MethodPost, "/v1/chat/completions", body))
 	time.Sleep(2 * time.Second)

@@ -185,7 +185,7 @@ func (t *tenant) forfeit(step) {
 	})
 	for each := range leased {
 		if l.charged {
-			each.Forfeit = &oracle.Forfeit{Span: oracle.Span{From: from, To: t.now()}, Leased: leased[each]}
+			each.Forfeit = &oracle.Forfeit{From: from, To: t.now(), Leased: leased[each]}
 		}
 	}
 	t.work.Go(t.endFault)

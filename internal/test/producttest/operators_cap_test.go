@@ -2,6 +2,7 @@ package producttest
 
 import (
 	"encoding/json"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -31,9 +32,7 @@ func newCappedTenant(t *testing.T, version fsm.Version) *cappedTenant {
 
 func capAt(provider, entity string, limit any, more object) object {
 	budget := object{"entity": entity, "subject": client.SubjectProvider + ":" + provider, "capability": "usd", "limit": limit, "cadence": "never"}
-	for name, value := range more {
-		budget[name] = value
-	}
+	maps.Copy(budget, more)
 	return object{"assignments": []object{budget}}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"path"
@@ -224,9 +225,7 @@ func (w *markedWorld) call(p *markedPart) {
 	}
 	w.check(call)
 	event := object{"id": "event-" + p.secret, "metadata": object{"provider": w.provider, "note": p.secret}}
-	for name, value := range call {
-		event[name] = value
-	}
+	maps.Copy(event, call)
 	if rejected := w.ingest(event).Rejected; len(rejected) > 0 {
 		w.t.Fatal(rejected[0])
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -28,9 +29,7 @@ func overSocket(gateway http.Handler, w http.ResponseWriter, r *http.Request) {
 	defer func() { <-u.ended }() // as an HTTP call's handler does, it has then settled the turn
 	conn, refusal, err := websocket.Dial(context.Background(), "ws://gateway/v1/responses", &websocket.DialOptions{HTTPClient: &http.Client{Transport: u}, HTTPHeader: r.Header})
 	if err != nil {
-		for name, values := range refusal.Header {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), refusal.Header)
 		w.WriteHeader(refusal.StatusCode)
 		must(io.Copy(w, refusal.Body))
 		return

@@ -27,7 +27,7 @@ var toolReplies = map[string]string{
 
 // MCPServers implements gateway.MCPServers.
 func (services) MCPServers(string) []gateway.MCPServer {
-	return []gateway.MCPServer{{MCPServer: client.MCPServer{ID: "tools", URL: "http://provider/mcp", Credential: providerKey, Prices: toolPrices}}}
+	return []gateway.MCPServer{{ID: "tools", URL: "http://provider/mcp", Credential: providerKey, Prices: toolPrices}}
 }
 
 // serveTool answers a call of a tool with the reply that its arguments name.
@@ -100,7 +100,7 @@ func (c toolCall) complete(lines []ledgerLine) {
 	c.Admitted = t.lastCheck(c.span.From, cmp.Or(books.arrived, c.span.To))
 	c.settles()
 	if t.faults.During(c.Admitted) || c.mayHaveLeftItsCheck(books) {
-		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.Admitted.To + time.Minute)}, Total: c.price()}
+		c.Orphan = &oracle.Hold{From: c.span.From, To: t.faults.DoneBy(c.Admitted.To + time.Minute), Total: c.price()}
 	}
 	life := oracle.Span{From: c.Admitted.From, To: c.Settled.To}
 	switch {

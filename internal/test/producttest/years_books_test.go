@@ -141,7 +141,7 @@ func (a *accountLife) audit() {
 			a.fail("the sums by %s are\n%v, want\n%v", every, got, want)
 		}
 	}
-	for _, report := range strings.Fields("usage/top?group_by=entity usage/forecast usage/change usage/export tree member-spend team-spend statements/preview credit-statements") {
+	for report := range strings.FieldsSeq("usage/top?group_by=entity usage/forecast usage/change usage/export tree member-spend team-spend statements/preview credit-statements") {
 		a.do("GET /"+report, nil)
 	}
 	if decoded[object](a.do("GET /audit/verify", nil))["valid"] != true {

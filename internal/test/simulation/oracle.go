@@ -298,12 +298,7 @@ func (h *hold) budgetOf(entity string) *budget {
 }
 
 func (h *hold) holds(b *budget) bool {
-	for _, o := range h.budgets {
-		if o == b {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(h.budgets, b)
 }
 
 // acknowledged notes that a node has answered for an event.

@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing/synctest"
 	"time"
 
@@ -203,16 +204,17 @@ func (a *auditor) add(v *fsm.View, entity string, asg *fsm.Assignment, times [2]
 }
 
 func (a *auditor) describe(st *standing, s sum, now time.Time) string {
-	text := fmt.Sprintf("%s by %d at index %d: %+v", st.of.id, s.over(), a.index, s)
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s by %d at index %d: %+v", st.of.id, s.over(), a.index, s)
 	for _, p := range a.nodes {
-		text += fmt.Sprintf("\n  %s knows index %d and could grant %d", p.h.name, p.informed.Load(), st.grantable(p, now))
+		fmt.Fprintf(&text, "\n  %s knows index %d and could grant %d", p.h.name, p.informed.Load(), st.grantable(p, now))
 	}
 	for _, h := range st.of.holds {
 		if a.w.oracle.live(h, now) {
-			text += fmt.Sprintf("\n  %s of %s holds %d until %.4f", h.id, h.from, h.amount, h.expires.Sub(a.w.began).Seconds())
+			fmt.Fprintf(&text, "\n  %s of %s holds %d until %.4f", h.id, h.from, h.amount, h.expires.Sub(a.w.began).Seconds())
 		}
 	}
-	return text
+	return text.String()
 }
 
 // live reports whether the room of a reservation must still be set aside: until an event that names it

@@ -335,7 +335,7 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 			}
 		})
 	}
-	for _, name := range strings.Split("abcdefghi", "") {
+	for name := range strings.SplitSeq("abcdefghi", "") {
 		if entries, err := os.ReadDir(filepath.Join(dir, name)); err == nil && len(entries) > 1 {
 			t.Errorf("a restoring that failed left %v", entries)
 		}

@@ -17,7 +17,7 @@ func (r *recorder) fillSellers() {
 	for _, model := range []string{"launched", "rumored"} {
 		event := client.Event{
 			ID: model, Account: "north", Entities: []string{"sales"}, Model: model,
-			Conditions: client.Conditions{PriceAs: []string{"~>gpt-4o"}}, Usage: client.Usage{"input_tokens": 100},
+			PriceAs: []string{"~>gpt-4o"}, Usage: client.Usage{"input_tokens": 100},
 		}
 		r.Decided(r.via, "/v1/ingest", client.IngestRequest{Events: []client.Event{event}}, nil)
 	}

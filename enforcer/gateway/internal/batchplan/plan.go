@@ -78,8 +78,8 @@ func NewDraft(t *client.Transport, who client.CheckRequest) *Draft {
 		caller.Entities = who.Entities
 	}
 	return &Draft{
-		Plan: Plan{ID: client.NewEventID(), Caller: caller, Requests: map[string]batchRequest{}},
-		t:    t, who: who, kinds: map[string]int{}, needsOf: map[string]int{},
+		ID: client.NewEventID(), Caller: caller, Requests: map[string]batchRequest{},
+		t: t, who: who, kinds: map[string]int{}, needsOf: map[string]int{},
 	}
 }
 

@@ -75,7 +75,7 @@ type direction struct {
 
 // Open begins to serve a gRPC request. End must follow.
 func Open(w http.ResponseWriter, r *http.Request) *Stream {
-	s := &Stream{w: w, messages: make(chan *message), writer: writer{header: http.Header{}}}
+	s := &Stream{w: w, messages: make(chan *message), header: http.Header{}}
 	s.request.body, s.request.trailers = requestBody, requestTrailers
 	s.response.body, s.response.trailers = responseBody, responseTrailers
 	s.ctx, s.cancel = context.WithCancel(r.Context())

@@ -36,7 +36,7 @@ type ServiceOutcome struct {
 func (h *Health) RecordService(o ServiceOutcome) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	as := attempt.Outcome{Account: o.Account, Target: attempt.Target{Provider: o.ID, Own: o.Own}, Cause: o.Cause, Latency: o.Latency}
+	as := attempt.Outcome{Account: o.Account, Provider: o.ID, Own: o.Own, Cause: o.Cause, Latency: o.Latency}
 	h.report(o.Service, &as, o.Cause != "", time.Time{})
 	if r := h.unsent[reportKey{o.Account, o.ID, o.Own, o.Service}]; r != nil {
 		r.Dropped += int64(o.Dropped)

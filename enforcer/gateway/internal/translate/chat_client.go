@@ -91,7 +91,7 @@ func (c chatClient) readMessage(r *request, m value) {
 		id, token := splitCallID(r.text(r.history, v.get("id")))
 		f, custom := v.get("function").or(v.get("custom")), v.get("custom").set()
 		arguments := f.get("arguments").or(f.get("input"))
-		call := &toolCall{toolName: toolName{own: string(r.text(r.history, f.get("name")).decoded()), custom: custom}, id: string(id.decoded()), quoted: arguments.text(), object: arguments}
+		call := &toolCall{own: string(r.text(r.history, f.get("name")).decoded()), custom: custom, id: string(id.decoded()), quoted: arguments.text(), object: arguments}
 		blocks = append(withCarried(blocks, r.carried(token, nil)), block{kind: callBlock, call: call, mark: r.marked(v)})
 	}
 	markLast(blocks, r.marked(m))

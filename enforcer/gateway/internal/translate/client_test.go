@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -249,9 +250,7 @@ func foldMessages(events list) (any, bool) {
 			body["content"], open = append(items(body, "content"), open), nil
 		case "message_delta":
 			body["stop_reason"] = dig(e, "delta.stop_reason")
-			for name, n := range dig(e, "usage").(object) {
-				body["usage"].(object)[name] = n
-			}
+			maps.Copy(body["usage"].(object), dig(e, "usage").(object))
 		}
 	}
 	return body, ok && open == nil && str(events[len(events)-1], "type") == "message_stop"

@@ -108,7 +108,7 @@ func (messagesClient) readChoice(r *request, v value) {
 		r.unknownType("tool_choice", v)
 		return
 	}
-	r.choice = toolChoice{mode: choiceMode(mode), toolName: toolName{own: v.get("name").str()}}
+	r.choice = toolChoice{mode: choiceMode(mode), own: v.get("name").str()}
 }
 
 func (c messagesClient) readContent(r *request, content value) []block {
@@ -126,7 +126,7 @@ func (c messagesClient) readBlock(r *request, blocks []block, b value) []block {
 	case "image", "document":
 		return c.readSource(r, blocks, b)
 	case "tool_use":
-		call := &toolCall{toolName: toolName{own: b.get("name").str()}, id: b.get("id").str(), object: b.get("input")}
+		call := &toolCall{own: b.get("name").str(), id: b.get("id").str(), object: b.get("input")}
 		return append(blocks, block{kind: callBlock, call: call})
 	case "tool_result":
 		result := &toolResult{b.get("tool_use_id").str(), c.readContent(r, b.get("content")), b.get("is_error").isTrue()}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -107,9 +108,7 @@ func fromOpenAPI(o object) {
 	}
 	if o["nullable"] == true {
 		inner := object{}
-		for keyword, v := range o {
-			inner[keyword] = v
-		}
+		maps.Copy(inner, o)
 		clear(o)
 		o["anyOf"] = list{inner, object{"type": "null"}}
 	}

@@ -124,7 +124,7 @@ func (r *request) readOpenAIChoice(v, named value) {
 	case "required", "any":
 		r.choice.mode = chooseAny
 	case "function", "custom", "tool":
-		r.choice = toolChoice{mode: chooseNamed, toolName: toolName{namespace: named.get("namespace").str(), own: named.get("name").str()}}
+		r.choice = toolChoice{mode: chooseNamed, namespace: named.get("namespace").str(), own: named.get("name").str()}
 		r.choice.custom = mode == "custom"
 	default:
 		r.refuse("tool_choice", "has a value that cannot be translated. Use auto, none or required, or name a single function")
