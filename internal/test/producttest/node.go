@@ -208,10 +208,31 @@ type programsCluster struct {
 }
 
 func (c programsCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
-	if cmp.Or(c.version, fsm.LatestVersion).Old(replay.ProviderBudgetsAreOrdinary) {
+	version := cmp.Or(c.version, fsm.LatestVersion)
+	if version.Old(replay.ProviderBudgetsAreOrdinary) {
 		actor.Operates = false
 	}
+	if version.Old(replay.BudgetsStartAtZero) {
+		body = withoutPartialBackfills(body)
+	}
 	return c.Node.Propose(ctx, actor, body)
+}
+
+// withoutPartialBackfills starts the budgets at zero that count only a part of an entity's calls.
+func withoutPartialBackfills(body fsm.Body) fsm.Body {
+	switch put := body.(type) {
+	case fsm.PutDefault:
+		put.Default.Backfill = put.Default.Backfill && put.Default.Subject == ""
+		return put
+	case fsm.PutAssignments:
+		for i := range put.Items {
+			a := &put.Items[i].Assignment
+			if a.Subject != "" || len(a.Scope) > 0 || len(a.Models) > 0 {
+				put.Items[i].Backfill = false
+			}
+		}
+	}
+	return body
 }
 
 func (n *node) propose(ctx context.Context, body fsm.Body) error {
