@@ -354,7 +354,7 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 			follows = p != nil && p.Deferred
 		}
 		it.observed = v.PolicyObserves(num)
-		if follows || t.Count != fsm.CountNone {
+		if follows || t.Count != fsm.BackfillNone {
 			at.ready = v.Index()
 		}
 		n++

@@ -34,7 +34,7 @@ func (a *Account) Zone() string {
 }
 
 // account returns the account that a command names, or the rejection.
-func (t *txn) account(id string) (*tenant, *Error) {
+func (t *txn) account(id string) (*accountState, *Error) {
 	if tn := t.s.liveAccount(id); tn != nil {
 		return tn, nil
 	}
@@ -45,14 +45,14 @@ func (t *txn) account(id string) (*tenant, *Error) {
 }
 
 func (t *txn) applyPutAccount(c PutAccount) *Error {
-	var f faults
-	f.id("account", "account's ID", c.ID)
-	f.name("name", "account's name", c.Name)
+	var f Faults
+	f.ID("account", "account's ID", c.ID)
+	f.Name("name", "account's name", c.Name)
 	if _, err := period.Location(c.Timezone); err != nil {
-		f.add("timezone", "There is no time zone %q. Use a name such as Europe/Berlin or UTC.", c.Timezone)
+		f.Add("timezone", "There is no time zone %q. Use a name such as Europe/Berlin or UTC.", c.Timezone)
 	}
 	c.Pseudonymize.check(&f)
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	if d := t.s.tombstone(c.ID); d != nil { // late events of the former account would be charged to the new one
@@ -99,7 +99,7 @@ func (t *txn) createAccount(c PutAccount) {
 	a := Account{ID: c.ID, Name: c.Name, Timezone: c.Timezone, CreatedAt: t.s.now, UpdatedAt: t.s.now, Pseudonyms: c.Pseudonymize.next(nil, false)}
 	a.AlignBudgets = c.AlignBudgets != nil && *c.AlignBudgets
 	a.RefuseUnknownEntities = c.RefuseUnknownEntities != nil && *c.RefuseUnknownEntities
-	tn := newTenant(a)
+	tn := newAccountState(a)
 	t.s.accounts[c.ID] = tn
 	t.storeAccount(tn, a)
 	t.storeEntity(tn, &Entity{Account: c.ID, ID: c.ID, Type: TypeAccount, Name: c.Name, CreatedAt: t.s.now, UpdatedAt: t.s.now})
@@ -129,7 +129,7 @@ func (t *txn) applyFreezeAccount(c FreezeAccount) *Error {
 	return nil
 }
 
-func (t *txn) storeAccount(tn *tenant, a Account) {
+func (t *txn) storeAccount(tn *accountState, a Account) {
 	tn.Account = a
 	t.put(accountKey(a.ID), &a)
 	t.changes.account(a.ID)

@@ -99,7 +99,8 @@ func (t *txn) applyDeleteAccount(c DeleteAccount) *Error {
 		return err
 	}
 	if c.PurgeAfterMS < MinPurgeAfter.Milliseconds() || c.PurgeAfterMS > MaxPurgeAfter.Milliseconds() {
-		return invalid("purge_after", "The grace period must be between %d seconds and %d days.", int(MinPurgeAfter.Seconds()), int(MaxPurgeAfter.Hours()/24))
+		return Invalid("purge_after", "The grace period must be between %d seconds and %d days.",
+			int(MinPurgeAfter.Seconds()), int(MaxPurgeAfter.Hours()/24))
 	}
 	for id := range maxModules {
 		if judge, ok := t.s.modules[id].(DeletionJudge); ok {
@@ -148,7 +149,7 @@ func (t *txn) putDeletion(d *Deletion) {
 }
 
 // liveAccount returns an account unless it is missing or being purged.
-func (s *state) liveAccount(id string) *tenant {
+func (s *state) liveAccount(id string) *accountState {
 	if tn := s.accounts[id]; tn != nil && !tn.purging {
 		return tn
 	}
@@ -208,7 +209,7 @@ func (l *loader) deletions() {
 		l.s.deletions[d.Account] = d
 		l.s.sealedRows = max(l.s.sealedRows, d.SealedRows)
 		if d.Stage == DeletionPurging {
-			tn := newTenant(Account{ID: d.Account})
+			tn := newAccountState(Account{ID: d.Account})
 			tn.purging = true
 			l.s.accounts[d.Account] = tn
 		}

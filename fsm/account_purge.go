@@ -130,7 +130,7 @@ func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, 
 		}
 		row := new(T)
 		if len(r.value) > 0 {
-			if err := decodeValue(r.value, row); err != nil {
+			if err := DecodeValue(r.value, row); err != nil {
 				p.t.fail(fmt.Errorf("key %q: %w", r.key, err))
 				return false
 			}

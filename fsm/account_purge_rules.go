@@ -34,7 +34,7 @@ func coreRules() []PurgeRule {
 		RowsStay(rows(tableAccountAudit)),
 		RowsStay(rows(tableAging, 't')),
 
-		// Purge.begin resets what the tenant has of these in memory.
+		// Purge.begin resets what the accountState has of these in memory.
 		DropRows(rows(tableAccount)),
 		DropRows(rows(tableDefault)),
 		DropRows(rows(tableSubject)),

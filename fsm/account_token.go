@@ -79,28 +79,28 @@ func (t *txn) applyPutToken(c PutToken) *Error {
 }
 
 func (t *txn) checkToken(k *Token) *Error {
-	var f faults
-	f.id("id", "access token's ID", k.ID)
-	f.name("name", "access token's name", k.Name)
+	var f Faults
+	f.ID("id", "access token's ID", k.ID)
+	f.Name("name", "access token's name", k.Name)
 	switch {
 	case k.Role == RoleRoot, k.Role == RoleAdmin, k.Role == RoleAuditor, k.Role == RoleService:
 	case k.Role == RoleBackup && !t.old(replay.NoBackupRole):
 		if k.Account != "" {
-			f.add("account", "A backup token copies all accounts, so it cannot be limited to one. Leave the account out.")
+			f.Add("account", "A backup token copies all accounts, so it cannot be limited to one. Leave the account out.")
 		}
 	default:
-		f.add("role", "An access token cannot have the role %q. Choose root, admin, auditor, service or backup.", k.Role)
+		f.Add("role", "An access token cannot have the role %q. Choose root, admin, auditor, service or backup.", k.Role)
 	}
 	if k.Account != "" && t.s.liveAccount(k.Account) == nil {
-		f.add("account", "There is no account %q. Create it first, or leave the account out for a token that covers all accounts.", k.Account)
+		f.Add("account", "There is no account %q. Create it first, or leave the account out for a token that covers all accounts.", k.Account)
 	}
 	if k.Digest == [32]byte{} {
-		f.add("digest", "The access token was not created, because Bursar did not generate a secret for it. This is an internal error, not a problem with what you entered.")
+		f.Add("digest", "The access token was not created, because Bursar did not generate a secret for it. This is an internal error, not a problem with what you entered.")
 	}
 	if k.ExpiresAt != 0 && k.ExpiresAt <= t.s.now && t.s.tokenIDs[k.ID] == nil {
-		f.add("expires_at", "The expiry date is in the past. Choose a later one, or none for a token that never expires.")
+		f.Add("expires_at", "The expiry date is in the past. Choose a later one, or none for a token that never expires.")
 	}
-	return f.err()
+	return f.Err()
 }
 
 func (t *txn) applyDeleteToken(c DeleteToken) *Error {

@@ -36,7 +36,7 @@ func (m *Machine) ListAlerts(account string, f AlertFilter, after uint64, limit 
 		upper = alertKey(account, after)
 	}
 	return sequence(m, lower, upper, true, limit, func(value []byte) (a Alert, result verdict, err error) {
-		if err := decodeValue(value, &a); err != nil || !f.matchEvent(&a) {
+		if err := DecodeValue(value, &a); err != nil || !f.matchEvent(&a) {
 			return a, leave, err
 		}
 		m.View(func(v *View) {

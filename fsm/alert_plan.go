@@ -17,7 +17,7 @@ func (t *txn) planStanding(b *cachedBudget) (s credit.PlanStanding, isOpen bool)
 }
 
 // tellOverage reports that a customer's overage has begun, or that its pace will use the plan up early.
-func (t *txn) tellOverage(r *record, b *cachedBudget) {
+func (t *txn) tellOverage(r *assignmentRecord, b *cachedBudget) {
 	s, isOpen := t.planStanding(b)
 	permitsOverage := s.OverageLimit > 0
 	isSilent := !permitsOverage && t.old(replay.OnlyOverageHasAPace)

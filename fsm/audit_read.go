@@ -74,7 +74,7 @@ func (m *Machine) ListAudit(f AuditFilter, after uint64, limit int) (items []Aud
 	inOrder := m.timeNeverReset()
 	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (AuditEntry, verdict, error) {
 		var e AuditEntry
-		if err := decodeValue(value, &e); err != nil {
+		if err := DecodeValue(value, &e); err != nil {
 			return e, leave, err
 		}
 		return f.judge(e, inOrder)
@@ -98,7 +98,7 @@ func (m *Machine) ListAccountAudit(f AuditFilter, after uint64, limit int) (item
 // auditEntry reads the entry whose number is stored in an account's trail.
 func (m *Machine) auditEntry(value []byte) (e AuditEntry, err error) {
 	var seq uint64
-	if err = decodeValue(value, &seq); err == nil {
+	if err = DecodeValue(value, &seq); err == nil {
 		err = m.readRows(func(r *rowReader) (err error) {
 			_, err = r.get(auditKey(seq), &e)
 			return err
@@ -135,7 +135,7 @@ func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 	err = m.scanRows(lower, upper, false, func(key, value []byte) (bool, error) {
 		var e AuditEntry
 		seq := entries + 1
-		sound := decodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
+		sound := DecodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
 		if text := e.text(); sound {
 			want := chain(before, seq, text)
 			if e.legacy() {

@@ -106,7 +106,7 @@ type Assignment struct {
 	// lines have counted. It is zero in older records.
 	BackfillWithin string `msgpack:"backfill_within,omitempty"`
 	// Count says how far the backfill has come; see budget_count.go. It is zero in older records.
-	Count Count `msgpack:"count,omitempty"`
+	Count BackfillState `msgpack:"count,omitempty"`
 	// CountsFrom is the time from which the backfill is complete, if it has needed earlier lines that were gone.
 	CountsFrom int64 `msgpack:"counts_from,omitempty"`
 }
@@ -176,14 +176,15 @@ const Forever = period.Forever
 // ValidateCadence returns an *Error if a cadence's periods cannot be computed. The error's field names begin with
 // prefix.
 func ValidateCadence(prefix string, c Cadence) error {
-	var f faults
-	f.cadence(prefix, c)
-	if err := f.err(); err != nil {
+	var f Faults
+	f.Cadence(prefix, c)
+	if err := f.Err(); err != nil {
 		return err
 	}
 	return nil
 }
 
-func (f *faults) cadence(prefix string, c Cadence) {
-	c.Check(func(field, format string, args ...any) { f.add(below(prefix, field), format, args...) })
+// Cadence checks when budgets reset.
+func (f *Faults) Cadence(prefix string, c Cadence) {
+	c.Check(func(field, format string, args ...any) { f.Add(below(prefix, field), format, args...) })
 }

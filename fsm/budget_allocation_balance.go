@@ -48,7 +48,7 @@ func (v *View) BalanceFor(entity string, a *Assignment) *Assignment {
 	return nil
 }
 
-func (m *treeNode) balanceFor(terms *Terms) *record {
+func (m *treeNode) balanceFor(terms *Terms) *assignmentRecord {
 	for r := range m.records() {
 		if r.credits() != nil && r.terms.CountsSameCalls(terms) {
 			return r
@@ -58,7 +58,7 @@ func (m *treeNode) balanceFor(terms *Terms) *record {
 }
 
 // dividedBalance returns the entity's balance that shares its credits with allocations like a, or nil.
-func (p prospect) dividedBalance(entity string, a *Assignment) *Assignment {
+func (p proposedTree) dividedBalance(entity string, a *Assignment) *Assignment {
 	for r := range p.tn.entities[entity].records() {
 		if r.credits() == nil || !r.terms.CountsSameCalls(newTerms(a)) {
 			continue
@@ -75,7 +75,7 @@ func (p prospect) dividedBalance(entity string, a *Assignment) *Assignment {
 }
 
 // undividedBalance returns the balance that is nearer to a new allocation than any pool, or nil.
-func (p prospect) undividedBalance(a *Assignment) *record {
+func (p proposedTree) undividedBalance(a *Assignment) *assignmentRecord {
 	for id := p.parentOf(a.Entity); id != "" && p.dividedBalance(id, a) == nil; id = p.parentOf(id) {
 		pool, balance := p.find(id, a), p.tn.entities[id].balanceFor(newTerms(a))
 		if pool != nil && !p.s.isPrepaid(pool) {
@@ -89,7 +89,7 @@ func (p prospect) undividedBalance(a *Assignment) *record {
 }
 
 // allocatedBelow returns the allocations at and below an entity.
-func (tn *tenant) allocatedBelow(entity string) (all []*record) {
+func (tn *accountState) allocatedBelow(entity string) (all []*assignmentRecord) {
 	tn.walk(entity, func(e *Entity, _ int) bool {
 		for r := range tn.entities[e.ID].records() {
 			if r.terms.Mode == Allocated {
@@ -102,7 +102,7 @@ func (tn *tenant) allocatedBelow(entity string) (all []*record) {
 }
 
 // withOtherPeriods adds to some meters those of the allocations whose place in a balance the command may change.
-func (p prospect) withOtherPeriods(meters map[meter]bool) map[meter]bool {
+func (p proposedTree) withOtherPeriods(meters map[meter]bool) map[meter]bool {
 	all := maps.Clone(meters)
 	for num, a := range p.put {
 		if a == nil {
@@ -119,7 +119,7 @@ func (p prospect) withOtherPeriods(meters map[meter]bool) map[meter]bool {
 }
 
 // touchesBalance reports whether a is a divided balance, or an allocation somewhere below one.
-func (p prospect) touchesBalance(a *Assignment) bool {
+func (p proposedTree) touchesBalance(a *Assignment) bool {
 	for id := p.parentOf(a.Entity); a.Mode == Allocated && id != ""; id = p.parentOf(id) {
 		if p.dividedBalance(id, a) != nil {
 			return true
@@ -130,7 +130,7 @@ func (p prospect) touchesBalance(a *Assignment) bool {
 
 // checkOnePeriod refuses an allocation of a balance whose calls another allocation counts too. The same credits would
 // be set aside twice.
-func (p prospect) checkOnePeriod(a, balance *Assignment) *Error {
+func (p proposedTree) checkOnePeriod(a, balance *Assignment) *Error {
 	for id := a.Entity; id != balance.Entity; id = p.parentOf(id) {
 		others := slices.Clone(p.added[id])
 		for r := range p.tn.entities[id].records() {
@@ -160,7 +160,7 @@ type balanceShares struct {
 	firstEnd, lastEnd int64
 }
 
-func (s *state) sharesOfBalance(tn *tenant, balance *record, at int64) balanceShares {
+func (s *state) sharesOfBalance(tn *accountState, balance *assignmentRecord, at int64) balanceShares {
 	shares := balanceShares{firstEnd: Forever}
 	for _, d := range tn.divisions[balance.num] {
 		start, end := s.period(d.cadence, at)
@@ -175,7 +175,7 @@ func (s *state) sharesOfBalance(tn *tenant, balance *record, at int64) balanceSh
 }
 
 // unallocatedCredits returns how much of a balance can still be allocated, and how much is. Overage cannot be.
-func (s *state) unallocatedCredits(tn *tenant, balance *Assignment, at int64) (left, given int64) {
+func (s *state) unallocatedCredits(tn *accountState, balance *Assignment, at int64) (left, given int64) {
 	r := s.records.get(balance.Num)
 	b, shares := r.budgets.WithCreditsAt(s.zoneRules(), at), s.sharesOfBalance(tn, r, at)
 	unspent := saturate.Sub(saturate.Add(balance.limitAt(at), b.Credits.Net), b.Used)
@@ -184,7 +184,7 @@ func (s *state) unallocatedCredits(tn *tenant, balance *Assignment, at int64) (l
 
 // presentOf returns the time whose periods count for the allocations of a balance. A node whose clock is ahead may have
 // had the plan renewed, and the new allowance belongs to the allocations' new periods.
-func (t *txn) presentOf(balance *record) int64 {
+func (t *txn) presentOf(balance *assignmentRecord) int64 {
 	if p := balance.credits().PlanOrNil(); p != nil && p.Period.Open {
 		return min(max(t.s.now, p.Period.Start), t.s.now+clockSlack)
 	}
@@ -192,7 +192,7 @@ func (t *txn) presentOf(balance *record) int64 {
 }
 
 // creditsChanged notes the rest of a balance, unless only the payers of its usage have changed.
-func (t *txn) creditsChanged(r *record, before, after *Budget, isFinal bool) {
+func (t *txn) creditsChanged(r *assignmentRecord, before, after *Budget, isFinal bool) {
 	if !r.terms.Guarantee {
 		return
 	}
@@ -219,7 +219,7 @@ func (t *txn) recountBalances() {
 }
 
 // recountBalance makes or changes the rest of a balance. With a plan, its limit and its usage are those of the period.
-func (t *txn) recountBalance(tn *tenant, pool *record) {
+func (t *txn) recountBalance(tn *accountState, pool *assignmentRecord) {
 	if tn.purging && tn.rests[pool.num] != nil {
 		return
 	}
@@ -246,7 +246,7 @@ func (t *txn) recountBalance(tn *tenant, pool *record) {
 }
 
 // storeRestOfBalance gives the rest of a balance a limit, and a time at which it is counted anew.
-func (t *txn) storeRestOfBalance(tn *tenant, pool *record, limit, until int64) *record {
+func (t *txn) storeRestOfBalance(tn *accountState, pool *assignmentRecord, limit, until int64) *assignmentRecord {
 	next := t.s.restTerms(pool, nil)
 	next.Limit = limit
 	next.SharesCredits = true
@@ -279,7 +279,7 @@ func (t *txn) storeRestOfBalance(tn *tenant, pool *record, limit, until int64) *
 
 // tellShortBalance reports a balance that has less left than its allocations. It does so again in each of their periods,
 // unless the balance is empty. The rest remembers the end of the period that was reported.
-func (t *txn) tellShortBalance(pool *record, rest *cachedBudget, shares balanceShares, spendable int64) {
+func (t *txn) tellShortBalance(pool *assignmentRecord, rest *cachedBudget, shares balanceShares, spendable int64) {
 	if isShort := shares.kept > max(0, spendable); !isShort {
 		rest.Alerts = nil
 		return
@@ -294,7 +294,7 @@ func (t *txn) tellShortBalance(pool *record, rest *cachedBudget, shares balanceS
 }
 
 // noteOverdrawnRests has the rests counted anew that some charges have taken beyond their limits, for tellShortBalance.
-func (t *txn) noteOverdrawnRests(tn *tenant, charges []Charge) {
+func (t *txn) noteOverdrawnRests(tn *accountState, charges []Charge) {
 	for _, c := range charges {
 		r := tn.rests[c.Budget.Assignment]
 		if r == nil || !r.terms.IsRestOfBalance() {

@@ -29,7 +29,7 @@ func (a *Assignment) keepDivisionOf(old *Assignment) {
 
 // unsetPools returns the pools that have allocations of some meters and no setting, with the setting that each is to
 // get. A pool is not guaranteed if one of its allocations is soft, or declines that for it.
-func (p prospect) unsetPools(meters map[meter]bool) map[uint64]bool {
+func (p proposedTree) unsetPools(meters map[meter]bool) map[uint64]bool {
 	reached := p.reach(meters)
 	placements, isPool := p.placements(reached), map[uint64]bool{}
 	for _, x := range placements {
@@ -53,7 +53,7 @@ func (p *assignmentPut) dividePools() {
 	if p.t.old(replay.PoolsAreNotGuaranteed) {
 		return
 	}
-	would, meters := p.prospect(), map[meter]bool{}
+	would, meters := p.proposedTree(), map[meter]bool{}
 	edit := func(num uint64) *Assignment {
 		if would.put[num] == nil {
 			old := p.t.s.assignment(p.t.s.records.get(num))
@@ -80,7 +80,7 @@ func (p *assignmentPut) dividePools() {
 }
 
 // mayReachUnsetPool reports whether a change may give a pool its first allocation. Most do not.
-func (p prospect) mayReachUnsetPool(ch assignmentChange) bool {
+func (p proposedTree) mayReachUnsetPool(ch assignmentChange) bool {
 	a := ch.next
 	if a.Mode == Allocated {
 		if pool := p.carvedFrom(a); pool != nil && !pool.hasGuaranteeSetting() {
@@ -98,7 +98,7 @@ func (p prospect) mayReachUnsetPool(ch assignmentChange) bool {
 
 // guaranteeNewPools follows a change of the tree, or a deletion, that may have given pools their first allocations
 // from at or below an entity.
-func (t *txn) guaranteeNewPools(tn *tenant, entity string) {
+func (t *txn) guaranteeNewPools(tn *accountState, entity string) {
 	if len(tn.carved) == 0 || t.syncsTree || t.old(replay.PoolsAreNotGuaranteed) {
 		return
 	}
@@ -108,7 +108,7 @@ func (t *txn) guaranteeNewPools(tn *tenant, entity string) {
 			meters[r.terms.meter()] = true
 		}
 	}
-	guarantees := prospect{s: t.s, tn: tn, below: entity}.unsetPools(meters)
+	guarantees := proposedTree{s: t.s, tn: tn, below: entity}.unsetPools(meters)
 	for _, num := range slices.Sorted(maps.Keys(guarantees)) {
 		old := t.s.assignment(t.s.records.get(num))
 		next := *old
@@ -128,7 +128,7 @@ func (t *txn) markUnguaranteedPools() {
 		for m := range tn.carved {
 			meters[m] = true
 		}
-		for _, num := range slices.Sorted(maps.Keys(prospect{s: t.s, tn: tn, below: account}.unsetPools(meters))) {
+		for _, num := range slices.Sorted(maps.Keys(proposedTree{s: t.s, tn: tn, below: account}.unsetPools(meters))) {
 			r := t.s.records.get(num)
 			t.s.sprout(r)
 			pool := t.s.assignment(r)

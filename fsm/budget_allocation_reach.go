@@ -11,8 +11,8 @@ import (
 // A command is checked against the allocations that it can give other terms or another pool. Their pools have further
 // allocations, which stay as they are and count by their sum. Other pools are not read.
 
-// reach is what the check of a command reads of the allocations of some meters.
-type reach struct {
+// affectedAllocations is what the check of a command reads of the allocations of some meters.
+type affectedAllocations struct {
 	meters map[meter]bool
 	// listed has the stored allocations that are read one by one, by number.
 	listed map[uint64]*Assignment
@@ -21,8 +21,8 @@ type reach struct {
 }
 
 // reach returns what the command can reach of the allocations of some meters.
-func (p prospect) reach(meters map[meter]bool) reach {
-	x := reach{meters: meters, listed: map[uint64]*Assignment{}, unlisted: map[uint64]int64{}}
+func (p proposedTree) reach(meters map[meter]bool) affectedAllocations {
+	x := affectedAllocations{meters: meters, listed: map[uint64]*Assignment{}, unlisted: map[uint64]int64{}}
 	if p.s.old(replay.AllPoolsAreChecked) || p.s.checksAllPools {
 		for m := range meters {
 			maps.Copy(x.listed, p.tn.carved[m])
@@ -55,14 +55,14 @@ func (p prospect) reach(meters map[meter]bool) reach {
 	return x
 }
 
-func (x reach) list(tn *tenant, r *record) {
+func (x affectedAllocations) list(tn *accountState, r *assignmentRecord) {
 	if m := r.terms.meter(); r.terms.Mode == Allocated && x.meters[m] {
 		x.listed[r.num] = tn.carved[m][r.num]
 	}
 }
 
 // disturbed returns the stored assignments that the command writes, or may give another pool. Some may come twice.
-func (p prospect) disturbed() (all []*record) {
+func (p proposedTree) disturbed() (all []*assignmentRecord) {
 	tops := map[string]bool{p.below: true}
 	for id := range p.parents {
 		tops[id] = true
@@ -92,7 +92,7 @@ func (p prospect) disturbed() (all []*record) {
 
 // changesPool reports whether the allocations below a budget depend on more of its write than the limit. next is nil for
 // a deletion.
-func (p prospect) changesPool(old *Terms, next *Assignment) bool {
+func (p proposedTree) changesPool(old *Terms, next *Assignment) bool {
 	if next == nil || old.Default != "" || p.touchesBalance(next) {
 		return true
 	}
@@ -100,7 +100,7 @@ func (p prospect) changesPool(old *Terms, next *Assignment) bool {
 }
 
 // poolsIn returns the budgets that the command writes and the pools of the listed allocations, by number.
-func (p prospect) poolsIn(x reach) map[uint64]*Assignment {
+func (p proposedTree) poolsIn(x affectedAllocations) map[uint64]*Assignment {
 	pools := map[uint64]*Assignment{}
 	for num, a := range p.put {
 		if a != nil && x.meters[a.meter()] {
@@ -113,7 +113,7 @@ func (p prospect) poolsIn(x reach) map[uint64]*Assignment {
 	return pools
 }
 
-func (x reach) sumUnlisted(p prospect, pools map[uint64]*Assignment) {
+func (x affectedAllocations) sumUnlisted(p proposedTree, pools map[uint64]*Assignment) {
 	listedIn := map[*division][]int64{}
 	for num, a := range x.listed {
 		d := p.tn.filedIn[p.s.records.get(num)]
@@ -132,13 +132,13 @@ func (x reach) sumUnlisted(p prospect, pools map[uint64]*Assignment) {
 	}
 }
 
-func (x reach) hasUnlisted(pool uint64) bool {
+func (x affectedAllocations) hasUnlisted(pool uint64) bool {
 	_, found := x.unlisted[pool]
 	return found
 }
 
 // allocated returns the listed and the new allocations on entities that are not archived, by number.
-func (p prospect) allocated(x reach) []*Assignment {
+func (p proposedTree) allocated(x affectedAllocations) []*Assignment {
 	var out []*Assignment
 	keep := func(a *Assignment) {
 		staysArchived := p.tn.entities[a.Entity].Archived && !p.restored[a.Entity]

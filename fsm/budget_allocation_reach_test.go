@@ -123,7 +123,7 @@ func (r *rig) wantFiled() {
 	r.t.Helper()
 	s, tn := r.m.s, r.m.s.accounts["acme"]
 	want, got := map[uint64]uint64{}, map[uint64]uint64{}
-	fresh := &tenant{restMeters: map[meter]int{}}
+	fresh := &accountState{restMeters: map[meter]int{}}
 	for x := range s.records.all() {
 		if x.terms.RestOf != 0 {
 			fresh.countRest(x.terms, 1)

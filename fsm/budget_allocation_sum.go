@@ -13,24 +13,24 @@ import (
 // A pool may have an allocation for each of many customers, and a write of one must not read the others. So each
 // allocation is filed under its pool, with running sums. None of this is stored.
 //
-// Invariant: an allocation is filed under tenant.poolOf, and a sum equals what adding up its allocations would give.
+// Invariant: an allocation is filed under accountState.poolOf, and a sum equals what adding up its allocations would give.
 
 // division has the allocations of a pool that have one cadence. Only a balance has several divisions.
 type division struct {
 	pool    uint64
 	cadence Cadence
 	// limits has each allocation, with the limit that it adds to total.
-	limits map[*record]int64
+	limits map[*assignmentRecord]int64
 	total  wideSum
 	// raised has the allocations with raises.
-	raised map[*record]bool
+	raised map[*assignmentRecord]bool
 
 	// mu guards the rest, because views bring it up to date too.
 	mu sync.Mutex
 	// periods has the periods that have been asked for, by their starts.
 	periods map[int64]*dividedPeriod
 	// stale has the allocations that have changed since periods counted them.
-	stale map[*record]bool
+	stale map[*assignmentRecord]bool
 }
 
 // maxDividedPeriods bounds division.periods. Only the last, the present and the next period are in use.
@@ -56,7 +56,7 @@ type allocatedPart struct {
 	unraised int64
 }
 
-func (s *state) partOf(r *record, start int64) allocatedPart {
+func (s *state) partOf(r *assignmentRecord, start int64) allocatedPart {
 	b, isStored := s.peek(BudgetKey{Assignment: r.num, Start: start})
 	if !isStored {
 		b.Limit = lease.Ceiling(r.limit, raisedIn(r.raises(), start), 0)
@@ -84,15 +84,15 @@ func (sums *allocatedSums) add(sign int64, part allocatedPart) {
 // dividedPeriod is one period of a division.
 type dividedPeriod struct {
 	allocatedSums
-	parts map[*record]allocatedPart
+	parts map[*assignmentRecord]allocatedPart
 }
 
-func (p *dividedPeriod) remove(r *record) {
+func (p *dividedPeriod) remove(r *assignmentRecord) {
 	p.add(-1, p.parts[r])
 	delete(p.parts, r)
 }
 
-func (p *dividedPeriod) count(r *record, part allocatedPart) {
+func (p *dividedPeriod) count(r *assignmentRecord, part allocatedPart) {
 	p.remove(r)
 	p.add(1, part)
 	p.parts[r] = part
@@ -125,19 +125,19 @@ func (d *division) sumsIn(s *state, start int64) allocatedSums {
 }
 
 func (d *division) countPeriod(s *state, start int64) *dividedPeriod {
-	p := &dividedPeriod{parts: make(map[*record]allocatedPart, len(d.limits))}
+	p := &dividedPeriod{parts: make(map[*assignmentRecord]allocatedPart, len(d.limits))}
 	for r := range d.limits {
 		p.count(r, s.partOf(r, start))
 	}
 	return p
 }
 
-func (d *division) markStale(r *record) {
+func (d *division) markStale(r *assignmentRecord) {
 	if len(d.periods) == 0 {
 		return
 	}
 	if d.stale == nil {
-		d.stale = map[*record]bool{}
+		d.stale = map[*assignmentRecord]bool{}
 	}
 	d.stale[r] = true
 }
@@ -156,7 +156,7 @@ func (t *txn) noteTouchedAllocations() {
 }
 
 // division returns the allocations of a pool that have a cadence, or nil.
-func (tn *tenant) division(pool uint64, c Cadence) *division {
+func (tn *accountState) division(pool uint64, c Cadence) *division {
 	for _, d := range tn.divisions[pool] {
 		if d.cadence == c {
 			return d
@@ -166,7 +166,7 @@ func (tn *tenant) division(pool uint64, c Cadence) *division {
 }
 
 // file puts an assignment under its pool, if it has one.
-func (tn *tenant) file(r *record) {
+func (tn *accountState) file(r *assignmentRecord) {
 	tn.unfile(r)
 	pool := tn.poolOf(r)
 	if pool == nil {
@@ -174,7 +174,10 @@ func (tn *tenant) file(r *record) {
 	}
 	d := tn.division(pool.num, r.terms.Cadence)
 	if d == nil {
-		d = &division{pool: pool.num, cadence: r.terms.Cadence, limits: map[*record]int64{}, raised: map[*record]bool{}}
+		d = &division{
+			pool: pool.num, cadence: r.terms.Cadence, limits: map[*assignmentRecord]int64{},
+			raised: map[*assignmentRecord]bool{},
+		}
 		tn.divisions[pool.num] = append(tn.divisions[pool.num], d)
 	}
 	tn.filedIn[r] = d
@@ -186,7 +189,7 @@ func (tn *tenant) file(r *record) {
 	d.markStale(r)
 }
 
-func (tn *tenant) unfile(r *record) {
+func (tn *accountState) unfile(r *assignmentRecord) {
 	d := tn.filedIn[r]
 	if d == nil {
 		return
@@ -208,14 +211,14 @@ func (tn *tenant) unfile(r *record) {
 	}
 }
 
-func (tn *tenant) fileAll(records []*record) {
+func (tn *accountState) fileAll(records []*assignmentRecord) {
 	for _, r := range records {
 		tn.file(r)
 	}
 }
 
 // allocationsOf returns the allocations of a pool, in no order.
-func (tn *tenant) allocationsOf(pool *record) (all []*record) {
+func (tn *accountState) allocationsOf(pool *assignmentRecord) (all []*assignmentRecord) {
 	for _, d := range tn.divisions[pool.num] {
 		all = slices.AppendSeq(all, maps.Keys(d.limits))
 	}
@@ -223,7 +226,7 @@ func (tn *tenant) allocationsOf(pool *record) (all []*record) {
 }
 
 // fileStored follows the write of an entity's assignment. was are its former terms, or nil.
-func (tn *tenant) fileStored(r *record, was *Terms) {
+func (tn *accountState) fileStored(r *assignmentRecord, was *Terms) {
 	if len(tn.carved) == 0 && len(tn.filedIn) == 0 {
 		return
 	}

@@ -11,28 +11,28 @@ import (
 // A new budget with Backfill begins with what the usage report shows for its entity, subject, scope, models and period.
 //
 // The hazard: no entry may read a month of ledger lines. So a proposer adds up the usage (budget_count_read.go), and the
-// entry adds only the lines that have come since. An entry that lacks the sum makes the budget with CountDue. Its spender is
+// entry adds only the lines that have come since. An entry that lacks the sum makes the budget with BackfillDue. Its spender is
 // then behind, and INV5 keeps its calls from being decided until an ApplyDefaults brings the sum.
 //
 // Only usage within the entity's present customer counts, or that customer could work out what another has spent.
 
-// Count says how far a budget has counted the usage from before it was made.
-type Count int
+// BackfillState says how far a budget has counted the usage from before it was made.
+type BackfillState int
 
 // The states of a count, in their order.
 const (
-	// CountNone is the state of a budget that starts at zero, or that was made before cluster version 13.
-	CountNone Count = iota
-	// CountDue makes the budget's calls wait for the sum.
-	CountDue
-	// CountRunning says that the sum takes longer than a call may wait. The budget limits new usage, and the leader goes on.
-	CountRunning
-	// CountDone says that the budget has its earlier usage.
-	CountDone
+	// BackfillNone is the state of a budget that starts at zero, or that was made before cluster version 13.
+	BackfillNone BackfillState = iota
+	// BackfillDue makes the budget's calls wait for the sum.
+	BackfillDue
+	// BackfillRunning says that the sum takes longer than a call may wait. The budget limits new usage, and the leader goes on.
+	BackfillRunning
+	// BackfillDone says that the budget has its earlier usage.
+	BackfillDone
 )
 
 // IsUnfinished reports whether a budget still lacks its earlier usage.
-func (c Count) IsUnfinished() bool { return c == CountDue || c == CountRunning }
+func (c BackfillState) IsUnfinished() bool { return c == BackfillDue || c == BackfillRunning }
 
 // BackfillSum is what a budget's calls have used of a capability in [Start, End), in the lines up to History.Through.
 type BackfillSum struct {
@@ -127,7 +127,7 @@ func (e *Event) countedSubjects() (all []string) {
 }
 
 // backfillFor returns the sum that a spender's new budget needs, without its amount.
-func (s *state) backfillFor(tn *tenant, sp Spender, b *Assignment) BackfillSum {
+func (s *state) backfillFor(tn *accountState, sp Spender, b *Assignment) BackfillSum {
 	sum := BackfillSum{Entity: sp.Entity, Subject: sp.Subject, Capability: b.Capability, Models: b.Models, Scope: b.Scope}
 	sum.Start, sum.End = s.period(b.Cadence, s.now)
 	if customer := (&View{s: s}).CustomerOf(tn.ID, sp.Entity); customer != nil && customer.ID != sp.Entity {
@@ -137,7 +137,7 @@ func (s *state) backfillFor(tn *tenant, sp Spender, b *Assignment) BackfillSum {
 }
 
 // backfillOf returns the sum that a stored budget counts, without its amount.
-func (s *state) backfillOf(r *record) BackfillSum {
+func (s *state) backfillOf(r *assignmentRecord) BackfillSum {
 	terms := r.terms
 	sum := BackfillSum{Entity: r.of.ID, Capability: terms.Capability, Models: terms.Models, Scope: terms.Scope}
 	sum.Within = terms.BackfillWithin
@@ -159,7 +159,7 @@ func (s *state) backfillsGiven(a *Assignment) bool {
 }
 
 // takeBackfills keeps the sums that a command carries, with the lines that its proposer has not seen. h may be nil.
-func (t *txn) takeBackfills(tn *tenant, h *History) *Error {
+func (t *txn) takeBackfills(tn *accountState, h *SealedLines) *Error {
 	if h == nil {
 		return nil
 	}
@@ -214,19 +214,19 @@ func (all spenderSums) add(names *Names, e Event) {
 }
 
 // beginCount sets the state of the count of a budget that is about to be made, and returns the usage that it has found.
-func (t *txn) beginCount(tn *tenant, a *Assignment) (used int64) {
+func (t *txn) beginCount(tn *accountState, a *Assignment) (used int64) {
 	wanted := t.s.backfillFor(tn, a.Spender(), a)
 	sum, isSummed := t.backfills[wanted.key()]
 	a.BackfillWithin = wanted.Within
 	switch {
 	case sum.Unfinished:
-		a.Count = CountRunning
+		a.Count = BackfillRunning
 	case isSummed, tn.ledgerSeq == 0, t.isNewKey(tn, a.Entity):
-		a.Count = CountDone
+		a.Count = BackfillDone
 		a.CountsFrom = sum.From
 		return sum.Amount
 	default:
-		a.Count = CountDue
+		a.Count = BackfillDue
 	}
 	return 0
 }
@@ -240,14 +240,14 @@ func (a *Assignment) keepCountOf(old *Assignment) {
 }
 
 // isNewKey reports whether this entry has made a key, which no call can have named.
-func (t *txn) isNewKey(tn *tenant, entity string) bool {
+func (t *txn) isNewKey(tn *accountState, entity string) bool {
 	_, isByModule := t.cmd.Body.(ModuleCommand)
 	holder := tn.entities[entity]
 	return isByModule && holder.Type == TypeKey && holder.CreatedAt == t.s.now
 }
 
 // finishCounts gives a spender's budgets the earlier usage that this entry has for them.
-func (t *txn) finishCounts(tn *tenant, sp Spender) {
+func (t *txn) finishCounts(tn *accountState, sp Spender) {
 	for r := range tn.records(sp) {
 		if !r.terms.Count.IsUnfinished() {
 			continue
@@ -258,9 +258,9 @@ func (t *txn) finishCounts(tn *tenant, sp Spender) {
 			continue
 		}
 		a := t.s.assignment(r)
-		a.Count = CountRunning
+		a.Count = BackfillRunning
 		if !sum.Unfinished {
-			a.Count = CountDone
+			a.Count = BackfillDone
 			a.CountsFrom = sum.From
 			t.raiseUsedTo(tn, r, &sum)
 		}
@@ -269,7 +269,7 @@ func (t *txn) finishCounts(tn *tenant, sp Spender) {
 }
 
 // raiseUsedTo makes a budget count a sum, which includes the lines that have charged the budget meanwhile.
-func (t *txn) raiseUsedTo(tn *tenant, r *record, sum *BackfillSum) {
+func (t *txn) raiseUsedTo(tn *accountState, r *assignmentRecord, sum *BackfillSum) {
 	if sum.Amount == 0 || r.credits() != nil { // no grant has paid for earlier calls
 		return
 	}
@@ -292,8 +292,8 @@ func (t *txn) raiseUsedTo(tn *tenant, r *record, sum *BackfillSum) {
 }
 
 // noteCount keeps what the state knows of counts, after an assignment was stored or loaded.
-func (s *state) noteCount(tn *tenant, r *record) {
-	if r.terms.Count == CountNone {
+func (s *state) noteCount(tn *accountState, r *assignmentRecord) {
+	if r.terms.Count == BackfillNone {
 		return
 	}
 	tn.unawareUntil = max(tn.unawareUntil, r.unawareUntil())
@@ -304,10 +304,10 @@ func (s *state) noteCount(tn *tenant, r *record) {
 	}
 }
 
-// awaitsCount reports whether one of a spender's budgets has CountDue.
-func (tn *tenant) awaitsCount(sp Spender) bool {
+// awaitsCount reports whether one of a spender's budgets has BackfillDue.
+func (tn *accountState) awaitsCount(sp Spender) bool {
 	for r := range tn.records(sp) {
-		if r.terms.Count == CountDue {
+		if r.terms.Count == BackfillDue {
 			return true
 		}
 	}
@@ -315,11 +315,11 @@ func (tn *tenant) awaitsCount(sp Spender) bool {
 }
 
 // eachCounting visits the budgets with a count to which an event adds an amount. The event must have names.
-func (s *state) eachCounting(tn *tenant, e *Event, visit func(r *record, c Charge)) {
+func (s *state) eachCounting(tn *accountState, e *Event, visit func(r *assignmentRecord, c Charge)) {
 	e.eachSpender(len(tn.pools) > 0, func(sp Spender) {
 		sp.Subject = (&View{s: s}).SpelledSubject(tn.ID, sp.Subject)
 		for r := range tn.records(sp) {
-			if r.terms.Count == CountNone {
+			if r.terms.Count == BackfillNone {
 				continue
 			}
 			sum := s.backfillOf(r)
@@ -332,15 +332,15 @@ func (s *state) eachCounting(tn *tenant, e *Event, visit func(r *record, c Charg
 
 // hasCounted reports whether a budget's count has included a line that eachCounting has matched with it. A count that is
 // unfinished will find the line's corrections by itself.
-func (r *record) hasCounted(l *Line) bool {
-	return r.terms.Count == CountDone && r.created >= l.Settled
+func (r *assignmentRecord) hasCounted(l *Line) bool {
+	return r.terms.Count == BackfillDone && r.created >= l.Settled
 }
 
 // unawareMS is how long after a budget was made a node may accept an event without knowing the budget.
 const unawareMS = minuteMS
 
 // unawareUntil returns the latest time at which an event that lacks its charge to a budget may have been received.
-func (r *record) unawareUntil() int64 {
+func (r *assignmentRecord) unawareUntil() int64 {
 	switch {
 	case r.terms.Mode == Allocated: // a later event leaves it out on purpose, if it is guaranteed to others
 		return r.created
@@ -351,11 +351,11 @@ func (r *record) unawareUntil() int64 {
 }
 
 // missedCharges returns an event's charges to budgets that were made while it was on its way. No count finds such an event.
-func (s *state) missedCharges(tn *tenant, e *Event) (missed []Charge) {
+func (s *state) missedCharges(tn *accountState, e *Event) (missed []Charge) {
 	if e.ReceivedAt > tn.unawareUntil {
 		return nil
 	}
-	s.eachCounting(tn, e, func(r *record, c Charge) {
+	s.eachCounting(tn, e, func(r *assignmentRecord, c Charge) {
 		isCharged := slices.ContainsFunc(e.Charges, func(o Charge) bool { return s.successor(o.Budget).Assignment == r.num })
 		if !isCharged && e.ReceivedAt <= r.unawareUntil() {
 			missed = append(missed, c)

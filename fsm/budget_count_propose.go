@@ -18,7 +18,9 @@ const (
 )
 
 // historyFor returns the amounts of the sums that a command needs, or nil if it needs none.
-func (m *Machine) historyFor(ctx context.Context, account string, sums []BackfillSum, isForCall bool) (*History, error) {
+func (m *Machine) historyFor(
+	ctx context.Context, account string, sums []BackfillSum, isForCall bool,
+) (*SealedLines, error) {
 	if len(sums) == 0 {
 		return nil, nil
 	}
@@ -56,7 +58,7 @@ func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
 
 // backfillsDue returns the sums that an ApplyDefaults needs for some spenders, without amounts. It includes the counts
 // that are unfinished, up to a state.
-func (m *Machine) backfillsDue(account string, spenders []Spender, upTo Count) (sums []BackfillSum) {
+func (m *Machine) backfillsDue(account string, spenders []Spender, upTo BackfillState) (sums []BackfillSum) {
 	known := map[sumKey]bool{}
 	add := func(sum BackfillSum) {
 		if !known[sum.key()] {
@@ -75,7 +77,7 @@ func (m *Machine) backfillsDue(account string, spenders []Spender, upTo Count) (
 	return sums
 }
 
-func (s *state) eachBackfillDue(tn *tenant, sp Spender, upTo Count, visit func(BackfillSum)) {
+func (s *state) eachBackfillDue(tn *accountState, sp Spender, upTo BackfillState, visit func(BackfillSum)) {
 	for _, step := range s.steps(tn, sp) {
 		isNew := step.r == nil && step.to.backfills
 		if isNew || s.mayLackUsage(tn, step) {
@@ -97,7 +99,7 @@ func (s *state) eachBackfillDue(tn *tenant, sp Spender, upTo Count, visit func(B
 // Backfill has commit propose what some spenders lack of their earlier usage. It counts for as long as ctx allows, reads
 // the lines that several spenders share once, and ends at the first error. The commands have their History.
 func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Body) error) error {
-	sums := m.backfillsDue(c.Account, c.Spenders, CountRunning)
+	sums := m.backfillsDue(c.Account, c.Spenders, BackfillRunning)
 	if len(sums) == 0 {
 		return nil
 	}
@@ -111,7 +113,7 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 		if err := m.addNewLines(ctx, c.Account, h, bySpender); err != nil {
 			return err
 		}
-		c.History = &History{Through: h.Through}
+		c.History = &SealedLines{Through: h.Through}
 		for _, sp := range c.Spenders {
 			for _, sum := range bySpender[sp.folded()] {
 				c.History.Used = append(c.History.Used, *sum)
@@ -125,11 +127,11 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 }
 
 // addNewLines adds the lines that have come during a long count, so that no entry has to read them.
-func (m *Machine) addNewLines(ctx context.Context, account string, h *History, sums spenderSums) error {
-	ledger := cmp.Or(m.origin, m)
-	return ledger.ReadLedger(ctx, account, func(l *Ledger) error {
-		names := ledger.Names(account)
-		err := l.h.each(&LedgerFilter{}, h.Through, allLines, func(line *Line) error {
+func (m *Machine) addNewLines(ctx context.Context, account string, h *SealedLines, sums spenderSums) error {
+	origin := cmp.Or(m.origin, m)
+	return origin.ReadLedger(ctx, account, func(l *Reader) error {
+		names := origin.Names(account)
+		err := l.each(&LedgerFilter{}, h.Through, allLines, func(line *Line) error {
 			sums.add(names, line.Event)
 			h.Through = line.Seq
 			return nil
@@ -143,7 +145,7 @@ func (v *View) NextAssignment() uint64 { return v.s.nextAssignment }
 
 // Uncounted returns a command for each account whose budgets have unfinished counts, for Backfill. It looks at the
 // assignments from a number on, and at the counts up to a state.
-func (v *View) Uncounted(from uint64, upTo Count) (all []ApplyDefaults) {
+func (v *View) Uncounted(from uint64, upTo BackfillState) (all []ApplyDefaults) {
 	byAccount := map[string]map[Spender]bool{}
 	for num := range v.s.uncounted {
 		r := v.s.records.get(num)

@@ -30,7 +30,7 @@ var errLongCount = errors.New("the count needs too many lines")
 
 // usageCounter adds up BackfillSums at one index of an account's ledger.
 type usageCounter struct {
-	*Ledger
+	*Reader
 	names    *Names
 	placedAt map[EntityID]int64 // by customer and entity; see withinSince
 	maxLines int                // 0: any number
@@ -47,49 +47,68 @@ type sumGroup struct {
 // A Subject without a value stands for all values: found then gets a sum for each value that has lines.
 func (m *Machine) countUsage(
 	ctx context.Context, account string, sums []BackfillSum, maxLines int,
-) (h *History, found []*BackfillSum, err error) {
-	h = &History{Used: sums}
-	counter := &usageCounter{placedAt: map[EntityID]int64{}, maxLines: maxLines}
-	groups := map[sumGroup]spenderSums{}
-	m.View(func(v *View) {
-		for i := range sums {
-			s := &sums[i]
-			s.Unfinished = true
-			g := sumGroup{stretch{start: s.Start, end: s.End}, s.Entity, s.spender().SubjectName(), s.Within, s.key().scope}
-			if groups[g] == nil {
-				groups[g] = spenderSums{}
-				counter.placedAt[EntityID{s.Within, s.Entity}] = v.s.accounts[account].withinSince(s.Entity, s.Within)
-			}
-			sp := s.spender().folded()
-			groups[g][sp] = append(groups[g][sp], s)
-		}
-	})
+) (h *SealedLines, found []*BackfillSum, err error) {
+	h = &SealedLines{Used: sums}
+	var count *UsageCount
+	m.View(func(v *View) { count = NewUsageCount(sums, maxLines, v.s.accounts[account].withinSince) })
 	if m.origin != nil { // a sandbox has no ledger
 		m = m.origin
 	}
-	err = m.ReadLedger(ctx, account, func(l *Ledger) (err error) {
-		counter.Ledger = l
-		counter.names = m.Names(account)
-		if h.Through, err = l.h.last(); err != nil {
+	err = m.ReadLedger(ctx, account, func(l *Reader) (err error) {
+		names := m.Names(account)
+		if h.Through, err = l.last(); err != nil {
 			return err
 		}
-		for g, members := range groups {
-			r := &groupReading{usageCounter: counter, sumGroup: g, sums: members}
-			r.template = members[Spender{g.entity, g.subjectName + ":"}]
-			err = errors.Join(r.read(), counter.names.Err())
-			found = append(found, r.found...)
-			if err != nil {
-				return err
-			}
-			r.finish()
-		}
-		return nil
+		found, err = count.Run(l, names)
+		return err
 	})
 	return h, found, err
 }
 
+// UsageCount fills in the amounts of some BackfillSums from an account's ledger.
+type UsageCount struct {
+	counter usageCounter
+	groups  map[sumGroup]spenderSums
+}
+
+// NewUsageCount marks some sums as Unfinished, and prepares their count. maxLines bounds the lines that the count
+// reads; 0 is no bound. withinSince returns a time from which all of an entity's lines have a customer in their chains.
+func NewUsageCount(sums []BackfillSum, maxLines int, withinSince func(entity, customer string) int64) *UsageCount {
+	c := &UsageCount{usageCounter{placedAt: map[EntityID]int64{}, maxLines: maxLines}, map[sumGroup]spenderSums{}}
+	for i := range sums {
+		s := &sums[i]
+		s.Unfinished = true
+		g := sumGroup{stretch{start: s.Start, end: s.End}, s.Entity, s.spender().SubjectName(), s.Within, s.key().scope}
+		if c.groups[g] == nil {
+			c.groups[g] = spenderSums{}
+			c.counter.placedAt[EntityID{s.Within, s.Entity}] = withinSince(s.Entity, s.Within)
+		}
+		sp := s.spender().folded()
+		c.groups[g][sp] = append(c.groups[g][sp], s)
+	}
+	return c
+}
+
+// Run fills in the amounts. After an error, the sums that it has not completed stay Unfinished. A sum's Subject without
+// a value stands for all values: found then gets a sum for each value that has lines.
+func (c *UsageCount) Run(l *Reader, names *Names) (found []*BackfillSum, err error) {
+	c.counter.Reader = l
+	c.counter.names = names
+	for g, members := range c.groups {
+		r := &groupReading{usageCounter: &c.counter, sumGroup: g, sums: members}
+		r.template = members[Spender{g.entity, g.subjectName + ":"}]
+		err = errors.Join(r.read(), names.Err())
+		found = append(found, r.found...)
+		if err != nil {
+			return found, err
+		}
+		r.finish()
+	}
+	return found, nil
+}
+
 // withinSince returns a time from which all of an entity's lines have a customer in their chains. The customer may be "".
-func (tn *tenant) withinSince(entity, customer string) int64 {
+func (tn *accountState) withinSince(entity, customer string) int64 {
 	if tn == nil || customer == "" {
 		return period.MinTime
 	}
@@ -163,7 +182,7 @@ func (r *groupReading) read() error {
 
 // storedRange returns stored sums that include all lines of the group. isExact says that they include no others.
 func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) {
-	isRoot := r.entity == r.h.account
+	isRoot := r.entity == r.account
 	isBrokenDown := false
 	if r.subjectName == SubjectMember || r.subjectName == SubjectProvider {
 		isBrokenDown, err = r.HasBrokenDown(r.start)
@@ -231,11 +250,11 @@ func (r *groupReading) readLines(stored SumRange, of stretch) error {
 	if err != nil || len(hasLines) == 0 {
 		return err
 	}
-	if lost := r.h.mark.lostUntil(); lost >= of.start {
+	if lost := r.mark.lostUntil(); lost >= of.start {
 		r.lostUntil = max(r.lostUntil, min(lost, of.end-1))
 	}
 	for _, f := range r.filtersFor(slices.Collect(maps.Keys(hasLines)), of) {
-		if err := r.h.each(&f, 0, allLines, func(l *Line) error { return r.addLine(l.Event) }); err != nil {
+		if err := r.each(&f, 0, allLines, func(l *Line) error { return r.addLine(l.Event) }); err != nil {
 			return err
 		}
 	}

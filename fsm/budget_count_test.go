@@ -60,7 +60,7 @@ func (r *rig) withHistory(b Body) Body {
 // finishCounts does the leader's duty.
 func (r *rig) finishCounts() {
 	var uncounted []ApplyDefaults
-	r.m.View(func(v *View) { uncounted = v.Uncounted(0, CountRunning) })
+	r.m.View(func(v *View) { uncounted = v.Uncounted(0, BackfillRunning) })
 	for _, c := range uncounted {
 		if err := r.m.Backfill(r.t.Context(), c, func(b Body) error { r.must(b); return nil }); err != nil {
 			r.t.Fatal(err)
@@ -73,29 +73,29 @@ func TestALongCountLimitsNewUsageUntilItIsFinished(t *testing.T) {
 	r.taggedCalls(30, 1)
 	call := r.limitEndUsers()
 	user := call.Spenders[0]
-	expect := func(shown string, count Count) {
+	expect := func(shown string, count BackfillState) {
 		t.Helper()
 		r.shows(user, shown)
 		r.m.View(func(v *View) {
 			got, isBehind := v.BudgetsOf("acme", user)[0].Count, v.Behind("acme", user)
-			if got != count || isBehind != (count == CountDue) {
+			if got != count || isBehind != (count == BackfillDue) {
 				t.Errorf("at %s, the count is in state %d, and behind is %v; want state %d", shown, got, isBehind, count)
 			}
 		})
 	}
 	r.must(call)
-	expect("0/100 users", CountDue)
+	expect("0/100 users", BackfillDue)
 
-	call.History, _, _ = r.m.countUsage(t.Context(), "acme", r.m.backfillsDue("acme", call.Spenders, CountDue), 29)
+	call.History, _, _ = r.m.countUsage(t.Context(), "acme", r.m.backfillsDue("acme", call.Spenders, BackfillDue), 29)
 	r.must(call)
-	expect("0/100 users", CountRunning)
+	expect("0/100 users", BackfillRunning)
 	e := r.event("meanwhile", r.period(r.has(user)[0]), 4, 0, 0)
 	e.Subjects = Subjects("end_user:u0\n")
 	r.must(settle(1, e))
-	expect("4/100 users", CountRunning)
+	expect("4/100 users", BackfillRunning)
 
 	r.finishCounts()
-	expect("34/100 users", CountDone)
+	expect("34/100 users", BackfillDone)
 	sound(t, r.m)
 }
 

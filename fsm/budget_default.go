@@ -183,14 +183,14 @@ func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
 
 // defaultsChanged makes every node look at the account's spenders again before it decides their calls. Those that are
 // behind are at or below top.
-func (t *txn) defaultsChanged(tn *tenant, top string) {
+func (t *txn) defaultsChanged(tn *accountState, top string) {
 	tn.defaults.changes.add(t.index, top)
 	t.changes.account(tn.ID)
 }
 
 // defaultChanged is defaultsChanged for one default. One customer's must not disturb the other customers, so nodes look
 // only at its spenders, if they are few. Those of a default that the customer manages follow within this entry.
-func (t *txn) defaultChanged(tn *tenant, d *Default) {
+func (t *txn) defaultChanged(tn *accountState, d *Default) {
 	spenders, areFew := tn.fewSpendersOf(d)
 	isForAll := d.Under == tn.ID && !d.CustomerManaged
 	if !areFew || isForAll {
@@ -212,7 +212,7 @@ func (t *txn) defaultChanged(tn *tenant, d *Default) {
 }
 
 // subjectsChanged tells nodes where a default concerns values. They also remember those that have had no budget.
-func (t *txn) subjectsChanged(tn *tenant, d *Default) {
+func (t *txn) subjectsChanged(tn *accountState, d *Default) {
 	note := func(entity, name string) {
 		t.changes.c.Subjects = append(t.changes.c.Subjects, SpenderID{tn.ID, Spender{entity, name}})
 	}
@@ -228,7 +228,7 @@ func (t *txn) subjectsChanged(tn *tenant, d *Default) {
 }
 
 // fewSpendersOf returns those to whom a default gives budgets, unless that takes a look at more than MaxBulk.
-func (tn *tenant) fewSpendersOf(d *Default) (all []Spender, areFew bool) {
+func (tn *accountState) fewSpendersOf(d *Default) (all []Spender, areFew bool) {
 	if d.Subject != "" {
 		return tn.fewValues(poolKey{d.Under, d.Subject})
 	}
@@ -247,7 +247,7 @@ func (tn *tenant) fewSpendersOf(d *Default) (all []Spender, areFew bool) {
 }
 
 // fewValues returns the values of a pool, unless they are more than MaxBulk.
-func (tn *tenant) fewValues(k poolKey) (all []Spender, areFew bool) {
+func (tn *accountState) fewValues(k poolKey) (all []Spender, areFew bool) {
 	values := tn.pools[k]
 	if len(values) > MaxBulk {
 		return nil, false
@@ -285,52 +285,53 @@ func (d *Default) equal(o *Default) bool {
 		slices.EqualFunc(d.Budgets, o.Budgets, func(a, b Assignment) bool { return a.measuresSame(&b) && a.limitsAs(&b) })
 }
 
-func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
-	var f faults
-	f.id("id", "default's ID", d.ID)
+func (t *txn) checkDefault(tn *accountState, d *Default) *Error {
+	var f Faults
+	f.ID("id", "default's ID", d.ID)
 	switch under := tn.entities[d.Under]; {
 	case under == nil:
-		f.add("under", "There is no team or customer with the ID %[1]q. Check the ID, or set the default budget for the whole account.", d.Under, tn.ID)
+		f.Add("under", "There is no team or customer with the ID %[1]q. Check the ID, or set the default budget for the whole account.", d.Under, tn.ID)
 	case t.isKey(under.Type) && (d.Type != "" || tn.isChildKey(under)):
-		f.add("under", "A default budget cannot be set on %s, because that is an API key. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
+		f.Add("under", "A default budget cannot be set on %s, because that is an API key. Choose the team or customer that the key belongs to.", message.Entity(d.Under))
 	}
 	switch {
 	case (d.Type == "") == (d.Subject == ""):
-		f.add("type", "Choose who gets this default budget. Set either \"type\" (such as team or key) or \"subject\" (member, or a tag such as end_user), but not both.")
+		f.Add("type", "Choose who gets this default budget. Set either \"type\" (such as team or key) or \"subject\" (member, or a tag such as end_user), but not both.")
 	case d.Subject != "":
 		if err := CheckSubjectName(d.Subject); err != nil {
-			f.add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
+			f.Add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
 		}
 		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
 		if d.Max < 1 || d.Max > MaxValues {
-			f.add("max", "The maximum number of people or tag values for this default budget is out of range. Enter a number from 1 to %[2]d.", d.Max, MaxValues)
+			f.Add("max", "The maximum number of people or tag values for this default budget is out of range. Enter a number from 1 to %[2]d.", d.Max, MaxValues)
 		}
 		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
-			f.add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, MaxIdleDays)
+			f.Add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, MaxIdleDays)
 		}
 	case d.Type != TypeKey && t.s.types[d.Type] == nil:
-		f.add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
+		f.Add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
 	case d.Max != 0:
-		f.add("max", "You can set a maximum number of recipients only on a default budget for people or tags. Remove the maximum from this default budget.")
+		f.Add("max", "You can set a maximum number of recipients only on a default budget for people or tags. Remove the maximum from this default budget.")
 	case d.IdleDays != 0:
-		f.add("idle_days", "You can set a number of idle days only on a default budget for people or tags. Remove the idle days from this default budget.")
+		f.Add("idle_days", "You can set a number of idle days only on a default budget for people or tags. Remove the idle days from this default budget.")
 	}
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
-		f.add("budgets", "This default budget has %[1]d limits. Give it 1 to %[2]d.", len(d.Budgets), MaxDefaultBudgets)
-		return f.err()
+		f.Add("budgets", "This default budget has %[1]d limits. Give it 1 to %[2]d.", len(d.Budgets), MaxDefaultBudgets)
+		return f.Err()
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
 		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
-			f.add(field, "This default budget is not for members, so team leads cannot approve increases to it. Remove the approval limit for team leads.")
+			f.Add(field, "This default budget is not for members, so team leads cannot approve increases to it. Remove the approval limit for team leads.")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
-			f.add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Add a limit on %[1]s, or remove the approval limit.", message.Metric(q.Capability))
+			f.Add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Add a limit on %[1]s, or remove the approval limit.", message.Metric(q.Capability))
 		case q.Amount < 1 || q.Amount > MaxAmount:
-			f.add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount, MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
+			f.Add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount,
+				MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
 		}
 	}
 	if d.Backfill && d.Subject != "" && t.old(replay.BudgetsStartAtZero) {
-		f.add("backfill", "This default budget cannot count earlier usage until every node in the cluster is upgraded. Finish the upgrade, or turn off counting earlier usage.")
+		f.Add("backfill", "This default budget cannot count earlier usage until every node in the cluster is upgraded. Finish the upgrade, or turn off counting earlier usage.")
 	}
 	t.checkTeamLimits(&f, tn, d)
 	d.checkCustomerManaged(&f)
@@ -340,10 +341,10 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		p.checkMeter(&f, i, b)
 		p.checkNumbers(&f, i, b)
 		if first := slices.IndexFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) }); first < i {
-			f.add(item("budgets", i), "Budgets %[2]d and %[3]d in the list have the same metric, period and models. A default budget can have only one of them, so remove the other.", first, first+1, i+1)
+			f.Add(item("budgets", i), "Budgets %[2]d and %[3]d in the list have the same metric, period and models. A default budget can have only one of them, so remove the other.", first, first+1, i+1)
 		}
 	}
-	return f.err()
+	return f.Err()
 }
 
 // admit refuses a default that is one too many, or that leaves it open which of two limits applies.

@@ -51,10 +51,10 @@ const MaxSpenders = 256
 // ApplyDefaults makes, changes and deletes the assignments of spenders as the defaults say. It may be
 // repeated, and passes over a spender that cannot have any.
 type ApplyDefaults struct {
-	Account  string    `msgpack:"a"`
-	Spenders []Spender `msgpack:"s"`
-	Called   bool      `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
-	History  *History  `msgpack:"h,omitempty"` // for the budgets that count their period
+	Account  string       `msgpack:"a"`
+	Spenders []Spender    `msgpack:"s"`
+	Called   bool         `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
+	History  *SealedLines `msgpack:"h,omitempty"` // for the budgets that count their period
 }
 
 func (ApplyDefaults) kind() kind { return kindApplyDefaults }
@@ -83,9 +83,9 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 	return nil
 }
 
-func (t *txn) spendersOf(account string, spenders []Spender) (*tenant, *Error) {
+func (t *txn) spendersOf(account string, spenders []Spender) (*accountState, *Error) {
 	if len(spenders) > MaxSpenders {
-		return nil, invalid("spenders", "This request updates the budgets of %d teams, customers, keys, people or tag values. Send at most %d at a time.", len(spenders), MaxSpenders)
+		return nil, Invalid("spenders", "This request updates the budgets of %d teams, customers, keys, people or tag values. Send at most %d at a time.", len(spenders), MaxSpenders)
 	}
 	return t.account(account)
 }
@@ -101,7 +101,7 @@ type due struct {
 }
 
 // dues returns what the defaults give a spender. Of several with one meter, the nearest counts; but see due.meet.
-func (s *state) dues(tn *tenant, sp Spender) (all []due) {
+func (s *state) dues(tn *accountState, sp Spender) (all []due) {
 	team := ""
 	if tn.defaults.withTeams > 0 {
 		team = s.teamOf(tn, sp)
@@ -132,7 +132,7 @@ func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 }
 
 // eachDefaultFor visits the defaults that cover a spender, the nearest first.
-func (tn *tenant) eachDefaultFor(sp Spender, visit func(*Default)) {
+func (tn *accountState) eachDefaultFor(sp Spender, visit func(*Default)) {
 	m := tn.entities[sp.Entity]
 	add := func(under, kind, subject string) {
 		for _, d := range tn.defaults.under[under] {
@@ -152,7 +152,7 @@ func (tn *tenant) eachDefaultFor(sp Spender, visit func(*Default)) {
 }
 
 // dueLike returns the due that an assignment follows or replaces.
-func (s *state) dueLike(tn *tenant, a *Assignment) (x due, found bool) {
+func (s *state) dueLike(tn *accountState, a *Assignment) (x due, found bool) {
 	for _, x := range s.dues(tn, a.Spender()) {
 		if x.measuresSame(a) {
 			return x, true
@@ -163,14 +163,14 @@ func (s *state) dueLike(tn *tenant, a *Assignment) (x due, found bool) {
 
 // isChildKey reports whether an entity is a key that another key has made. It spends from that one's
 // budgets.
-func (tn *tenant) isChildKey(m *treeNode) bool {
+func (tn *accountState) isChildKey(m *treeNode) bool {
 	return m.Type == TypeKey && m.Parent != "" && tn.entities[m.Parent].Type == TypeKey
 }
 
 // records yields a spender's assignments, ascending by number.
-func (tn *tenant) records(sp Spender) iter.Seq[*record] {
-	return func(yield func(*record) bool) {
-		var r *record
+func (tn *accountState) records(sp Spender) iter.Seq[*assignmentRecord] {
+	return func(yield func(*assignmentRecord) bool) {
+		var r *assignmentRecord
 		if sp.Subject != "" {
 			if v := tn.value(sp); v != nil {
 				r = v.first
@@ -185,12 +185,12 @@ func (tn *tenant) records(sp Spender) iter.Seq[*record] {
 
 // step is one difference between a spender's assignments and its dues.
 type step struct {
-	r  *record // nil: to is to be made
-	to due     // zero: r is to be deleted
+	r  *assignmentRecord // nil: to is to be made
+	to due               // zero: r is to be deleted
 }
 
 // steps returns what a spender is behind by.
-func (s *state) steps(tn *tenant, sp Spender) (steps []step) {
+func (s *state) steps(tn *accountState, sp Spender) (steps []step) {
 	dues := s.dues(tn, sp)
 	for r := range tn.records(sp) {
 		i := slices.IndexFunc(dues, func(x due) bool { return r.measures(x.Assignment) })
@@ -216,7 +216,7 @@ func (s *state) steps(tn *tenant, sp Spender) (steps []step) {
 }
 
 // follows reports whether r has the terms of a due with its meter.
-func (r *record) follows(x due) bool {
+func (r *assignmentRecord) follows(x due) bool {
 	t := r.terms
 	return t.Default == x.from.ID && x.limitsAs(&Assignment{
 		Limit: r.limit, Unlimited: t.Unlimited, Enforcement: t.Enforcement, Thresholds: t.Thresholds, LowBalance: t.LowBalance,
@@ -240,11 +240,11 @@ func (x due) assignment(sp Spender, old *Assignment, now int64) *Assignment {
 }
 
 // follow brings a spender's assignments in line with the defaults.
-func (t *txn) follow(tn *tenant, sp Spender) { t.followSince(tn, sp, t.s.now) }
+func (t *txn) follow(tn *accountState, sp Spender) { t.followSince(tn, sp, t.s.now) }
 
 // followSince is follow for a spender whose billing day may have changed at a time.
-func (t *txn) followSince(tn *tenant, sp Spender, at int64) {
-	var gone []*record
+func (t *txn) followSince(tn *accountState, sp Spender, at int64) {
+	var gone []*assignmentRecord
 	steps, endsException := t.s.steps(tn, sp), false
 	t.skipForgottenUsage(tn, sp, steps)
 	for _, s := range steps {
@@ -295,13 +295,13 @@ func followerID(now int64, num uint64) string {
 
 // newcomer is a spender that the entry under way has made or changed.
 type newcomer struct {
-	tn *tenant
+	tn *accountState
 	Spender
 }
 
 // welcome has a spender follow the defaults when the command is through, so that it is not behind from the
 // start.
-func (t *txn) welcome(tn *tenant, sp Spender) {
+func (t *txn) welcome(tn *accountState, sp Spender) {
 	if tn.defaults.typed > 0 || sp.Subject != "" {
 		t.newcomers = append(t.newcomers, newcomer{tn, sp})
 	}
@@ -319,7 +319,7 @@ func (t *txn) welcomeAll() {
 
 // returnToDefault lets an assignment follow the default that it replaces, with what it has used. It
 // reports whether there is one.
-func (t *txn) returnToDefault(tn *tenant, a *Assignment) bool {
+func (t *txn) returnToDefault(tn *accountState, a *Assignment) bool {
 	x, found := t.s.dueLike(tn, a)
 	if found {
 		t.changeAssignment(tn, a, x.assignment(a.Spender(), a, t.s.now))

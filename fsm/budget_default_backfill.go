@@ -47,7 +47,7 @@ func (t *txn) backfillSubjectDefaults() {
 
 // mayLackUsage reports whether a step has a default with Backfill take over a budget that has begun during its period, and
 // without the usage within its present customer. A budget with raises is taken over as it is, because they would end with it.
-func (s *state) mayLackUsage(tn *tenant, x step) bool {
+func (s *state) mayLackUsage(tn *accountState, x step) bool {
 	if x.r == nil || !x.to.backfills {
 		return false
 	}
@@ -60,7 +60,7 @@ func (s *state) mayLackUsage(tn *tenant, x step) bool {
 }
 
 // isCounted reports whether this entry has the sum for a step's budget, and the budget has used at least that.
-func (t *txn) isCounted(tn *tenant, sp Spender, x step) bool {
+func (t *txn) isCounted(tn *accountState, sp Spender, x step) bool {
 	wanted := t.s.backfillFor(tn, sp, x.to.Assignment)
 	sum, isSummed := t.backfills[wanted.key()]
 	b, _ := t.s.peek(BudgetKey{Assignment: x.r.num, Start: wanted.Start})
@@ -68,7 +68,7 @@ func (t *txn) isCounted(tn *tenant, sp Spender, x step) bool {
 }
 
 // recount replaces a step's budget by one that begins with its period's usage, or leaves that to an entry that has the sum.
-func (t *txn) recount(tn *tenant, sp Spender, x step) {
+func (t *txn) recount(tn *accountState, sp Spender, x step) {
 	a := x.to.assignment(sp, nil, t.s.now)
 	wanted := t.s.backfillFor(tn, sp, a)
 	if _, isSummed := t.backfills[wanted.key()]; !isSummed {
@@ -81,7 +81,7 @@ func (t *txn) recount(tn *tenant, sp Spender, x step) {
 }
 
 // awaitBackfill has the leader look for the spenders that this entry leaves behind at an entity.
-func (t *txn) awaitBackfill(tn *tenant, entity string) {
+func (t *txn) awaitBackfill(tn *accountState, entity string) {
 	switch t.cmd.Body.(type) {
 	case PutEntities, SyncEntities, PutDefault: // their writers call Backfill
 	default:
@@ -90,7 +90,7 @@ func (t *txn) awaitBackfill(tn *tenant, entity string) {
 }
 
 // createBackfilled makes a default's budget that counts its period.
-func (t *txn) createBackfilled(tn *tenant, a *Assignment) {
+func (t *txn) createBackfilled(tn *accountState, a *Assignment) {
 	if t.old(replay.BudgetsStartAtZero) {
 		t.createIfSummed(tn, a)
 		return
@@ -110,14 +110,14 @@ func forgottenKey(account string, sp Spender) []byte {
 }
 
 // noteForgotten has a value's next budgets start at zero, which is what a person who forgets the value wants.
-func (t *txn) noteForgotten(tn *tenant, sp Spender) {
+func (t *txn) noteForgotten(tn *accountState, sp Spender) {
 	if slices.ContainsFunc(t.s.dues(tn, sp), func(x due) bool { return x.backfills }) {
 		t.put(forgottenKey(tn.ID, sp), t.s.now)
 	}
 }
 
 // skipForgottenUsage changes the steps of a value that has come back after noteForgotten.
-func (t *txn) skipForgottenUsage(tn *tenant, sp Spender, steps []step) {
+func (t *txn) skipForgottenUsage(tn *accountState, sp Spender, steps []step) {
 	if sp.Subject == "" || !slices.ContainsFunc(steps, func(x step) bool { return x.to.backfills }) {
 		return
 	}

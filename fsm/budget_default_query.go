@@ -243,6 +243,6 @@ func (l *loader) defaults() {
 		if tn == nil || tn.value(sp) == nil {
 			return false, fmt.Errorf("a value of subject %q at %q in account %q has no assignment", sp.SubjectName(), sp.Entity, account)
 		}
-		return true, decodeValue(value, &tn.value(sp).day)
+		return true, DecodeValue(value, &tn.value(sp).day)
 	})
 }

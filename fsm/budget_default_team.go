@@ -78,7 +78,7 @@ func (sp Spender) memberEmail() (email string, isMember bool) {
 }
 
 // teamOf returns the team of a spender that is a member, or "".
-func (s *state) teamOf(tn *tenant, sp Spender) string {
+func (s *state) teamOf(tn *accountState, sp Spender) string {
 	email, isMember := sp.memberEmail()
 	directory, _ := s.memberDirectory()
 	if !isMember || directory == nil {
@@ -89,7 +89,7 @@ func (s *state) teamOf(tn *tenant, sp Spender) string {
 
 // budgetForTeam returns a budget of a default as the members of a team get it. from is the nearest entity with a team
 // limit, or empty.
-func (tn *tenant) budgetForTeam(d *Default, budget int, team string) (b *Assignment, from string) {
+func (tn *accountState) budgetForTeam(d *Default, budget int, team string) (b *Assignment, from string) {
 	for m := tn.entities[team]; m != nil; m = tn.entities[m.Parent] {
 		if i, found := slices.BinarySearchFunc(d.TeamLimits, TeamLimit{Entity: m.ID, Budget: budget}, compareTeamLimits); found {
 			return d.BudgetOf(d.TeamLimits[i]), m.ID
@@ -125,14 +125,14 @@ func (d *Default) BudgetOf(l TeamLimit) *Assignment {
 }
 
 // checkTeamLimits checks the team limits in the order of the request.
-func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
+func (t *txn) checkTeamLimits(f *Faults, tn *accountState, d *Default) {
 	const list = "team_limits"
 	if len(d.TeamLimits) > 0 && d.Subject != SubjectMember {
-		f.add(list, "Only a default budget for members can have limits by team. Remove the team limits.")
+		f.Add(list, "Only a default budget for members can have limits by team. Remove the team limits.")
 		return
 	}
 	if len(d.TeamLimits) > MaxTeamLimits {
-		f.add(list, "The default budget has %d team limits, and can have at most %d. Set one limit on a project instead of on each of its teams.", len(d.TeamLimits), MaxTeamLimits)
+		f.Add(list, "The default budget has %d team limits, and can have at most %d. Set one limit on a project instead of on each of its teams.", len(d.TeamLimits), MaxTeamLimits)
 		return
 	}
 	for i, l := range d.TeamLimits {
@@ -141,13 +141,14 @@ func (t *txn) checkTeamLimits(f *faults, tn *tenant, d *Default) {
 		first := slices.IndexFunc(d.TeamLimits, func(o TeamLimit) bool { return compareTeamLimits(o, l) == 0 })
 		switch {
 		case !isBelow || t.isKey(team.Type):
-			f.add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default budget applies to.", l.Entity, message.Entity(d.Under))
+			f.Add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default budget applies to.", l.Entity, message.Entity(d.Under))
 		case l.Budget < 0 || l.Budget >= len(d.Budgets):
-			f.add(field, "The team limit for %s does not match any limit in this default budget. Use the same metric, period and models as the limit that you want to override, or remove the team limit.", message.Entity(l.Entity))
+			f.Add(field, "The team limit for %s does not match any limit in this default budget. Use the same metric, period and models as the limit that you want to override, or remove the team limit.", message.Entity(l.Entity))
 		case l.Limit < 0 || l.Limit > MaxAmount:
-			f.add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit, MaxAmount, t.s.amounts(d.Budgets[l.Budget].Capability).text(MaxAmount, ""))
+			f.Add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit, MaxAmount,
+				t.s.amounts(d.Budgets[l.Budget].Capability).text(MaxAmount, ""))
 		case first < i:
-			f.add(field, "%s has two limits for the same budget. Keep only one.", message.Entity(l.Entity))
+			f.Add(field, "%s has two limits for the same budget. Keep only one.", message.Entity(l.Entity))
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (sp Spender) isSharedByUnknownNames() bool {
 
 // eachDefaultForUnknown visits the defaults for entities that cover a pool of unknown names, the nearest first. It leaves
 // out the types of the pool's entity and of those above it: a name within an org is not another org.
-func (tn *tenant) eachDefaultForUnknown(k poolKey, visit func(*Default)) {
+func (tn *accountState) eachDefaultForUnknown(k poolKey, visit func(*Default)) {
 	if !IsUnknownSubject(k.name) {
 		return
 	}

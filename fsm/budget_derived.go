@@ -97,7 +97,7 @@ func (d *Derivation) String() string {
 }
 
 // checkDerivations also gives each item the derivation that it is to have: one that says nothing keeps its own.
-func (t *txn) checkDerivations(f *faults, items []Capability) {
+func (t *txn) checkDerivations(f *Faults, items []Capability) {
 	count := len((&View{s: t.s}).Derived())
 	for i := range items {
 		c, field := &items[i], item("capabilities", i)+".from_cost"
@@ -111,14 +111,14 @@ func (t *txn) checkDerivations(f *faults, items []Capability) {
 		case d.End:
 			c.FromCost = nil
 		case old.Builtin:
-			f.add(field, "The metric %q is built in, so it cannot be derived from cost. Define a metric of your own, such as credits.", c.ID)
+			f.Add(field, "The metric %q is built in, so it cannot be derived from cost. Define a metric of your own, such as credits.", c.ID)
 		case len(d.Exceptions) > MaxRateExceptions:
-			f.add(field+".exceptions", "The metric's conversion rate has %d exceptions. List at most %d, or use patterns such as claude-opus-*.", len(d.Exceptions), MaxRateExceptions)
+			f.Add(field+".exceptions", "The metric's conversion rate has %d exceptions. List at most %d, or use patterns such as claude-opus-*.", len(d.Exceptions), MaxRateExceptions)
 		default:
 			for n, x := range d.Exceptions {
 				at := item(field+".exceptions", n) + ".models"
-				if f.models(at, x.Models); len(x.Models) == 0 {
-					f.add(at, "An exception to the metric's conversion rate names no model. Name at least one model, or remove the exception.")
+				if f.Models(at, x.Models); len(x.Models) == 0 {
+					f.Add(at, "An exception to the metric's conversion rate names no model. Name at least one model, or remove the exception.")
 				}
 			}
 		}
@@ -127,7 +127,7 @@ func (t *txn) checkDerivations(f *faults, items []Capability) {
 		}
 	}
 	if count > MaxDerived {
-		f.add("capabilities", "This change would give you %d metrics that are calculated from cost, and the maximum is %d. Use one of the existing metrics instead of adding another.", count, MaxDerived)
+		f.Add("capabilities", "This change would give you %d metrics that are calculated from cost, and the maximum is %d. Use one of the existing metrics instead of adding another.", count, MaxDerived)
 	}
 }
 

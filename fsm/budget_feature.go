@@ -148,7 +148,7 @@ func (t *txn) resetFeaturePrices() {
 
 // checkFeatures also gives each item the prices that it is to have: one that says nothing keeps its own. put has the
 // items by id, with their derivations.
-func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capability) {
+func (t *txn) checkFeatures(f *Faults, items []Capability, put map[string]*Capability) {
 	after := map[string]*Capability{}
 	maps.Copy(after, t.s.caps)
 	maps.Copy(after, put)
@@ -159,10 +159,10 @@ func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capab
 		case given == nil:
 			c.Features = old.Features
 		case old.Builtin && len(given.Rates) > 0:
-			f.add(field, "The metric %q is built in, so it cannot have feature rates. Define a metric of your own, such as credits.", c.ID)
+			f.Add(field, "The metric %q is built in, so it cannot have feature rates. Define a metric of your own, such as credits.", c.ID)
 			return
 		case len(given.Rates) > MaxFeatureRates:
-			f.add(field, "The metric has rates for %d features. List at most %d.", len(given.Rates), MaxFeatureRates)
+			f.Add(field, "The metric has rates for %d features. List at most %d.", len(given.Rates), MaxFeatureRates)
 			return
 		default:
 			c.Features = old.Features.followedBy(t.readFeatureRates(f, field, given.Rates, after), t.s.now)
@@ -174,24 +174,26 @@ func (t *txn) checkFeatures(f *faults, items []Capability, put map[string]*Capab
 		withPrices += min(len(rates), 1)
 		for _, rate := range rates {
 			if feature := after[rate.Feature]; feature.FromCost != nil || len(feature.Features.Now()) > 0 {
-				f.add("capabilities", "The metric %[2]q cannot have a rate for the feature %[1]q, because %[1]q is itself calculated from cost or from other features. Remove the rate for %[1]q from %[2]q.", feature.ID, id)
+				f.Add("capabilities", "The metric %[2]q cannot have a rate for the feature %[1]q, because %[1]q is itself calculated from cost or from other features. Remove the rate for %[1]q from %[2]q.", feature.ID, id)
 			}
 		}
 	}
 	if withPrices > MaxDerived {
-		f.add("capabilities", "This change would give you %d metrics with feature rates, and the maximum is %d. Add the rates to a metric that already has feature rates.", withPrices, MaxDerived)
+		f.Add("capabilities", "This change would give you %d metrics with feature rates, and the maximum is %d. Add the rates to a metric that already has feature rates.", withPrices, MaxDerived)
 	}
 }
 
 // readFeatureRates returns the valid rates of a command, in order and with their features' decimals.
-func (t *txn) readFeatureRates(f *faults, field string, given FeatureRates, defined map[string]*Capability) (rates FeatureRates) {
+func (t *txn) readFeatureRates(
+	f *Faults, field string, given FeatureRates, defined map[string]*Capability,
+) (rates FeatureRates) {
 	for _, rate := range given {
 		feature, stored := defined[rate.Feature], t.capability(rate.Feature)
 		switch {
 		case stored != nil && stored.Builtin:
-			f.add(field, "You cannot set a feature rate for %q, because it is a built-in metric. Define your own metric for the feature, such as images, and set a rate for that metric.", rate.Feature)
+			f.Add(field, "You cannot set a feature rate for %q, because it is a built-in metric. Define your own metric for the feature, such as images, and set a rate for that metric.", rate.Feature)
 		case feature == nil:
-			f.add(field, "There is no metric %q for this feature. Define the metric first.", rate.Feature)
+			f.Add(field, "There is no metric %q for this feature. Define the metric first.", rate.Feature)
 		default:
 			rate.Decimals = feature.Decimals
 			rates = append(rates, rate)

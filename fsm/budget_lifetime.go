@@ -105,7 +105,7 @@ func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (a
 
 // defaultsAround returns the defaults whose cadences a new budget for a type at or below an entity may mean, by id. What
 // is set for one customer is none of another's business.
-func (v *View) defaultsAround(tn *tenant, entity, entityType string) map[string]*Default {
+func (v *View) defaultsAround(tn *accountState, entity, entityType string) map[string]*Default {
 	around := map[string]*Default{}
 	switch {
 	case v.meansAnyDefault(tn, entity):
@@ -129,7 +129,7 @@ func (v *View) defaultsAround(tn *tenant, entity, entityType string) map[string]
 }
 
 // meansAnyDefault reports whether the defaults of other branches count at an entity, as they do in a company's account.
-func (v *View) meansAnyDefault(tn *tenant, entity string) bool {
+func (v *View) meansAnyDefault(tn *accountState, entity string) bool {
 	return len(tn.defaults.ofVendor) <= MaxDefaults && v.CustomerOf(tn.ID, entity) == nil
 }
 
@@ -173,7 +173,7 @@ func (v *View) DropDefaultZones(d *Default) {
 }
 
 // creditedIn returns one of the budgets of b's kind in which d's spenders have a credit balance, if all have one zone.
-func (v *View) creditedIn(tn *tenant, d *Default, b *Assignment) (one []*Assignment) {
+func (v *View) creditedIn(tn *accountState, d *Default, b *Assignment) (one []*Assignment) {
 	for _, r := range tn.prepaidNear(d) {
 		kind := Assignment{Capability: r.terms.Capability, Cadence: r.terms.Cadence, Scope: r.terms.Scope, Models: r.terms.Models}
 		switch known := len(one) > 0; {

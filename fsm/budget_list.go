@@ -17,7 +17,7 @@ type AssignmentFilter struct {
 	Part       Subtrees
 }
 
-func (f *AssignmentFilter) match(tn *tenant, r *record) bool {
+func (f *AssignmentFilter) match(tn *accountState, r *assignmentRecord) bool {
 	subject := ""
 	if r.value != nil {
 		subject = r.value.subject
@@ -35,7 +35,7 @@ func (f *AssignmentFilter) match(tn *tenant, r *record) bool {
 
 // fewRecords returns some records among which are all of an entity, a subject's value and a part. An entity's include
 // those of its subjects. ok is false if they are too many.
-func (v *View) fewRecords(tn *tenant, sp Spender, p Subtrees) (all []*record, ok bool) {
+func (v *View) fewRecords(tn *accountState, sp Spender, p Subtrees) (all []*assignmentRecord, ok bool) {
 	var values []*subjectValue
 	switch {
 	case sp.Entity != "" && sp.Subject != "":
@@ -73,7 +73,7 @@ func (v *View) fewRecords(tn *tenant, sp Spender, p Subtrees) (all []*record, ok
 }
 
 // entitiesOf returns one entity, or without an id a small part.
-func (v *View) entitiesOf(tn *tenant, id string, p Subtrees) (all []*treeNode, ok bool) {
+func (v *View) entitiesOf(tn *accountState, id string, p Subtrees) (all []*treeNode, ok bool) {
 	if id == "" {
 		return v.smallPart(tn, p)
 	}
@@ -96,7 +96,7 @@ func (m *Machine) ListAssignments(account string, f AssignmentFilter, after stri
 	}
 	return page(m, accountPrefix(tableAssignmentID, account), after, limit, func(value []byte) (a Assignment, ok bool, err error) {
 		var num uint64
-		err = decodeValue(value, &num)
+		err = DecodeValue(value, &num)
 		m.View(func(v *View) {
 			r := v.s.records.get(num) // nil: it has been deleted since
 			if ok = r != nil && f.match(v.s.accounts[account], r); ok {
@@ -119,7 +119,7 @@ func (v *View) fewAssignments(account string, f *AssignmentFilter, after string,
 	}
 	type named struct {
 		id string
-		r  *record
+		r  *assignmentRecord
 	}
 	first := topn.New(limit+1, func(a, b *named) int { return cmp.Compare(a.id, b.id) })
 	for _, r := range records {

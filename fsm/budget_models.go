@@ -74,19 +74,19 @@ func withoutProvider(name string) string { return name[strings.LastIndexByte(nam
 func (m Models) key() string { return strings.Join(m, "\x00") }
 
 // Models checks the models of a budget.
-func (f *Faults) Models(field string, m Models) { f.f.models(field, m) }
-
-func (f *faults) models(field string, m Models) {
+func (f *Faults) Models(field string, m Models) {
 	if len(m) > MaxModels {
-		f.add(field, "The list has %d models. List at most %d, or use patterns such as claude-opus-*.", len(m), MaxModels)
+		f.Add(field, "The list has %d models. List at most %d, or use patterns such as claude-opus-*.", len(m),
+			MaxModels)
 		return
 	}
 	for _, pattern := range m {
 		switch {
 		case pattern == "" || len(pattern) > MaxModelPatternBytes:
-			f.add(field, "The list has a model name of %[1]d bytes. Each name must have 1 to %[2]d bytes.", len(pattern), MaxModelPatternBytes)
+			f.Add(field, "The list has a model name of %[1]d bytes. Each name must have 1 to %[2]d bytes.",
+				len(pattern), MaxModelPatternBytes)
 		case strings.ContainsAny(pattern, "?,^$|\\") || strings.ContainsFunc(pattern, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
-			f.add(field, "%q is not a model name or pattern. Enter each model separately and without spaces. Use * for any text, as in claude-opus-*.", pattern)
+			f.Add(field, "%q is not a model name or pattern. Enter each model separately and without spaces. Use * for any text, as in claude-opus-*.", pattern)
 		}
 	}
 }

@@ -47,14 +47,14 @@ func (a *Assignment) Alike(b *Assignment) bool {
 func (x *Txn) Defer(account string) { x.t.defaultsChanged(x.t.s.accounts[account], account) }
 
 // policyBudget returns a budget of a policy as an entity has it.
-func (tn *tenant) policyBudget(entity, policy string, budget Assignment) *Assignment {
+func (tn *accountState) policyBudget(entity, policy string, budget Assignment) *Assignment {
 	(&assignmentPut{tn: tn}).normalize(&budget)
 	budget.Entity, budget.Policy, budget.Default = entity, policy, ""
 	return &budget
 }
 
 // adoptPolicy gives an assignment the policy and the terms of a budget that is Alike. All else stays.
-func (t *txn) adoptPolicy(tn *tenant, r *record, budget *Assignment) {
+func (t *txn) adoptPolicy(tn *accountState, r *assignmentRecord, budget *Assignment) {
 	old := t.s.assignment(r)
 	next := old.withTermsOf(budget)
 	next.UpdatedAt = t.s.now
@@ -69,7 +69,7 @@ func (a Assignment) withTermsOf(budget *Assignment) *Assignment {
 	return &a
 }
 
-func (t *txn) transfer(tn *tenant, x Transfer) {
+func (t *txn) transfer(tn *accountState, x Transfer) {
 	r := t.s.records.get(x.Num)
 	if r == nil || r.account() != tn.ID {
 		return
@@ -88,7 +88,7 @@ func (t *txn) transfer(tn *tenant, x Transfer) {
 }
 
 // createUnnamedBudget stores a budget to which no request has given an id.
-func (t *txn) createUnnamedBudget(tn *tenant, a *Assignment) {
+func (t *txn) createUnnamedBudget(tn *accountState, a *Assignment) {
 	a.ID = followerID(t.s.now, t.s.nextAssignment)
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = t.s.now, t.s.now, t.s.now
 	a.Backfill = a.Backfill || t.s.backfillsGiven(a)
@@ -97,12 +97,12 @@ func (t *txn) createUnnamedBudget(tn *tenant, a *Assignment) {
 
 // policyStep is one difference between an entity's assignments and its policies.
 type policyStep struct {
-	r      *record     // nil: budget is to be made
-	budget *Assignment // nil: r is to be deleted
+	r      *assignmentRecord // nil: budget is to be made
+	budget *Assignment       // nil: r is to be deleted
 }
 
 // policySteps returns what a spender is behind its policies by.
-func (s *state) policySteps(tn *tenant, sp Spender) (steps []policyStep) {
+func (s *state) policySteps(tn *accountState, sp Spender) (steps []policyStep) {
 	source := s.policySource()
 	if source == nil || sp.Subject != "" || tn.entities[sp.Entity] == nil {
 		return nil
@@ -145,7 +145,7 @@ func (s *state) policySource() PolicySource {
 
 // followPolicies brings a spender's assignments in line with its policies. It cannot fail, because nothing is allocated
 // from a policy's budget.
-func (t *txn) followPolicies(tn *tenant, sp Spender) {
+func (t *txn) followPolicies(tn *accountState, sp Spender) {
 	for _, step := range t.s.policySteps(tn, sp) {
 		switch a := step.budget; {
 		case a == nil:

@@ -69,7 +69,7 @@ func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {
 }
 
 // leavePlan keeps the usage of an assignment that is about to be deleted.
-func (t *txn) leavePlan(r *record, a *Assignment) {
+func (t *txn) leavePlan(r *assignmentRecord, a *Assignment) {
 	if !t.keepsPlanUsage(a) {
 		return
 	}
@@ -99,7 +99,7 @@ func (t *txn) resumePlan(a *Assignment) int64 {
 }
 
 // countsLessThanLeft reports whether an assignment has used less than an Alike budget that its entity has left.
-func (t *txn) countsLessThanLeft(r *record, a *Assignment) bool {
+func (t *txn) countsLessThanLeft(r *assignmentRecord, a *Assignment) bool {
 	if !t.resumesPlanUsage(a) {
 		return false
 	}

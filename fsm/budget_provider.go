@@ -21,10 +21,11 @@ type OwnProviders interface {
 }
 
 // checkProviderPlace refuses budgets of a subject at an entity, if they are providers' budgets below the root.
-func (t *txn) checkProviderPlace(f *faults, field, subjectName string, at EntityID) {
+func (t *txn) checkProviderPlace(f *Faults, field, subjectName string, at EntityID) {
 	isBelowRoot := at.ID != at.Account
 	if subjectName == SubjectProvider && isBelowRoot && !t.old(replay.ProviderBudgetsAreOrdinary) {
-		f.add(field, "Only the whole account can have a budget for a provider. Set it on %[2]s instead of %[1]s.", message.Entity(at.ID), message.Account(at.Account))
+		f.Add(field, "Only the whole account can have a budget for a provider. Set it on %[2]s instead of %[1]s.",
+			message.Entity(at.ID), message.Account(at.Account))
 	}
 }
 
@@ -67,7 +68,7 @@ func (x *Txn) DeleteProviderBudgets(account, id string, hasNamesake func(account
 }
 
 // checkNotOperators refuses a change of an operator's cap, unless an operator or the cluster itself makes it.
-func (t *txn) checkNotOperators(r *record) *Error {
+func (t *txn) checkNotOperators(r *assignmentRecord) *Error {
 	if !r.terms.OfOperator || t.cmd.Actor.Operates || t.cmd.Actor.Type == ActorNode {
 		return nil
 	}
@@ -163,7 +164,7 @@ func (t *txn) lastWriter(a *Assignment) (writer Actor) {
 	lower, upper := prefixRange(accountPrefix(tableAccountAudit, a.Account))
 	_ = t.scan(lower, upper, true, func(_, value []byte) (bool, error) { // an error fails the entry
 		var seq uint64
-		if err := decodeValue(value, &seq); err != nil {
+		if err := DecodeValue(value, &seq); err != nil {
 			return false, err
 		}
 		var e AuditEntry

@@ -8,16 +8,16 @@ import (
 	"github.com/oklog/ulid/v2"
 )
 
-// record is an assignment in memory. An account may have millions of assignments, and most are like
+// assignmentRecord is an assignment in memory. An account may have millions of assignments, and most are like
 // many others. So what they have in common is shared (Terms), an id that is a ULID takes 16 bytes,
 // and an unused budget takes no memory of its own (seed). An Assignment is made from the record
 // when a caller asks for it.
-type record struct {
+type assignmentRecord struct {
 	num     uint64 // 0: no assignment has this place
 	id      ulid.ULID
 	of      *treeNode
-	value   *subjectValue // nil: it is the entity's
-	next    *record       // the next assignment of the spender, ascending by num
+	value   *subjectValue     // nil: it is the entity's
+	next    *assignmentRecord // the next assignment of the spender, ascending by num
 	terms   *Terms
 	limit   int64
 	created int64
@@ -52,7 +52,7 @@ type Terms struct {
 	SharesCredits bool
 
 	BackfillWithin string
-	Count          Count
+	Count          BackfillState
 	CountsFrom     int64
 }
 
@@ -63,11 +63,11 @@ type amendment struct {
 }
 
 // leased is Assignment.Leased.
-func (r *record) leased() bool { return r.terms.Enforcement == Hard && !r.terms.Unlimited }
+func (r *assignmentRecord) leased() bool { return r.terms.Enforcement == Hard && !r.terms.Unlimited }
 
-func (r *record) account() string { return r.of.Account }
+func (r *assignmentRecord) account() string { return r.of.Account }
 
-func (r *record) birthFrom() int64 {
+func (r *assignmentRecord) birthFrom() int64 {
 	if r.later != nil {
 		return r.later.birthFrom
 	}
@@ -75,13 +75,13 @@ func (r *record) birthFrom() int64 {
 }
 
 // measures is Assignment.measuresSame.
-func (r *record) measures(a *Assignment) bool {
+func (r *assignmentRecord) measures(a *Assignment) bool {
 	return r.terms.Capability == a.Capability && r.terms.Cadence == a.Cadence && slices.Equal(r.terms.Scope, a.Scope) && r.terms.Policy == a.Policy &&
 		slices.Equal(r.terms.Models, a.Models)
 }
 
 // assignment makes the assignment of a record.
-func (s *state) assignment(r *record) *Assignment {
+func (s *state) assignment(r *assignmentRecord) *Assignment {
 	a := &Assignment{
 		Num: r.num, Account: r.of.Account, Entity: r.of.ID,
 		Capability: r.terms.Capability, Scope: r.terms.Scope, Cadence: r.terms.Cadence,
@@ -102,7 +102,7 @@ func (s *state) assignment(r *record) *Assignment {
 	return a
 }
 
-func (s *state) assignmentID(r *record) string {
+func (s *state) assignmentID(r *assignmentRecord) string {
 	if id := s.oddIDs[r.num]; id != "" {
 		return id
 	}
@@ -115,14 +115,14 @@ func (s *state) assignmentID(r *record) string {
 const assignmentIDPrefix = "asg_"
 
 // newRecord returns a record of a, without id and entity, that is not part of the state yet.
-func newRecord(a *Assignment) *record {
-	r := &record{terms: newTerms(a)}
+func newRecord(a *Assignment) *assignmentRecord {
+	r := &assignmentRecord{terms: newTerms(a)}
 	r.tell(a)
 	return r
 }
 
 // tell copies the fields that a shares with no other assignment.
-func (r *record) tell(a *Assignment) {
+func (r *assignmentRecord) tell(a *Assignment) {
 	r.num, r.limit, r.created, r.later = a.Num, a.Limit, a.CreatedAt, nil
 	if a.BirthFrom != a.CreatedAt || a.UpdatedAt != a.CreatedAt || len(a.Raises) > 0 {
 		r.later = &amendment{birthFrom: a.BirthFrom, updated: a.UpdatedAt, raises: a.Raises}
@@ -130,7 +130,7 @@ func (r *record) tell(a *Assignment) {
 }
 
 // set makes r the record of a, whose entity is of. r keeps its budgets.
-func (s *state) set(r *record, a *Assignment, of *treeNode) {
+func (s *state) set(r *assignmentRecord, a *Assignment, of *treeNode) {
 	r.tell(a)
 	r.of = of
 	r.terms = s.termsOf(a)
@@ -169,7 +169,7 @@ type termsKey struct {
 	noGuarantee          bool
 	sharesCredits        bool
 	backfillWithin       string
-	count                Count
+	count                BackfillState
 	countsFrom           int64
 }
 
@@ -227,18 +227,18 @@ func (s *state) termsOf(a *Assignment) *Terms {
 // header, so many just fit its size class of 6 KB.
 const recordsPerPage = 63
 
-// records has all assignments by number. Numbers are given out in order and only once. So the
+// assignmentRecords has all assignments by number. Numbers are given out in order and only once. So the
 // records are in pages, and never move.
-type records struct {
+type assignmentRecords struct {
 	pages []*recordPage
 	used  []uint8 // number of records in each page
 	count int
 }
 
-type recordPage [recordsPerPage]record
+type recordPage [recordsPerPage]assignmentRecord
 
 // get returns the record of a number, or nil.
-func (rs *records) get(num uint64) *record {
+func (rs *assignmentRecords) get(num uint64) *assignmentRecord {
 	if page := num / recordsPerPage; page < uint64(len(rs.pages)) && rs.pages[page] != nil {
 		if r := &rs.pages[page][num%recordsPerPage]; r.num != 0 {
 			return r
@@ -248,7 +248,7 @@ func (rs *records) get(num uint64) *record {
 }
 
 // place returns the place of a number, which is taken already or which the caller takes.
-func (rs *records) place(num uint64) *record {
+func (rs *assignmentRecords) place(num uint64) *assignmentRecord {
 	page := num / recordsPerPage
 	if n := page + 1; n > uint64(len(rs.pages)) {
 		rs.grow(n)
@@ -265,15 +265,15 @@ func (rs *records) place(num uint64) *record {
 }
 
 // grow makes room for n pages.
-func (rs *records) grow(n uint64) {
+func (rs *assignmentRecords) grow(n uint64) {
 	rs.pages = append(rs.pages, make([]*recordPage, n-uint64(len(rs.pages)))...)
 	rs.used = append(rs.used, make([]uint8, n-uint64(len(rs.used)))...)
 }
 
 // remove empties the place of a number.
-func (rs *records) remove(num uint64) {
+func (rs *assignmentRecords) remove(num uint64) {
 	page := num / recordsPerPage
-	rs.pages[page][num%recordsPerPage] = record{}
+	rs.pages[page][num%recordsPerPage] = assignmentRecord{}
 	rs.count--
 	if rs.used[page]--; rs.used[page] == 0 {
 		rs.pages[page] = nil
@@ -281,8 +281,8 @@ func (rs *records) remove(num uint64) {
 }
 
 // all yields every record, ascending by number.
-func (rs *records) all() iter.Seq[*record] {
-	return func(yield func(*record) bool) {
+func (rs *assignmentRecords) all() iter.Seq[*assignmentRecord] {
+	return func(yield func(*assignmentRecord) bool) {
 		for _, page := range rs.pages {
 			for r := range page.all() {
 				if !yield(r) {
@@ -294,8 +294,8 @@ func (rs *records) all() iter.Seq[*record] {
 }
 
 // all yields the records of a page, ascending by number. A nil page has none.
-func (p *recordPage) all() iter.Seq[*record] {
-	return func(yield func(*record) bool) {
+func (p *recordPage) all() iter.Seq[*assignmentRecord] {
+	return func(yield func(*assignmentRecord) bool) {
 		if p == nil {
 			return
 		}
@@ -308,7 +308,7 @@ func (p *recordPage) all() iter.Seq[*record] {
 }
 
 // append adds a page with its records. A nil page is empty.
-func (rs *records) append(p *recordPage) {
+func (rs *assignmentRecords) append(p *recordPage) {
 	used := 0
 	for range p.all() {
 		used++
@@ -319,7 +319,7 @@ func (rs *records) append(p *recordPage) {
 
 // addAssignment adds a to its entity, which exists, and under its number. It replaces an assignment
 // with the same number.
-func (s *state) addAssignment(a *Assignment) *record {
+func (s *state) addAssignment(a *Assignment) *assignmentRecord {
 	t := s.accounts[a.Account]
 	of := t.entities[a.Entity]
 	if old := s.records.get(a.Num); old != nil {
@@ -350,7 +350,7 @@ func (s *state) addAssignment(a *Assignment) *record {
 }
 
 // noteTerms keeps the account's indexes in line with a stored assignment. was are its former terms, or nil.
-func (t *tenant) noteTerms(r *record, was *Terms) {
+func (t *accountState) noteTerms(r *assignmentRecord, was *Terms) {
 	t.defaults.countFollower(was, -1)
 	t.defaults.countFollower(r.terms, 1)
 	switch isRest := r.terms.RestOf != 0; {
@@ -363,7 +363,7 @@ func (t *tenant) noteTerms(r *record, was *Terms) {
 }
 
 // removeAssignment removes an assignment from the state, with its budgets in memory.
-func (s *state) removeAssignment(r *record) {
+func (s *state) removeAssignment(r *assignmentRecord) {
 	tn := s.accounts[r.account()]
 	if r.terms.Mode == Allocated {
 		tn.carved.replace(s.assignment(r), nil)

@@ -51,7 +51,7 @@ func (s *state) plain() map[string]plain {
 func TestARecordIsTheAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newState()
-		tn := newTenant(Account{ID: "acme"})
+		tn := newAccountState(Account{ID: "acme"})
 		s.accounts["acme"] = tn
 		tn.addEntity(&Entity{Account: "acme", ID: "acme"})
 		for _, id := range []string{"a", "b"} {
@@ -100,7 +100,7 @@ func TestARecordIsTheAssignment(t *testing.T) {
 
 func TestABudgetThatStaysKeepsLittleOfThoseThatWent(t *testing.T) {
 	const all, every = 20_000, 1_000
-	var rs records
+	var rs assignmentRecords
 	for num := uint64(1); num <= all; num++ {
 		rs.place(num).num = num
 	}

@@ -17,14 +17,14 @@ import (
 
 // subjectValue is one value of a subject at an entity.
 type subjectValue struct {
-	subject string  // name, colon and value
-	first   *record // its assignments, ascending by number
-	day     uint32  // of its last charge or announced call, counted from 1970
+	subject string            // name, colon and value
+	first   *assignmentRecord // its assignments, ascending by number
+	day     uint32            // of its last charge or announced call, counted from 1970
 
 	nextNamesake, previousNamesake *subjectValue // the same subject at other entities, in no order
 }
 
-func (tn *tenant) addNamesake(x *subjectValue) {
+func (tn *accountState) addNamesake(x *subjectValue) {
 	if x.nextNamesake = tn.values[x.subject]; x.nextNamesake != nil {
 		x.nextNamesake.previousNamesake = x
 	}
@@ -32,7 +32,7 @@ func (tn *tenant) addNamesake(x *subjectValue) {
 	tn.capitalized.set(x.subject, true)
 }
 
-func (tn *tenant) removeNamesake(x *subjectValue) {
+func (tn *accountState) removeNamesake(x *subjectValue) {
 	if x.nextNamesake != nil {
 		x.nextNamesake.previousNamesake = x.previousNamesake
 	}
@@ -58,10 +58,10 @@ const msPerDay = 24 * hourMS
 func (sp Spender) pool() poolKey { return poolKey{sp.Entity, sp.SubjectName()} }
 
 // value returns a subject's value, or nil.
-func (tn *tenant) value(sp Spender) *subjectValue { return tn.pools[sp.pool()][sp.Subject] }
+func (tn *accountState) value(sp Spender) *subjectValue { return tn.pools[sp.pool()][sp.Subject] }
 
 // hangValue adds an assignment to its subject's value, which it makes if need be.
-func (tn *tenant) hangValue(r *record, subject string) {
+func (tn *accountState) hangValue(r *assignmentRecord, subject string) {
 	sp := Spender{r.of.ID, subject}
 	if r.value = tn.value(sp); r.value == nil {
 		r.value = &subjectValue{subject: subject}
@@ -80,7 +80,7 @@ func (tn *tenant) hangValue(r *record, subject string) {
 }
 
 // unhangValue takes an assignment from its subject's value, which goes with its last one.
-func (tn *tenant) unhangValue(r *record) {
+func (tn *accountState) unhangValue(r *assignmentRecord) {
 	at := &r.value.first
 	for *at != r {
 		at = &(*at).next
@@ -101,7 +101,7 @@ func (tn *tenant) unhangValue(r *record) {
 
 // bounds returns how many values a pool may have, and for how many days they may be idle. Of several
 // defaults the lowest maximum counts, and the longest time. Both are 0 if there is no default.
-func (tn *tenant) bounds(k poolKey) (most, idleDays int) {
+func (tn *accountState) bounds(k poolKey) (most, idleDays int) {
 	for _, d := range tn.defaults.under[k.entity] {
 		if d.Subject == k.name {
 			if most == 0 || d.Max < most {
@@ -118,7 +118,7 @@ func (tn *tenant) bounds(k poolKey) (most, idleDays int) {
 
 // admits reports whether a new value gets budgets from a default. The account's members always do, so names
 // that callers invent cannot take their places.
-func (s *state) admits(tn *tenant, sp Spender) bool {
+func (s *state) admits(tn *accountState, sp Spender) bool {
 	most, _ := tn.bounds(sp.pool())
 	if len(tn.pools[sp.pool()]) < most {
 		return len(sp.Subject) <= MaxSubjectNameBytes+1+MaxSubjectValueBytes
@@ -140,7 +140,7 @@ func (t *txn) seen(account, entity string, v *subjectValue) {
 }
 
 // idleFrom returns the time from which a value counts as behind. It may be forgotten a day later.
-func (tn *tenant) idleFrom(sp Spender, v *subjectValue) int64 {
+func (tn *accountState) idleFrom(sp Spender, v *subjectValue) int64 {
 	_, days := tn.bounds(sp.pool())
 	if days == 0 {
 		return Forever
@@ -154,7 +154,7 @@ const idleGrace = hourMS
 
 // forgettable reports whether a value has been idle for long enough, has nothing of its own, has spent
 // nothing in a period that goes on, and is in no row. held is heldAssignments, which reads every row.
-func (tn *tenant) forgettable(sp Spender, now int64, held func() map[uint64]bool) bool {
+func (tn *accountState) forgettable(sp Spender, now int64, held func() map[uint64]bool) bool {
 	v := tn.value(sp)
 	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), msPerDay) {
 		return false
@@ -211,20 +211,21 @@ func (t *txn) applyForgetValues(c ForgetValues) *Error {
 }
 
 // checkSubjectOf checks the subject of an assignment that a request makes.
-func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
+func (p *assignmentPut) checkSubjectOf(f *Faults, i int, a *Assignment) {
 	name, value, _ := strings.Cut(a.Subject, ":")
 	for _, err := range []error{CheckSubjectName(name), CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			f.add(p.field(i, "subject"), "The tag is not valid. Write it as name:value, such as end_user:u-17. For the name, use 1 to %[2]d lowercase letters (a to z), digits or underscores. For the value, use 1 to %[3]d bytes of text.", err, MaxSubjectNameBytes, MaxSubjectValueBytes)
+			f.Add(p.field(i, "subject"), "The tag is not valid. Write it as name:value, such as end_user:u-17. For the name, use 1 to %[2]d lowercase letters (a to z), digits or underscores. For the value, use 1 to %[3]d bytes of text.", err, MaxSubjectNameBytes, MaxSubjectValueBytes)
 			return
 		}
 	}
 	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
 	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
-		f.add(p.field(i, "subject"), "This budget is for a person or a tag, and has a setting that such budgets do not support. Remove any of these that you set: a scope, allocation from another budget, or counting earlier usage (backfill).")
+		f.Add(p.field(i, "subject"), "This budget is for a person or a tag, and has a setting that such budgets do not support. Remove any of these that you set: a scope, allocation from another budget, or counting earlier usage (backfill).")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
-		f.add(p.field(i, "entity"), "A child key cannot have budgets for people or tags. Set the budget on its parent key.")
+		f.Add(p.field(i, "entity"),
+			"A child key cannot have budgets for people or tags. Set the budget on its parent key.")
 	}
 }
 
@@ -288,7 +289,7 @@ func (v *View) Value(account string, sp Spender) Value {
 }
 
 // assignmentsAt returns the assignments of an entity, and those that the event's subjects have there.
-func (s *state) assignmentsAt(tn *tenant, entity string, e *Event) []*Assignment {
+func (s *state) assignmentsAt(tn *accountState, entity string, e *Event) []*Assignment {
 	all := s.assignmentsOf(tn.entities[entity])
 	subjects := []string{NormalSubject(SubjectMember + ":" + e.Member)}
 	for pair := range e.Subjects.Pairs() {

@@ -36,7 +36,7 @@ func (s *state) addSuccession(x *succession) {
 }
 
 // forgetSuccession deletes what createSuccessor has noted of an assignment.
-func (t *txn) forgetSuccession(r *record) {
+func (t *txn) forgetSuccession(r *assignmentRecord) {
 	x := t.s.successions[r.num]
 	if x == nil {
 		return
@@ -80,7 +80,7 @@ type inheritance struct {
 }
 
 // inheritanceOf returns what a budget leaves to one of another cadence, if the day has changed at a time.
-func (t *txn) inheritanceOf(r *record, to Cadence, at int64) inheritance {
+func (t *txn) inheritanceOf(r *assignmentRecord, to Cadence, at int64) inheritance {
 	oldStart, _ := t.s.period(r.terms.Cadence, t.s.now)
 	newStart, _ := t.s.period(to, t.s.now)
 	beginsWithMove := newStart > oldStart && newStart >= at-freshPeriodMS
@@ -100,7 +100,7 @@ func (t *txn) inheritanceOf(r *record, to Cadence, at int64) inheritance {
 }
 
 // createSuccessor stores a budget that begins with an inheritance.
-func (t *txn) createSuccessor(tn *tenant, a *Assignment, of inheritance) {
+func (t *txn) createSuccessor(tn *accountState, a *Assignment, of inheritance) {
 	a.Backfill = a.Backfill || of.uncounted
 	t.createAssignment(tn, a, of.used)
 	if len(of.from) == 0 {

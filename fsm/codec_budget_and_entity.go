@@ -4,7 +4,7 @@ import "errors"
 
 // hotReader decodes entities and assignments, which a node reads by the million when it opens. It
 // reads what encodeValue writes, many times faster than msgpack's reflection, and shares texts that
-// many of them repeat. If a value has a field that it does not know, decodeValue reads the value.
+// many of them repeat. If a value has a field that it does not know, DecodeValue reads the value.
 type hotReader struct {
 	msgpackScanner
 	words  words
@@ -46,12 +46,12 @@ var errHot = errors.New("the value is damaged")
 func decodeHot[T any](r *hotReader, value []byte, v *T, read func(*hotReader, *T)) error {
 	*v = *new(T)
 	if len(value) == 0 || value[0] != valueVersion {
-		return decodeValue(value, v)
+		return DecodeValue(value, v)
 	}
 	r.msgpackScanner, r.strange = msgpackScanner{rest: value[1:]}, false
 	if read(r, v); r.strange {
 		*v = *new(T)
-		return decodeValue(value, v)
+		return DecodeValue(value, v)
 	}
 	if r.bad || len(r.rest) > 0 {
 		return errHot
@@ -151,7 +151,7 @@ func (r *hotReader) assignment(a *Assignment) {
 		case "backfill_within":
 			a.BackfillWithin = r.word()
 		case "count":
-			a.Count = Count(r.number())
+			a.Count = BackfillState(r.number())
 		case "counts_from":
 			a.CountsFrom = r.number()
 		case "policy":

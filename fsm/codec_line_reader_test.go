@@ -1,8 +1,6 @@
 package fsm
 
-import (
-	"slices"
-)
+import "slices"
 
 func (l *lineReader) mustEqual(t fataler, want *Line) {
 	t.Helper()

@@ -12,7 +12,7 @@ import (
 
 // valueVersion is the first byte of a stored value in msgpack. Packed values begin with
 // packedVersion. If msgpack cannot read an old value into a changed struct, the struct needs a new
-// version and a case in decodeValue.
+// version and a case in DecodeValue.
 const valueVersion = 1
 
 // encoder is a msgpack encoder with its buffer. It writes maps in key order and integers in their
@@ -45,9 +45,9 @@ func appendMsgpack(dst []byte, v any) ([]byte, error) {
 // encodeValue encodes a stored value.
 func encodeValue(v any) ([]byte, error) { return appendMsgpack([]byte{valueVersion}, v) }
 
-// decodeValue decodes a stored value into the struct that into points to. The result does not refer
+// DecodeValue decodes a stored value into the struct that into points to. The result does not refer
 // to v.
-func decodeValue(v []byte, into any) error {
+func DecodeValue(v []byte, into any) error {
 	if len(v) == 0 {
 		return fmt.Errorf("stored value is empty")
 	}

@@ -108,7 +108,7 @@ func (t *txn) learn(o Outcome) {
 	t.fail(err)
 	summed, err := encodeValue(r.withoutWords())
 	t.fail(err)
-	t.fail(t.tail.batch.Set(key, stored, nil))
+	t.fail(t.writeBuffer.batch.Set(key, stored, nil))
 	t.sum.write(opPut, key, summed)
 }
 

@@ -140,12 +140,10 @@ func (v *View) Amount(capability string, n int64) fmt.Stringer {
 
 // Invalid returns the rejection of one wrong field.
 func Invalid(field, format string, args ...any) *Error {
-	var f faults
-	f.add(field, format, args...)
-	return f.err()
+	var f Faults
+	f.Add(field, format, args...)
+	return f.Err()
 }
-
-func invalid(field, format string, args ...any) *Error { return Invalid(field, format, args...) }
 
 func notFound(format string, args ...any) *Error { return Refusal(CodeNotFound, format, args...) }
 

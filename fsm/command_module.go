@@ -333,15 +333,12 @@ func (v *View) Module(id uint8) Module { return v.s.modules[id] }
 // Now is the log's clock, in Unix milliseconds.
 func (v *View) Now() int64 { return v.s.now }
 
-// DecodeValue decodes what Txn.Put has written.
-func DecodeValue(value []byte, into any) error { return decodeValue(value, into) }
-
 // EachRow calls f for each row whose key begins with prefix, ascending, with the rest of the key. f may
 // keep the row.
 func EachRow[T any](r ModuleReader, prefix string, f func(key string, row *T)) error {
 	return r.Scan(prefix, func(key string, value []byte) error {
 		row := new(T)
-		err := decodeValue(value, row)
+		err := DecodeValue(value, row)
 		if err == nil {
 			f(key[len(prefix):], row)
 		}
@@ -357,36 +354,6 @@ func ListModule[T any](m *Machine, module uint8, prefix, after string, limit int
 		return item, ok && (keep == nil || keep(&item)), err
 	})
 }
-
-// Faults collects the errors in a module's command, field by field. The zero value is ready.
-type Faults struct{ f faults }
-
-// Add says what is wrong with a field, and how to correct it.
-func (f *Faults) Add(field, format string, args ...any) { f.f.add(field, format, args...) }
-
-// ID checks an id. noun is what people call it, such as "channel's ID".
-func (f *Faults) ID(field, noun, id string) { f.f.id(field, noun, id) }
-
-// Name checks a display name.
-func (f *Faults) Name(field, noun, name string) { f.f.name(field, noun, name) }
-
-// Cadence checks when budgets begin anew.
-func (f *Faults) Cadence(field string, c Cadence) { f.f.cadence(field, c) }
-
-// Text checks a text that people read.
-func (f *Faults) Text(field, noun, text string, maxBytes int) {
-	f.f.check(field, lengthFault(noun, text, maxBytes))
-	f.f.check(field, textFault(noun, text))
-}
-
-// Thresholds checks at which percentages of a budget there are alerts.
-func (f *Faults) Thresholds(field string, percents []int) { f.f.thresholds(field, percents) }
-
-// CarryOver checks what a budget carries over to its next period.
-func (f *Faults) CarryOver(field string, a *Assignment) { f.f.carryOver(field, a) }
-
-// Err returns the rejection, or nil if nothing was wrong.
-func (f *Faults) Err() *Error { return f.f.err() }
 
 // ReadModule reads one row of a module. ok is false if there is none.
 func ReadModule(m *Machine, module uint8, key string, into any) (ok bool, err error) {
@@ -465,7 +432,7 @@ func (x *Txn) JudgeOwnKeys(account, member string) {
 }
 
 // judgeKeysBelow calls each OwnKeyStopper for the keys below an entity.
-func (t *txn) judgeKeysBelow(tn *tenant, id string) {
+func (t *txn) judgeKeysBelow(tn *accountState, id string) {
 	tn.walk(id, func(e *Entity, _ int) bool {
 		if t.isKey(e.Type) {
 			notify(t, func(l OwnKeyStopper, t *Txn, _ ModuleView) { l.JudgeKey(t, tn.ID, e.ID) })

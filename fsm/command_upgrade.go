@@ -24,7 +24,7 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	case t.s.settings == nil:
 		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
 	case c.To > LatestVersion:
-		return invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", LatestVersion)
+		return Invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", LatestVersion)
 	case c.To <= from:
 		return nil
 	}

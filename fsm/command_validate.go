@@ -131,8 +131,8 @@ func textFault(noun, s string) *message.Text {
 	return nil
 }
 
-// faults collects the errors in a request, field by field. The zero value is ready.
-type faults struct {
+// Faults collects the errors in a request, field by field. The zero value is ready.
+type Faults struct {
 	fields []FieldError
 	more   int // faults that were not kept, because there were too many
 }
@@ -141,7 +141,8 @@ type faults struct {
 // ones.
 const maxFieldErrors = 50
 
-func (f *faults) add(field, format string, args ...any) {
+// Add says what is wrong with a field, and how to correct it.
+func (f *Faults) Add(field, format string, args ...any) {
 	if len(f.fields) == maxFieldErrors {
 		f.more++
 		return
@@ -150,8 +151,8 @@ func (f *faults) add(field, format string, args ...any) {
 	f.fields = append(f.fields, FieldError{Field: field, Message: text.Error(), Text: text})
 }
 
-// err returns the rejection, or nil if nothing was wrong.
-func (f *faults) err() *Error {
+// Err returns the rejection, or nil if nothing was wrong.
+func (f *Faults) Err() *Error {
 	if len(f.fields) == 0 {
 		return nil
 	}
@@ -170,37 +171,46 @@ func (f *faults) err() *Error {
 }
 
 // check adds a fault to field, unless fault is nil.
-func (f *faults) check(field string, fault *message.Text) {
+func (f *Faults) check(field string, fault *message.Text) {
 	if fault != nil {
-		f.add(field, "%s", fault)
+		f.Add(field, "%s", fault)
 	}
 }
 
-func (f *faults) id(field, noun, id string)     { f.check(field, idFault(noun, id)) }
-func (f *faults) name(field, noun, name string) { f.check(field, nameFault(noun, name)) }
+// ID checks an id. noun is what people call it, such as "channel's ID".
+func (f *Faults) ID(field, noun, id string) { f.check(field, idFault(noun, id)) }
+
+// Name checks a display name.
+func (f *Faults) Name(field, noun, name string) { f.check(field, nameFault(noun, name)) }
+
+// Text checks a text that people read.
+func (f *Faults) Text(field, noun, text string, maxBytes int) {
+	f.check(field, lengthFault(noun, text, maxBytes))
+	f.check(field, textFault(noun, text))
+}
 
 // size checks the number of items of a bulk write.
-func (f *faults) size(field string, n int) {
+func (f *Faults) size(field string, n int) {
 	if n < 1 || n > MaxBulk {
-		f.add(field, "The list has %d items. Send 1 to %d at a time.", n, MaxBulk)
+		f.Add(field, "The list has %d items. Send 1 to %d at a time.", n, MaxBulk)
 	}
 }
 
 // repeats adds a fault for every id that an earlier item of a bulk write has, too.
-func (f *faults) repeats(list string, n int, id func(int) string) {
+func (f *Faults) repeats(list string, n int, id func(int) string) {
 	seen := make(map[string]int, n)
 	for i := range n {
 		if first, ok := seen[id(i)]; ok {
-			f.add(item(list, i)+".id", "The ID %[1]q is already used by item %[3]d of the list. Remove one of the two items.", id(i), item(list, first), first+1)
+			f.Add(item(list, i)+".id", "The ID %[1]q is already used by item %[3]d of the list. Remove one of the two items.", id(i), item(list, first), first+1)
 			continue
 		}
 		seen[id(i)] = i
 	}
 }
 
-func (f *faults) metadata(field string, m map[string]string) {
+func (f *Faults) metadata(field string, m map[string]string) {
 	if len(m) > MaxMetadataPairs {
-		f.add(field, "The metadata has %d entries. Keep at most %d.", len(m), MaxMetadataPairs)
+		f.Add(field, "The metadata has %d entries. Keep at most %d.", len(m), MaxMetadataPairs)
 		return
 	}
 	total := 0
@@ -208,13 +218,13 @@ func (f *faults) metadata(field string, m map[string]string) {
 		total += len(k) + len(m[k])
 		switch fault := cmp.Or(textFault("key", k), textFault("value", m[k])); {
 		case k == "":
-			f.add(field, "A metadata entry has an empty key. Give it a key, or remove it.")
+			f.Add(field, "A metadata entry has an empty key. Give it a key, or remove it.")
 		case fault != nil:
-			f.add(field, "The metadata entry %q cannot be stored. %s", k, fault)
+			f.Add(field, "The metadata entry %q cannot be stored. %s", k, fault)
 		}
 	}
 	if total > MaxMetadataBytes {
-		f.add(field, "The metadata has %d bytes of keys and values. Keep at most %d.", total, MaxMetadataBytes)
+		f.Add(field, "The metadata has %d bytes of keys and values. Keep at most %d.", total, MaxMetadataBytes)
 	}
 }
 

@@ -1,8 +1,6 @@
 package fsm
 
-import (
-	"github.com/bursar-dev/bursar/fsm/replay"
-)
+import "github.com/bursar-dev/bursar/fsm/replay"
 
 // Version is a cluster version: the forms of log entries and of stored state that every node of a
 // cluster can apply. It only rises, by an Upgrade entry. Until then a newer program writes exactly
@@ -54,6 +52,12 @@ var formats = [LatestVersion + 1]struct {
 	Version13: {log: 16, store: 13},
 	Version14: {log: 17, store: 14},
 }
+
+// LogFormat returns the format number of the version's log entries.
+func (v Version) LogFormat() byte { return formats[v].log }
+
+// StoreFormat returns the format number of the version's state directories and backups.
+func (v Version) StoreFormat() uint32 { return formats[v].store }
 
 // versionOfLog returns the version that has a log format, or 0.
 func versionOfLog(format byte) Version {

@@ -15,7 +15,7 @@ import (
 // edit is refused.
 
 // hasCreditBalance reports whether r has credits that can be spent at a time or will renew, owes some, or has had a plan.
-func (r *record) hasCreditBalance(zones period.Rules, at int64) bool {
+func (r *assignmentRecord) hasCreditBalance(zones period.Rules, at int64) bool {
 	if r.credits() == nil {
 		return false
 	}
@@ -25,7 +25,7 @@ func (r *record) hasCreditBalance(zones period.Rules, at int64) bool {
 
 // outlivesDefault reports whether r stays as its spender's own when no default gives it any more: its credits may have
 // been paid for, and its debt must not be erased.
-func (s *state) outlivesDefault(r *record) bool {
+func (s *state) outlivesDefault(r *assignmentRecord) bool {
 	if s.old(replay.DefaultsMayStrandCredits) {
 		return r.holdsCredits(s.zoneRules(), s.now)
 	}
@@ -35,7 +35,7 @@ func (s *state) outlivesDefault(r *record) bool {
 
 // prepaidNear returns the assignments that have had a credit grant and that a write of d can concern, in no order: those
 // at and below its entity, those of values above, and those that still follow a default with its id.
-func (tn *tenant) prepaidNear(d *Default) (prepaid []*record) {
+func (tn *accountState) prepaidNear(d *Default) (prepaid []*assignmentRecord) {
 	followers := 0
 	visit := func(sp Spender) {
 		for r := range tn.records(sp) {
@@ -75,14 +75,14 @@ func (tn *tenant) prepaidNear(d *Default) (prepaid []*record) {
 }
 
 // gives reports whether r's spender is one of those that d gives budgets to.
-func (tn *tenant) gives(d *Default, r *record) bool {
+func (tn *accountState) gives(d *Default, r *assignmentRecord) bool {
 	if r.value != nil {
 		return r.of.ID == d.Under && d.isForSubjectOf(r)
 	}
 	return r.of.Type == d.Type && r.of.ID != d.Under && tn.within(r.of.ID, d.Under)
 }
 
-func (d *Default) isForSubjectOf(r *record) bool {
+func (d *Default) isForSubjectOf(r *assignmentRecord) bool {
 	return r.value != nil && Spender{Subject: r.value.subject}.SubjectName() == d.Subject
 }
 
@@ -95,7 +95,7 @@ func (d *Default) gaveAlready(next *Default, b *Assignment) bool {
 }
 
 // strands reports whether b, a new hard budget of d, would take the place of r or stand in its way.
-func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
+func (tn *accountState) strands(d *Default, b *Assignment, r *assignmentRecord) bool {
 	gives := tn.gives(d, r)
 	if r.terms.Capability != b.Capability || gives && r.measures(b) {
 		return false
@@ -113,7 +113,7 @@ func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
 
 // checkStrandsNoCredits refuses a default that would lock out those who have a credit balance. It looks at
 // spenders only if the write adds a hard budget that never resets, or one that permits nothing.
-func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
+func (t *txn) checkStrandsNoCredits(tn *accountState, d *Default) *Error {
 	for i := range d.Budgets {
 		b := &d.Budgets[i]
 		// One that resets is a cap beside the credits, unless it refuses every call.
@@ -121,7 +121,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		if t.old(replay.DefaultsMayStrandCredits) || !mayLockOut || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
 			continue
 		}
-		var oldest *record
+		var oldest *assignmentRecord
 		for _, r := range tn.prepaidNear(d) {
 			if (oldest == nil || r.num < oldest.num) && tn.strands(d, b, r) && r.hasCreditBalance(t.s.zoneRules(), t.s.now) {
 				oldest = r

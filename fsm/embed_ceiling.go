@@ -77,19 +77,19 @@ func (x due) meet(farther due) due {
 }
 
 // ceilingOf returns what the vendor's defaults give in place of a budget, or nil.
-func (s *state) ceilingOf(tn *tenant, a *Assignment) *Assignment {
+func (s *state) ceilingOf(tn *accountState, a *Assignment) *Assignment {
 	x, _ := s.dueLike(tn, a)
 	return x.ceiling
 }
 
 // isGoverned reports whether the vendor decides how much a budget admits.
-func (s *state) isGoverned(tn *tenant, r *record) bool {
+func (s *state) isGoverned(tn *accountState, r *assignmentRecord) bool {
 	a := s.assignment(r)
 	return s.isForCredits(a) || a.Policy != "" || s.ceilingOf(tn, a) != nil
 }
 
 // checkNotVendors refuses a stored budget of which a view may change nothing.
-func (s *state) checkNotVendors(tn *tenant, a *Assignment) *Error {
+func (s *state) checkNotVendors(tn *accountState, a *Assignment) *Error {
 	switch {
 	case s.isForCredits(a):
 		return prepaidIsVendors(a.Entity)
@@ -102,7 +102,7 @@ func (s *state) checkNotVendors(tn *tenant, a *Assignment) *Error {
 }
 
 // checkViewWrite judges a view's write or raise of a budget. old is nil for a new one.
-func (s *state) checkViewWrite(tn *tenant, old, next *Assignment) *Error {
+func (s *state) checkViewWrite(tn *accountState, old, next *Assignment) *Error {
 	if old != nil {
 		if err := s.checkNotVendors(tn, old); err != nil {
 			return err
@@ -153,7 +153,7 @@ func (p *assignmentPut) checkView() *Error {
 
 // isDivided reports whether a budget is a pool with allocations. Only a checked write may change its limit.
 func (s *state) isDivided(a *Assignment) bool {
-	p := prospect{s: s, tn: s.accounts[a.Account]}
+	p := proposedTree{s: s, tn: s.accounts[a.Account]}
 	if a.SharesCredits {
 		return len(p.tn.divisions[a.Num]) > 0
 	}
@@ -167,7 +167,7 @@ func (s *state) isDivided(a *Assignment) bool {
 
 // hasOutgrown reports whether a view's exception or raise is beyond a ceiling that has come later. The budget then
 // returns to its default.
-func (s *state) hasOutgrown(r *record, ceiling *Assignment) bool {
+func (s *state) hasOutgrown(r *assignmentRecord, ceiling *Assignment) bool {
 	isRaisedFollower := r.terms.Default != "" && slices.ContainsFunc(r.raises(), Raise.isOfView)
 	if !r.terms.OfView && !isRaisedFollower {
 		return false
@@ -177,7 +177,7 @@ func (s *state) hasOutgrown(r *record, ceiling *Assignment) bool {
 }
 
 // endViewRaises ends the raises of views, if new terms of their budget leave no room for them.
-func (t *txn) endViewRaises(tn *tenant, r *record, a *Assignment) {
+func (t *txn) endViewRaises(tn *accountState, r *assignmentRecord, a *Assignment) {
 	if !slices.ContainsFunc(a.Raises, Raise.isOfView) {
 		return
 	}

@@ -17,20 +17,21 @@ func (t *txn) checkViewCommand() *Error {
 	case GrantCredits, VoidCredits, EndCredits, DebitCredits, PutPlans, PutPeriodTotal, Correct:
 		return forbidden("Only your vendor can grant, refund or take back credits. To share your credits among teams or people, set limits for them.")
 	case PutDefault:
-		return t.inAccount(c.Default.Account, func(tn *tenant) *Error { return t.checkViewDefault(tn, c.Default) })
+		return t.inAccount(c.Default.Account,
+			func(tn *accountState) *Error { return t.checkViewDefault(tn, c.Default) })
 	case DeleteDefault:
-		return t.inAccount(c.Account, func(tn *tenant) *Error { return tn.defaults.checkNotVendors(c.ID) })
+		return t.inAccount(c.Account, func(tn *accountState) *Error { return tn.defaults.checkNotVendors(c.ID) })
 	case ForgetValues:
-		return t.inAccount(c.Account, func(tn *tenant) *Error { return t.checkViewForgets(tn, c) })
+		return t.inAccount(c.Account, func(tn *accountState) *Error { return t.checkViewForgets(tn, c) })
 	case SetGuarantee:
-		return t.inAccount(c.Account, func(tn *tenant) *Error { return t.checkViewGuarantees(tn, c.Assignment) })
+		return t.inAccount(c.Account, func(tn *accountState) *Error { return t.checkViewGuarantees(tn, c.Assignment) })
 	case ArchiveEntity:
-		return t.inAccount(c.Account, func(tn *tenant) *Error { return tn.checkViewArchives(c.ID) })
+		return t.inAccount(c.Account, func(tn *accountState) *Error { return tn.checkViewArchives(c.ID) })
 	}
 	return nil
 }
 
-func (t *txn) inAccount(account string, check func(*tenant) *Error) *Error {
+func (t *txn) inAccount(account string, check func(*accountState) *Error) *Error {
 	tn, err := t.account(account)
 	if err != nil {
 		return err
@@ -59,21 +60,22 @@ func (ds *defaults) checkNotVendors(id string) *Error {
 }
 
 // checkCustomerManaged refuses what a customer must not decide.
-func (d *Default) checkCustomerManaged(f *faults) {
+func (d *Default) checkCustomerManaged(f *Faults) {
 	if !d.CustomerManaged {
 		return
 	}
 	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
-		f.add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
+		f.Add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
 	}
 	for i := range d.Budgets {
 		if d.Budgets[i].isLifetime() { // credits could be granted to it
-			f.add(item("budgets", i)+".cadence", "A default budget that the customer manages must reset. Choose a period, such as a month.")
+			f.Add(item("budgets", i)+".cadence",
+				"A default budget that the customer manages must reset. Choose a period, such as a month.")
 		}
 	}
 }
 
-func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
+func (t *txn) checkViewDefault(tn *accountState, d Default) *Error {
 	if err := tn.defaults.checkNotVendors(d.ID); err != nil {
 		return err
 	}
@@ -82,7 +84,7 @@ func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
 		return conflict("The ID %q is already used by a default budget in another part of the account. Choose another ID.", d.ID)
 	}
 	if most := max(DefaultMaxValues, old.Max); d.Max > most {
-		return invalid("max", "The maximum number of people or tag values for this default budget is too high. Enter %d or less.", most)
+		return Invalid("max", "The maximum number of people or tag values for this default budget is too high. Enter %d or less.", most)
 	}
 	d.Budgets = slices.Clone(d.Budgets)
 	d.normalize()
@@ -95,7 +97,7 @@ func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
 }
 
 // ceilingOfDefault returns the nearest budget like b that the vendor gives to all spenders of d, or nil.
-func (tn *tenant) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
+func (tn *accountState) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
 	for m := tn.entities[d.Under]; m != nil; m = tn.entities[m.Parent] {
 		for _, o := range tn.defaults.under[m.ID] {
 			i := slices.IndexFunc(Pointers(o.Budgets), b.measuresSame)
@@ -108,7 +110,7 @@ func (tn *tenant) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
 }
 
 // checkViewGuarantees leaves a prepaid budget to the vendor until its credits are divided.
-func (t *txn) checkViewGuarantees(tn *tenant, assignment string) *Error {
+func (t *txn) checkViewGuarantees(tn *accountState, assignment string) *Error {
 	r, err := t.assignmentNamed(tn, assignment)
 	if err == nil && !r.terms.SharesCredits && t.s.isForCredits(t.s.assignment(r)) {
 		return prepaidIsVendors(r.of.ID)
@@ -117,7 +119,7 @@ func (t *txn) checkViewGuarantees(tn *tenant, assignment string) *Error {
 }
 
 // checkViewForgets refuses to give a value a fresh start under the vendor's limits.
-func (t *txn) checkViewForgets(tn *tenant, c ForgetValues) *Error {
+func (t *txn) checkViewForgets(tn *accountState, c ForgetValues) *Error {
 	for _, sp := range c.Spenders {
 		for r := range tn.records(sp) {
 			isVendors := r.terms.Default == "" && !r.terms.OfView
@@ -131,7 +133,7 @@ func (t *txn) checkViewForgets(tn *tenant, c ForgetValues) *Error {
 }
 
 // checkViewArchives refuses to put credits or a plan out of use, or back into it.
-func (tn *tenant) checkViewArchives(id string) (err *Error) {
+func (tn *accountState) checkViewArchives(id string) (err *Error) {
 	if tn.entities[id] == nil {
 		return nil
 	}
@@ -148,7 +150,7 @@ func (tn *tenant) checkViewArchives(id string) (err *Error) {
 
 // checkViewMove refuses a move after which calls would escape the vendor's limits. A default's may be exchanged for
 // another of its kind, as between two departments. Credits were sold for those below them.
-func (t *txn) checkViewMove(tn *tenant, e *Entity, parent string) *Error {
+func (t *txn) checkViewMove(tn *accountState, e *Entity, parent string) *Error {
 	if !t.isByView() {
 		return nil
 	}
@@ -165,7 +167,7 @@ func (t *txn) checkViewMove(tn *tenant, e *Entity, parent string) *Error {
 
 // governedBetween returns the vendor's hard limits at an entity and above it, short of those that also hold another.
 // hasDefault: the vendor has a default at one of those entities.
-func (s *state) governedBetween(tn *tenant, entity, other string) (limits []*Assignment, hasDefault bool) {
+func (s *state) governedBetween(tn *accountState, entity, other string) (limits []*Assignment, hasDefault bool) {
 	for m := tn.entities[entity]; m != nil && !tn.within(other, m.ID); m = tn.entities[m.Parent] {
 		for _, a := range (&View{s: s}).BudgetsOf(tn.ID, Spender{Entity: m.ID}) {
 			isGoverned := s.isForCredits(a) || s.ceilingOf(tn, a) != nil

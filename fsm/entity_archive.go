@@ -41,14 +41,15 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 		gone[d.ID] = true
 		return true
 	})
-	if err := t.redivide(prospect{s: t.s, tn: tn, archived: gone}, tn.carvedBelow(gone)).checkAuthority(); err != nil {
+	if err := t.redivide(proposedTree{s: t.s, tn: tn, archived: gone},
+		tn.carvedBelow(gone)).checkAuthority(); err != nil {
 		return err
 	}
 	t.setArchived(tn, e, e.ArchivedBy, e.ID, actionEntityArchive)
 	return nil
 }
 
-func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
+func (t *txn) unarchive(tn *accountState, e *Entity) *Error {
 	if !e.Archived {
 		return nil
 	}
@@ -59,7 +60,8 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 	for _, d := range tn.rearchived(e.ID, e.ID, "") {
 		back[d.ID] = true
 	}
-	if err := t.checkDivision(prospect{s: t.s, tn: tn, restored: back, asking: back}, tn.carvedBelow(back)); err != nil {
+	if err := t.checkDivision(proposedTree{s: t.s, tn: tn, restored: back, asking: back},
+		tn.carvedBelow(back)); err != nil {
 		return err
 	}
 	t.setArchived(tn, e, e.ID, "", actionEntityUnarchive)
@@ -68,7 +70,7 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 }
 
 // checkUnarchive checks all of a restore but its allocations.
-func (tn *tenant) checkUnarchive(e *Entity) *Error {
+func (tn *accountState) checkUnarchive(e *Entity) *Error {
 	switch {
 	case e.ArchivedBy != e.ID:
 		return conflict("%[1]s was archived together with %[2]s. Restore %[2]s to get both back.", message.Entity(e.ID), message.Entity(e.ArchivedBy))
@@ -80,7 +82,7 @@ func (tn *tenant) checkUnarchive(e *Entity) *Error {
 
 // rearchived returns copies of the entities at and below top whose ArchivedBy is from, with to in its place. Empty means
 // not archived.
-func (tn *tenant) rearchived(top, from, to string) (copies []Entity) {
+func (tn *accountState) rearchived(top, from, to string) (copies []Entity) {
 	tn.walk(top, func(d *Entity, _ int) bool {
 		if d.ArchivedBy == from {
 			next := *d
@@ -94,7 +96,7 @@ func (tn *tenant) rearchived(top, from, to string) (copies []Entity) {
 }
 
 // storeRearchived stores what rearchived returns.
-func (t *txn) storeRearchived(tn *tenant, top, from, to string) {
+func (t *txn) storeRearchived(tn *accountState, top, from, to string) {
 	for _, next := range tn.rearchived(top, from, to) {
 		next.UpdatedAt = t.s.now
 		t.storeEntity(tn, &next)
@@ -102,7 +104,7 @@ func (t *txn) storeRearchived(tn *tenant, top, from, to string) {
 }
 
 // setArchived changes ArchivedBy from one value to another in e's subtree, and puts that on the audit trail.
-func (t *txn) setArchived(tn *tenant, e *Entity, from, to string, action string) {
+func (t *txn) setArchived(tn *accountState, e *Entity, from, to string, action string) {
 	t.subtreeChanged(tn, e.ID)
 	before := e.document()
 	t.storeRearchived(tn, e.ID, from, to)
@@ -111,7 +113,7 @@ func (t *txn) setArchived(tn *tenant, e *Entity, from, to string, action string)
 
 // remove deletes an entity with its assignments, unless something is below it. Only modules remove
 // entities, and only those that no ledger line has in its chain: sums and statements look those up.
-func (t *txn) remove(tn *tenant, id string) {
+func (t *txn) remove(tn *accountState, id string) {
 	m := tn.entities[id]
 	if m == nil || id == tn.ID || m.children != nil && len(m.children.runs) > 0 {
 		return

@@ -1,8 +1,6 @@
 package fsm
 
-import (
-	"math"
-)
+import "math"
 
 // TreeRow is one assignment of one entity with its present budget. The pointers are shared, so
 // change nothing.
@@ -32,7 +30,7 @@ type RowQuery struct {
 }
 
 // show adds a record's row to those that the walk's function gets, or hands it to Sketch.
-func (q *RowQuery) show(shown []TreeRow, v *View, r *record, level int) []TreeRow {
+func (q *RowQuery) show(shown []TreeRow, v *View, r *assignmentRecord, level int) []TreeRow {
 	if q.Sketch == nil {
 		return append(shown, v.row(r, level, q.Now))
 	}
@@ -119,11 +117,11 @@ func (m *Machine) nextRows(w *rowWalk, begin func(v *View) error) (over bool, er
 // Only a move invalidates them.
 type rowWalk struct {
 	RowQuery
-	tn       *tenant // to which the position belongs; a snapshot brings another
-	moves    uint64  // moves of tn at which the position is valid
-	top      int     // level of Root
-	deepest  int     // level
-	visits   int     // under one lock
+	tn       *accountState // to which the position belongs; a snapshot brings another
+	moves    uint64        // moves of tn at which the position is valid
+	top      int           // level of Root
+	deepest  int           // level
+	visits   int           // under one lock
 	restarts int
 
 	path []rowFrame
@@ -141,7 +139,7 @@ type rowFrame struct {
 }
 
 // start puts the walk before its first row.
-func (w *rowWalk) start(tn *tenant) {
+func (w *rowWalk) start(tn *accountState) {
 	w.tn, w.moves, w.path = tn, tn.moves, w.path[:0]
 	w.top, w.deepest = tn.depth(w.Root), MaxDepth
 	if w.Depth > 0 {
@@ -204,7 +202,7 @@ func (w *rowWalk) visit(v *View, depth int, e *treeNode) bool {
 
 // row returns the row of an assignment of an entity at a level. Its budget is that of the period
 // that contains now.
-func (v *View) row(r *record, level int, now int64) TreeRow {
+func (v *View) row(r *assignmentRecord, level int, now int64) TreeRow {
 	start, end := v.Period(r.terms.Cadence, now)
 	a := v.s.assignment(r)
 	return TreeRow{Entity: r.of.Entity, Depth: level, Assignment: *a, Budget: v.Budget(a, start), Start: start, End: end}
@@ -290,7 +288,7 @@ func (w *idWalk) next(v *View) {
 }
 
 // entities yields the entities that are left, in order.
-func (w *idWalk) entities(tn *tenant) func(func(*treeNode) bool) {
+func (w *idWalk) entities(tn *accountState) func(func(*treeNode) bool) {
 	var wanted func([]*treeNode) bool
 	if w.Whole || w.Text != "" { // a page without a search ends too soon to repay this
 		wanted = func(run []*treeNode) bool {
@@ -313,7 +311,7 @@ func (w *idWalk) entities(tn *tenant) func(func(*treeNode) bool) {
 }
 
 // names reports whether the query selects an entity, and at which level it is.
-func (w *idWalk) names(tn *tenant, m *treeNode) (level int, ok bool) {
+func (w *idWalk) names(tn *accountState, m *treeNode) (level int, ok bool) {
 	if m.Archived || m.first == nil || w.Entity != nil && !w.Entity(&m.Entity) {
 		return 0, false
 	}

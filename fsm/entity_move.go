@@ -41,7 +41,7 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 }
 
 // moveEntity makes a move that has been checked. The budgets that it takes along follow their new billing day.
-func (t *txn) moveEntity(tn *tenant, c MoveEntity) {
+func (t *txn) moveEntity(tn *accountState, c MoveEntity) {
 	formerDay := t.s.billingDay(tn, c.ID)
 	t.move(tn, &tn.entities[c.ID].Entity, c.Parent)
 	t.changeDay(tn, c.ID, formerDay, t.s.now)
@@ -65,7 +65,7 @@ func (t *txn) moveKey(c *MoveEntity) *Error {
 }
 
 // move makes a move that checkMove has allowed.
-func (t *txn) move(tn *tenant, e *Entity, parent string) {
+func (t *txn) move(tn *accountState, e *Entity, parent string) {
 	from, to := e.document(), *e
 	formerParent := e.Parent
 	to.Parent, to.UpdatedAt = parent, t.s.now
@@ -88,7 +88,7 @@ func (t *txn) move(tn *tenant, e *Entity, parent string) {
 // restartAtNewCustomer replaces the budgets that a move has brought to another customer, who could otherwise work out
 // the earlier usage from what is left. The new ones have the same ids and terms, no raises, and count only within that
 // customer. Credits belong to their entity, so their budgets stay.
-func (t *txn) restartAtNewCustomer(tn *tenant, moved, formerParent string) {
+func (t *txn) restartAtNewCustomer(tn *accountState, moved, formerParent string) {
 	v := &View{s: t.s}
 	customer := v.CustomerOf(tn.ID, moved)
 	if customer == nil || customer.ID == moved || tn.within(formerParent, customer.ID) {
@@ -125,21 +125,21 @@ func (t *txn) restartAtNewCustomer(tn *tenant, moved, formerParent string) {
 	}
 }
 
-func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
+func (t *txn) checkMove(tn *accountState, e *Entity, parent string) *Error {
 	moved := map[string]bool{}
 	if err := t.checkPlace(tn, e, parent, moved); err != nil {
 		return err
 	}
-	would := prospect{s: t.s, tn: tn, parents: map[string]string{e.ID: parent}, asking: moved}
+	would := proposedTree{s: t.s, tn: tn, parents: map[string]string{e.ID: parent}, asking: moved}
 	return t.checkDivision(would, tn.carvedBelow(moved))
 }
 
 // checkPlace checks all of a move but its allocations. It adds the entity and those below it to moved.
-func (t *txn) checkPlace(tn *tenant, e *Entity, parent string, moved map[string]bool) *Error {
+func (t *txn) checkPlace(tn *accountState, e *Entity, parent string, moved map[string]bool) *Error {
 	p := tn.entities[parent]
 	switch {
 	case p == nil:
-		return invalid("parent", "There is no team or customer with the ID %[1]q to move to. Check the ID, or create it first.", parent, tn.ID)
+		return Invalid("parent", "There is no team or customer with the ID %[1]q to move to. Check the ID, or create it first.", parent, tn.ID)
 	case t.isKey(p.Type):
 		return conflict("%s cannot be moved under %s, which is an API key. Choose the team or customer that the key belongs to.", message.Entity(e.ID), message.Entity(parent))
 	case p.Archived:

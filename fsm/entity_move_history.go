@@ -84,7 +84,7 @@ func (x *MoveIndex) readOlder(ctx context.Context, since int64) error {
 			return true, nil
 		}
 		var e AuditEntry
-		if err := decodeValue(value, &e); err != nil || e.At >= since {
+		if err := DecodeValue(value, &e); err != nil || e.At >= since {
 			return err == nil, err
 		}
 		reached = since
@@ -101,7 +101,7 @@ func (x *MoveIndex) add(key, value []byte) error {
 	seq := binary.BigEndian.Uint64(key[1:])
 	if bytes.Contains(value, []byte(actionEntityMove)) { // most entries need not be decoded
 		var stored AuditEntry
-		if err := decodeValue(value, &stored); err != nil {
+		if err := DecodeValue(value, &stored); err != nil {
 			return err
 		}
 		if e := stored.Current(); e.Action == actionEntityMove && e.Outcome() == OutcomeOK {

@@ -103,7 +103,7 @@ func (t *txn) cutBirthSlices(from uint64) {
 
 // checkMoves checks each move in the tree that the earlier ones leave, because allocations that fit one by one may not
 // fit together. It puts the tree back.
-func (t *txn) checkMoves(tn *tenant, ids []string, parent string) *Error {
+func (t *txn) checkMoves(tn *accountState, ids []string, parent string) *Error {
 	for _, id := range ids {
 		before := tn.entities[id].Entity
 		if err := t.checkMove(tn, &before, parent); err != nil {

@@ -17,7 +17,7 @@ const carriedCutID = "rse_lowered"
 // relocation is what a move does to a member's budgets.
 type relocation struct {
 	t       *txn
-	tn      *tenant
+	tn      *accountState
 	move    *MemberMove
 	subject string
 
@@ -35,7 +35,7 @@ type loweredLimit struct {
 }
 
 // placesOutside returns an entity and those above it, up to the first that also has another entity below it.
-func (tn *tenant) placesOutside(id, other string) (places []string) {
+func (tn *accountState) placesOutside(id, other string) (places []string) {
 	for m := tn.entities[id]; m != nil && !tn.within(other, m.ID); m = tn.entities[m.Parent] {
 		places = append(places, m.ID)
 	}
@@ -43,7 +43,7 @@ func (tn *tenant) placesOutside(id, other string) (places []string) {
 }
 
 // carryBudgets gives a member's limits and usage to their budgets at the new place. After an error nothing has changed.
-func (t *txn) carryBudgets(tn *tenant, m *MemberMove, from []string) *Error {
+func (t *txn) carryBudgets(tn *accountState, m *MemberMove, from []string) *Error {
 	r := &relocation{t: t, tn: tn, move: m, subject: SubjectMember + ":" + m.Email}
 	var left []string
 	for _, place := range from {
@@ -191,7 +191,7 @@ func (r *relocation) lowerGained(firstNew uint64) {
 }
 
 // carryCuts lowers a budget at the new place to the limits that were lowered at the old one.
-func (r *relocation) carryCuts(gained *record) {
+func (r *relocation) carryCuts(gained *assignmentRecord) {
 	for _, cut := range r.cuts {
 		a := r.t.s.assignment(gained)
 		present, _ := r.loweredLimitOf(a)

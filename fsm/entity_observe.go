@@ -58,7 +58,7 @@ func (p *entityPut) checkSwitch(e *Entity) *Error {
 	case stored.after(e.Observe) == stored:
 		return nil
 	case e.Observe > SwitchClear:
-		return invalid("observe", "The observe setting has the invalid value %d. Set it to true or false.", e.Observe)
+		return Invalid("observe", "The observe setting has the invalid value %d. Set it to true or false.", e.Observe)
 	case p.t.isByView():
 		return forbidden("Only your vendor can decide whether limits are enforced. Ask your vendor.")
 	case p.t.isKey(e.Type):
@@ -82,7 +82,7 @@ func (p *entityPut) turnSwitch(next *Entity, old *treeNode, command Switch) {
 }
 
 // observesAt reports whether an entity's limits are observed, or were for a call that began at the given time.
-func (s *state) observesAt(tn *tenant, entity *treeNode, calledAt int64) bool {
+func (s *state) observesAt(tn *accountState, entity *treeNode, calledAt int64) bool {
 	if !tn.hasSwitch {
 		return false
 	}
@@ -100,7 +100,7 @@ func (s *state) observesAt(tn *tenant, entity *treeNode, calledAt int64) bool {
 
 // observingPolicy returns the policy that gives a budget or its credits, if that policy observes a call that began at a
 // time. Otherwise it returns "".
-func (s *state) observingPolicy(r *record, calledAt int64) string {
+func (s *state) observingPolicy(r *assignmentRecord, calledAt int64) string {
 	if r.terms.RestOf != 0 {
 		r = cmp.Or(s.records.get(r.terms.RestOf), r)
 	}
@@ -120,13 +120,13 @@ func (s *state) observingPolicy(r *record, calledAt int64) string {
 }
 
 // isOfObservingPlan reports whether a plan that observes gives a budget or its credits.
-func (s *state) isOfObservingPlan(r *record, calledAt int64) bool {
+func (s *state) isOfObservingPlan(r *assignmentRecord, calledAt int64) bool {
 	policy := s.observingPolicy(r, calledAt)
 	return policy != "" && !s.old(replay.ObservingPlansRefuse) && s.policySource().Allowance(r.account(), policy) != nil
 }
 
 // isObserved reports whether a budget is observed for a call that began at a time. Forever asks about the present.
-func (s *state) isObserved(r *record, calledAt int64) bool {
+func (s *state) isObserved(r *assignmentRecord, calledAt int64) bool {
 	if r.terms.OfOperator {
 		return false
 	}
@@ -154,7 +154,7 @@ func (v *View) PolicyObserves(num uint64) bool {
 }
 
 // isMeantHard reports whether a budget is a hard limit, or is stored as soft only because its policy observes.
-func (s *state) isMeantHard(r *record) bool {
+func (s *state) isMeantHard(r *assignmentRecord) bool {
 	if r.leased() || r.terms.Policy == "" {
 		return r.leased()
 	}
@@ -191,7 +191,7 @@ func (t *txn) observeCharge(event *Event, charge *Charge) (wouldRefuse string) {
 }
 
 // budgetOfAccount is budget for a key that a node or a line has named. It returns nil if the account has no such budget.
-func (t *txn) budgetOfAccount(account string, r *record, key BudgetKey) *cachedBudget {
+func (t *txn) budgetOfAccount(account string, r *assignmentRecord, key BudgetKey) *cachedBudget {
 	if r.account() != account {
 		return nil
 	}
@@ -200,7 +200,7 @@ func (t *txn) budgetOfAccount(account string, r *record, key BudgetKey) *cachedB
 
 // waiveExcess sees to it that an amount which is about to be charged to an observed budget leaves no debt. It returns what
 // to charge.
-func (t *txn) waiveExcess(r *record, b *cachedBudget, amount, calledAt int64) (charged int64) {
+func (t *txn) waiveExcess(r *assignmentRecord, b *cachedBudget, amount, calledAt int64) (charged int64) {
 	switch {
 	case b.Unlimited:
 		return amount

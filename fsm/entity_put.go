@@ -13,9 +13,9 @@ func (t *txn) applyPutEntities(c PutEntities) *Error {
 	if err != nil {
 		return err
 	}
-	var f faults
+	var f Faults
 	f.size("entities", len(c.Items))
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	p := entityPut{t: t, tn: tn, items: c.Items, index: make(map[string]int, len(c.Items))}
@@ -29,7 +29,7 @@ func (t *txn) applyPutEntities(c PutEntities) *Error {
 // entityPut is a bulk write of entities.
 type entityPut struct {
 	t     *txn
-	tn    *tenant
+	tn    *accountState
 	items []Entity
 	index map[string]int // index of an item, by its id
 	first int            // the place of the first item in the caller's list
@@ -63,7 +63,7 @@ func (p *entityPut) field(i int, name string) string { return item("entities", p
 
 // validate normalizes the items. It checks each against the tree as the whole call would leave it.
 func (p *entityPut) validate() *Error {
-	var f faults
+	var f Faults
 	f.repeats("entities", len(p.items), func(i int) string { return p.items[i].ID })
 	for i := range p.items {
 		e := &p.items[i]
@@ -74,54 +74,55 @@ func (p *entityPut) validate() *Error {
 			e.Parent = p.tn.ID
 		}
 		p.index[e.ID] = i
-		f.id(p.field(i, "id"), "ID", e.ID)
-		f.name(p.field(i, "name"), "name", e.Name)
+		f.ID(p.field(i, "id"), "ID", e.ID)
+		f.Name(p.field(i, "name"), "name", e.Name)
 		f.metadata(p.field(i, "metadata"), e.Metadata)
 	}
 	for i := range p.items {
 		if e := &p.items[i]; p.tn.entities[e.ID] == nil {
 			p.place(&f, i, e)
 		} else if e.Type == "" {
-			f.add(p.field(i, "type"), "The type is missing. To update %[2]s, include its current type, %[1]q.", p.tn.entities[e.ID].Type, message.Entity(e.ID))
+			f.Add(p.field(i, "type"), "The type is missing. To update %[2]s, include its current type, %[1]q.",
+				p.tn.entities[e.ID].Type, message.Entity(e.ID))
 		}
 	}
-	return f.err()
+	return f.Err()
 }
 
 // place checks the type, parent and depth of a new entity.
-func (p *entityPut) place(f *faults, i int, e *Entity) {
+func (p *entityPut) place(f *Faults, i int, e *Entity) {
 	typ := p.t.s.types[e.Type]
 	switch {
 	case e.Type == TypeAccount:
-		f.add(p.field(i, "type"), "Only the account itself has the type %q. Choose another type.", TypeAccount)
+		f.Add(p.field(i, "type"), "Only the account itself has the type %q. Choose another type.", TypeAccount)
 		return
 	case e.Type == TypeKey && p.module:
 		typ = &EntityType{ID: TypeKey}
 	case p.t.isKey(e.Type):
-		f.add(p.field(i, "type"), "The type %[1]q is reserved for API keys, which cannot be created here. Create the key under Keys, or choose another type.", TypeKey, p.tn.ID)
+		f.Add(p.field(i, "type"), "The type %[1]q is reserved for API keys, which cannot be created here. Create the key under Keys, or choose another type.", TypeKey, p.tn.ID)
 		return
 	case typ == nil:
-		f.add(p.field(i, "type"), "There is no entity type %q. %s", e.Type, p.t.s.typeAdvice())
+		f.Add(p.field(i, "type"), "There is no entity type %q. %s", e.Type, p.t.s.typeAdvice())
 		return
 	}
 	parent := p.lookup(e.Parent)
 	if parent == nil {
-		f.add(p.field(i, "parent"), "There is no team or customer with the ID %[1]q. Enter the parent's ID rather than its name, or create the parent first.", e.Parent, p.tn.ID)
+		f.Add(p.field(i, "parent"), "There is no team or customer with the ID %[1]q. Enter the parent's ID rather than its name, or create the parent first.", e.Parent, p.tn.ID)
 		return
 	}
 	if p.t.isKey(parent.Type) && e.Type != TypeKey { // only a module gets here with a key
-		f.add(p.field(i, "parent"), "The parent %s is an API key, and nothing can be created under a key. Choose the team or customer that the key belongs to.", message.Entity(e.Parent))
+		f.Add(p.field(i, "parent"), "The parent %s is an API key, and nothing can be created under a key. Choose the team or customer that the key belongs to.", message.Entity(e.Parent))
 		return
 	}
 	if !typ.allowsParent(parent.Type) {
-		f.add(p.field(i, "parent"), "The type %[3]q cannot be placed under %[1]s, which has the type %[2]q. Choose a parent of the type %[5]s.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.parentsInWords())
+		f.Add(p.field(i, "parent"), "The type %[3]q cannot be placed under %[1]s, which has the type %[2]q. Choose a parent of the type %[5]s.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.parentsInWords())
 		return
 	}
 	switch depth := p.depth(e); {
 	case depth == 0:
-		f.add(p.field(i, "parent"), "%[2]q cannot have the parent %[1]q, because the parents in your list would form a loop. Choose another parent.", e.Parent, e.ID)
+		f.Add(p.field(i, "parent"), "%[2]q cannot have the parent %[1]q, because the parents in your list would form a loop. Choose another parent.", e.Parent, e.ID)
 	case depth > MaxDepth:
-		f.add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, MaxDepth)
+		f.Add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, MaxDepth)
 	}
 }
 
@@ -216,7 +217,7 @@ func (p *entityPut) store(e *Entity) {
 }
 
 // storeEntity stores e in the tree, in place of the entity that it replaces.
-func (t *txn) storeEntity(tn *tenant, e *Entity) {
+func (t *txn) storeEntity(tn *accountState, e *Entity) {
 	old := tn.entities[e.ID]
 	changesRoles := old != nil && !t.isKey(e.Type) && e.changesRolesOf(&old.Entity)
 	tn.addEntity(e)
@@ -235,7 +236,7 @@ func (e *Entity) changesRolesOf(old *Entity) bool {
 }
 
 // entity returns the entity that a command names, or the rejection.
-func (tn *tenant) entity(id string) (*Entity, *Error) {
+func (tn *accountState) entity(id string) (*Entity, *Error) {
 	if m := tn.entities[id]; m != nil {
 		return &m.Entity, nil
 	}
@@ -243,7 +244,7 @@ func (tn *tenant) entity(id string) (*Entity, *Error) {
 }
 
 // depth returns the level of an entity. The root's is 1.
-func (tn *tenant) depth(id string) int {
+func (tn *accountState) depth(id string) int {
 	depth := 1
 	for id != tn.ID {
 		id = tn.entities[id].Parent
@@ -254,7 +255,7 @@ func (tn *tenant) depth(id string) int {
 
 // walk calls f for id and everything below it until f returns false: parents before children,
 // siblings by id. level is 0 for id itself.
-func (tn *tenant) walk(id string, f func(e *Entity, level int) bool) {
+func (tn *accountState) walk(id string, f func(e *Entity, level int) bool) {
 	tn.entities[id].walk(0, f)
 }
 

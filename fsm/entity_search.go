@@ -17,7 +17,7 @@ type Found struct {
 	rank   fold.Rank
 }
 
-// runFilters has filters of the ids and names in each run of tenant.order that a search has read, by the run's first
+// runFilters has filters of the ids and names in each run of accountState.order that a search has read, by the run's first
 // entity. Searches share the state's lock, so they need this one. It is not replicated.
 type runFilters struct {
 	mu    sync.Mutex
@@ -92,7 +92,7 @@ func (f *runFilters) mayHaveType(run []*treeNode, entityType string) bool {
 
 // forgetNames must be called before an entity is added or removed, changes its name, type or metadata, or gets its
 // first assignment.
-func (t *tenant) forgetNames(id string) {
+func (t *accountState) forgetNames(id string) {
 	if len(t.names.runs)+len(t.names.types) > 0 {
 		run, _, _ := t.order.find(id)
 		first := t.order.runs[min(run, len(t.order.runs)-1)][0]
@@ -158,7 +158,7 @@ func (m *Machine) FindEntities(account string, part Subtrees, text string, limit
 	better := func(rank fold.Rank) bool {
 		return rank != rankOfNoMatch && (len(found) < limit || rank < found[limit-1].rank)
 	}
-	mayHaveBetter := func(tn *tenant, run []*treeNode) bool {
+	mayHaveBetter := func(tn *accountState, run []*treeNode) bool {
 		filter := tn.names.of(run)
 		return filter == nil || better(filter.best(text))
 	}
@@ -175,7 +175,7 @@ func (m *Machine) FindEntities(account string, part Subtrees, text string, limit
 }
 
 // above returns the ids of the entities above one, the root first.
-func (tn *tenant) above(e *Entity) (ids []string) {
+func (tn *accountState) above(e *Entity) (ids []string) {
 	for at := tn.entities[e.Parent]; at != nil && len(ids) < MaxDepth; at = tn.entities[at.Parent] {
 		ids = append(ids, at.ID)
 	}

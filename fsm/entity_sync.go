@@ -65,7 +65,7 @@ func (t *txn) applySyncEntities(c SyncEntities) *Error {
 }
 
 // takenBy returns the entities that a sync brings in from outside its subtree.
-func (tn *tenant) takenBy(c *SyncEntities) (ids []string) {
+func (tn *accountState) takenBy(c *SyncEntities) (ids []string) {
 	for i := range c.Steps {
 		id := c.Steps[i].Entity.ID
 		if tn.entities[id] != nil && !tn.within(id, c.Under) {
@@ -76,7 +76,7 @@ func (tn *tenant) takenBy(c *SyncEntities) (ids []string) {
 }
 
 // syncDigest sums up the entities that a sync concerns. It leaves out keys, which come and go without changing a sync.
-func (tn *tenant) syncDigest(c *SyncEntities) uint64 {
+func (tn *accountState) syncDigest(c *SyncEntities) uint64 {
 	hash := fnv.New64a()
 	var line []byte
 	add := func(texts ...string) {
@@ -104,17 +104,17 @@ func (tn *tenant) syncDigest(c *SyncEntities) uint64 {
 // syncTrial tries the steps of a sync, and collects the writes that make them.
 type syncTrial struct {
 	t      *txn
-	tn     *tenant
+	tn     *accountState
 	writes []func()
 	undo   []func() // of the changes in memory, in their order
 
-	would    prospect
+	would    proposedTree
 	arrivals []string        // the entities that are moved or restored
 	redated  map[string]bool // the moved entities whose billing day changes
 }
 
-func newSyncTrial(t *txn, tn *tenant) *syncTrial {
-	would := prospect{
+func newSyncTrial(t *txn, tn *accountState) *syncTrial {
+	would := proposedTree{
 		s:        t.s,
 		tn:       tn,
 		parents:  map[string]string{},

@@ -48,7 +48,7 @@ func (p *SyncPlan) ChangesNothing() bool { return len(p.Command.Steps)+len(p.Com
 type syncPlanner struct {
 	Sync
 	v    *View
-	tn   *tenant
+	tn   *accountState
 	next map[string]*Entity // the listed entities, as they are to be
 }
 
@@ -87,9 +87,9 @@ func (p *syncPlanner) afterwards(id string) *Entity { return cmp.Or(p.next[id], 
 
 // readRows completes each row from its stored entity.
 func (p *syncPlanner) readRows() *Error {
-	var f faults
+	var f Faults
 	if len(p.Rows) == 0 {
-		f.add("entities", "The list is empty. List everything that belongs under %s.", message.Entity(p.Under))
+		f.Add("entities", "The list is empty. List everything that belongs under %s.", message.Entity(p.Under))
 	}
 	f.repeats("entities", len(p.Rows), func(i int) string { return p.Rows[i].ID })
 	for _, row := range p.Rows {
@@ -99,13 +99,14 @@ func (p *syncPlanner) readRows() *Error {
 		old := cmp.Or(p.stored(row.ID), &Entity{})
 		switch {
 		case old.Type == TypeKey:
-			f.add(item("entities", i)+".id", "%s is an API key, so it cannot be synced. Remove it from the list. Keys are moved and archived along with their team or customer.", message.Entity(row.ID))
+			f.Add(item("entities", i)+".id", "%s is an API key, so it cannot be synced. Remove it from the list. Keys are moved and archived along with their team or customer.", message.Entity(row.ID))
 		case old.ID == p.Under && old.ID != "":
-			f.add(item("entities", i)+".id", "Remove %[1]s from the list. This sync can change only what is under %[1]s.", message.Entity(p.Under))
+			f.Add(item("entities", i)+".id",
+				"Remove %[1]s from the list. This sync can change only what is under %[1]s.", message.Entity(p.Under))
 		case p.tn.within(p.Under, old.ID) && old.ID != "":
-			f.add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
+			f.Add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":
-			f.add(item("entities", i)+".type", "%q is new, so it needs a type. Add its type to the list.", row.ID)
+			f.Add(item("entities", i)+".type", "%q is new, so it needs a type. Add its type to the list.", row.ID)
 		}
 		next := p.next[row.ID]
 		next.Type = cmp.Or(row.Type, old.Type)
@@ -116,7 +117,7 @@ func (p *syncPlanner) readRows() *Error {
 			next.Parent = cmp.Or(row.Parent, old.Parent)
 		}
 	}
-	return f.err()
+	return f.Err()
 }
 
 // mayBeParent reports whether an entity is in the list or in the subtree.
@@ -143,20 +144,20 @@ func withMetadata(stored, changes map[string]string) map[string]string {
 
 // checkParents makes sure that every row ends up below Under. It says the same of a parent elsewhere as of one that does not exist.
 func (p *syncPlanner) checkParents() *Error {
-	var f faults
+	var f Faults
 	for i, row := range p.Rows {
 		parent := p.next[row.ID].Parent
 		isListed := parent == p.Under || p.next[parent] != nil
 		switch {
 		case !p.mayBeParent(parent):
-			f.add(item("entities", i)+".parent", "The parent %q is neither in the list nor under %s. Add it to the list, or choose another parent.", parent, message.Entity(p.Under))
+			f.Add(item("entities", i)+".parent", "The parent %q is neither in the list nor under %s. Add it to the list, or choose another parent.", parent, message.Entity(p.Under))
 		case !isListed && p.ArchiveMissing:
-			f.add(item("entities", i)+".parent", "The parent %q is not in the list, so it would be archived. Add it to the list, or choose another parent.", parent)
+			f.Add(item("entities", i)+".parent", "The parent %q is not in the list, so it would be archived. Add it to the list, or choose another parent.", parent)
 		case p.level(row.ID) == MaxDepth:
-			f.add(item("entities", i)+".parent", "The parent %q cannot be used, because the hierarchy would either contain a loop or be more than %d levels deep. Choose a parent higher up.", parent, MaxDepth)
+			f.Add(item("entities", i)+".parent", "The parent %q cannot be used, because the hierarchy would either contain a loop or be more than %d levels deep. Choose a parent higher up.", parent, MaxDepth)
 		}
 	}
-	return f.err()
+	return f.Err()
 }
 
 // level returns how far below Under an entity ends up, and at most MaxDepth.

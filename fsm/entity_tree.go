@@ -10,12 +10,12 @@ import (
 // treeNode is an entity in memory, with its children and assignments.
 type treeNode struct {
 	Entity
-	children    *byID   // nil: none
-	first, last *record // of the entity's assignments, ascending by number
+	children    *byID             // nil: none
+	first, last *assignmentRecord // of the entity's assignments, ascending by number
 }
 
 // hang adds an assignment. Numbers rise, so it is nearly always the last one.
-func (m *treeNode) hang(r *record) {
+func (m *treeNode) hang(r *assignmentRecord) {
 	if m.last == nil || m.last.num < r.num {
 		if m.last == nil {
 			m.first = r
@@ -33,8 +33,8 @@ func (m *treeNode) hang(r *record) {
 }
 
 // unhang removes an assignment.
-func (m *treeNode) unhang(r *record) {
-	var before *record
+func (m *treeNode) unhang(r *assignmentRecord) {
+	var before *assignmentRecord
 	for at := &m.first; *at != nil; at = &(*at).next {
 		if *at == r {
 			*at = r.next
@@ -49,8 +49,8 @@ func (m *treeNode) unhang(r *record) {
 }
 
 // records yields the entity's assignments, ascending by number. A nil node has none.
-func (m *treeNode) records() iter.Seq[*record] {
-	return func(yield func(*record) bool) {
+func (m *treeNode) records() iter.Seq[*assignmentRecord] {
+	return func(yield func(*assignmentRecord) bool) {
 		if m == nil {
 			return
 		}
@@ -73,7 +73,7 @@ func (s *state) assignmentsOf(m *treeNode) []*Assignment {
 
 // addEntity adds e to the tree, or replaces the entity with the same id, even if that has another
 // parent.
-func (t *tenant) addEntity(e *Entity) *treeNode {
+func (t *accountState) addEntity(e *Entity) *treeNode {
 	m := t.entities[e.ID]
 	if m == nil || m.Name != e.Name || m.Type != e.Type || !maps.Equal(m.Metadata, e.Metadata) {
 		t.forgetNames(e.ID)
@@ -106,7 +106,7 @@ func (t *tenant) addEntity(e *Entity) *treeNode {
 }
 
 // fileEntity brings the account's indexes up to date with a new or changed entity.
-func (t *tenant) fileEntity(m *treeNode) {
+func (t *accountState) fileEntity(m *treeNode) {
 	t.hasSwitch = t.hasSwitch || m.SwitchedAt != 0
 	known := len(t.entities)
 	t.entities[m.ID] = m
@@ -117,7 +117,7 @@ func (t *tenant) fileEntity(m *treeNode) {
 }
 
 // removeEntity removes an entity without children and assignments.
-func (t *tenant) removeEntity(id string) {
+func (t *accountState) removeEntity(id string) {
 	m := t.entities[id]
 	t.entities[m.Parent].children.remove(m)
 	t.forgetNames(id)
@@ -134,7 +134,7 @@ func (m *treeNode) adopt(child *treeNode) {
 }
 
 // adoptOrphans puts entities that came before their parents under them.
-func (t *tenant) adoptOrphans() {
+func (t *accountState) adoptOrphans() {
 	for _, m := range t.orphans {
 		parent := t.entities[m.Parent]
 		m.Parent = parent.ID
@@ -144,7 +144,7 @@ func (t *tenant) adoptOrphans() {
 }
 
 // hangAll puts every entity under its parent. If one has no parent, it returns that one.
-func (t *tenant) hangAll() (lost *treeNode) {
+func (t *accountState) hangAll() (lost *treeNode) {
 	for m := range t.order.from("") {
 		if m.ID == t.ID {
 			continue // the root has no parent

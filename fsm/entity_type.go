@@ -11,9 +11,9 @@ import (
 
 func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 	const list = "entity_types"
-	var f faults
+	var f Faults
 	f.size(list, len(c.Items))
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	put := make(map[string]*EntityType, len(c.Items))
@@ -24,7 +24,7 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 	for i := range c.Items {
 		t.checkEntityType(&f, item(list, i), &c.Items[i], put)
 	}
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	if err := t.checkLegacyPlacement(put); err != nil {
@@ -40,22 +40,24 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 }
 
 // checkEntityType checks one item against the existing types and those in the same call.
-func (t *txn) checkEntityType(f *faults, field string, e *EntityType, put map[string]*EntityType) {
-	f.id(field+".id", "entity type's ID", e.ID)
-	f.name(field+".name", "entity type's name", e.Name)
+func (t *txn) checkEntityType(f *Faults, field string, e *EntityType, put map[string]*EntityType) {
+	f.ID(field+".id", "entity type's ID", e.ID)
+	f.Name(field+".name", "entity type's name", e.Name)
 	if e.ID == TypeAccount || t.isKey(e.ID) {
-		f.add(field+".id", "The entity type %q is built in, so it cannot be redefined. Choose another ID.", e.ID)
+		f.Add(field+".id", "The entity type %q is built in, so it cannot be redefined. Choose another ID.", e.ID)
 	}
 	if len(e.Parents) > MaxParents {
-		f.add(field+".parents", "The entity type lists %d parent types. List at most %d, or none to allow any parent.", len(e.Parents), MaxParents)
+		f.Add(field+".parents", "The entity type lists %d parent types. List at most %d, or none to allow any parent.",
+			len(e.Parents), MaxParents)
 		return
 	}
 	for i, p := range e.Parents {
 		switch {
 		case slices.Index(e.Parents, p) < i:
-			f.add(item(field+".parents", i), "The parent type %q is listed twice. List it once.", p)
+			f.Add(item(field+".parents", i), "The parent type %q is listed twice. List it once.", p)
 		case p != TypeAccount && t.s.types[p] == nil && put[p] == nil:
-			f.add(item(field+".parents", i), "There is no entity type %q to use as a parent. Define it first, or in the same request.", p)
+			f.Add(item(field+".parents", i),
+				"There is no entity type %q to use as a parent. Define it first, or in the same request.", p)
 		}
 	}
 }
@@ -85,9 +87,9 @@ const maxDecimals = 18
 
 func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 	const list = "capabilities"
-	var f faults
+	var f Faults
 	f.size(list, len(c.Items))
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	f.repeats(list, len(c.Items), func(i int) string { return c.Items[i].ID })
@@ -97,20 +99,21 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 		e.Builtin = false
 		put[e.ID] = e
 		field := item(list, i)
-		f.id(field+".id", "metric's ID", e.ID)
-		f.name(field+".unit", "metric's unit", e.Unit)
+		f.ID(field+".id", "metric's ID", e.ID)
+		f.Name(field+".unit", "metric's unit", e.Unit)
 		if e.Unit == "" {
-			f.add(field+".unit", "The metric's unit is missing. Enter what the metric counts, in the singular, such as image.")
+			f.Add(field+".unit",
+				"The metric's unit is missing. Enter what the metric counts, in the singular, such as image.")
 		}
 		if e.Decimals > maxDecimals {
-			f.add(field+".decimals", "The number of decimals must be between 0 and %[2]d.", e.Decimals, maxDecimals)
+			f.Add(field+".decimals", "The number of decimals must be between 0 and %[2]d.", e.Decimals, maxDecimals)
 		}
 	}
 	t.checkDerivations(&f, c.Items)
-	if f.err() == nil {
+	if f.Err() == nil {
 		t.checkFeatures(&f, c.Items, put)
 	}
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	for i := range c.Items {

@@ -128,7 +128,7 @@ func (v *View) SpelledSubject(account, subject string) string {
 
 // spellingsToErase returns an end user's address in lower case, and then its other spellings that may have budgets or
 // pseudonyms.
-func (x *Erasure) spellingsToErase(tn *tenant) []string {
+func (x *Erasure) spellingsToErase(tn *accountState) []string {
 	folded := foldAddress(x.Value)
 	all := []string{x.Value, folded}
 	for _, subject := range tn.capitalized[endUserPrefix+folded] {

@@ -54,7 +54,7 @@ func (f *filtering) sendNew(count int) {
 func (f *filtering) with(do func(*idFilter)) {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	do(&f.m.tail.filter)
+	do(&f.m.writeBuffer.filter)
 }
 
 func (f *filtering) awaitPass() {
@@ -85,7 +85,7 @@ func (f *filtering) hasAll() {
 
 func TestTheFilterHasEveryIDWheneverItWasMade(t *testing.T) {
 	f := newFiltering(t)
-	for f.ids < filterAfter { // more than a chunk, and the last ones are only in the tail
+	for f.ids < filterAfter { // more than a chunk, and the last ones are only in the write buffer
 		mustCommit(t, f.m)
 		f.sendNew(500)
 	}
@@ -94,7 +94,7 @@ func TestTheFilterHasEveryIDWheneverItWasMade(t *testing.T) {
 	f.hasAll()
 
 	// Events between the beginning of a pass and its end, which the pass does not find in the store.
-	if _, err := f.m.fillFilter(f.m.tail); err != nil {
+	if _, err := f.m.fillFilter(f.m.writeBuffer); err != nil {
 		t.Fatal(err)
 	}
 	f.sendNew(10)
@@ -125,10 +125,10 @@ func TestAPassThatFailsLeavesNoFilter(t *testing.T) {
 	f.sendNew(10)
 	mustCommit(t, f.m)
 	f.m.mu.Lock()
-	old := f.m.tail
+	old := f.m.writeBuffer
 	old.filter.due = 0
 	f.m.renewFilter()
-	f.m.tail = newTail(f.m.store, f.m.s) // as a snapshot does
+	f.m.writeBuffer = newWriteBuffer(f.m.store, f.m.s) // as a snapshot does
 	f.m.mu.Unlock()
 	for passing := true; passing; time.Sleep(time.Millisecond) {
 		f.with(func(*idFilter) { passing = old.filter.passing })

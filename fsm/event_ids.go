@@ -79,7 +79,7 @@ func (t *txn) awaitsRecall(e *Event) bool {
 		return false
 	}
 	var row dedup
-	known, err := t.tail.event(eventName{e.Account, e.ID}, &row)
+	known, err := t.writeBuffer.event(eventName{e.Account, e.ID}, &row)
 	if t.fail(err); known && (row.Seq != 0 || SameBody(row.Hash, e.Hash)) {
 		return false
 	}
@@ -127,7 +127,7 @@ func (t *txn) applyRecallEvents(c RecallEvents) *Error {
 			return nil // the whole Apply call fails
 		}
 		if row.Seq == 0 && (x.Seq == 0 || x.Seq > tn.mark.Dropped) {
-			t.tail.filter.add(key)
+			t.writeBuffer.filter.add(key)
 			t.put(key, &dedup{Hash: x.Hash, Seq: x.Seq}) // not packed; see isRecalled
 			t.set(expiryKey(t.s.now+recallLifeMS, key), nil)
 		}
@@ -153,11 +153,11 @@ func (t *txn) pruneRecalled(key []byte) {
 // NextForget returns the ForgetEvents that is due for an account, or nil. It takes the IDs of segments whose
 // lines and events are all older than the window.
 func (m *Machine) NextForget(ctx context.Context, account string, now, windowMS int64) (due *ForgetEvents, err error) {
-	err = m.readHistory(ctx, account, func(h *history) error {
-		c := &ForgetEvents{Account: account, After: max(h.mark.Forgotten, h.mark.Dropped)}
+	err = m.readHistory(ctx, account, func(h *Reader) error {
+		c := &ForgetEvents{Account: account, After: max(h.Mark().Forgotten, h.Mark().Dropped)}
 		err := eachSegment(h, account, c.After+1, func(s *Segment) (bool, error) {
 			if s.LastAt < now-windowMS && HasAge(s.LastSettled, now, windowMS) {
-				c.Through = min(s.File.Through, h.mark.Evicted, c.After+maxForgetLines)
+				c.Through = min(s.File.Through, h.Mark().Evicted, c.After+maxForgetLines)
 			}
 			return false, nil
 		})
@@ -228,30 +228,14 @@ func (m *Machine) NextRecalls(ctx context.Context) (due []RecallEvents, err erro
 // item for each event, in order. An item means nothing if unknown has an error in its place: a segment that may have
 // the event cannot be read.
 func (m *Machine) Recall(ctx context.Context, account string, events []Event) (_ RecallEvents, unknown []error) {
-	s := idSearch{span: noTimes, unknown: make([]error, len(events))}
-	for i := range events {
-		e := &events[i]
-		span := timeSpan{saturate.Sub(e.At, recallMarginMS), saturate.Add(e.At, recallMarginMS)}
-		if e.Basis == Held {
-			span.Last = saturate.Add(span.Last, MaxReserveTTL.Milliseconds())
-		}
-		s.span, s.wanted = s.span.with(span), append(s.wanted, wantedID{segment.Key([]byte(e.ID)), span})
-		s.found = append(s.found, RecalledEvent{ID: e.ID, Hash: storedBodyHash(e.Hash)})
-	}
-	c := RecallEvents{Account: account, Items: s.found}
-	err := m.readHistory(ctx, account, func(h *history) error {
-		c.Through = h.mark.Evicted
-		return eachSegment(h, account, h.mark.Dropped+1, func(x *Segment) (bool, error) {
-			s.segment(h, x)
-			return x.File.Through < c.Through, ctx.Err()
-		})
+	search := NewIDSearch(events)
+	c := RecallEvents{Account: account}
+	err := m.readHistory(ctx, account, func(h *Reader) error {
+		c.Through = h.Mark().Evicted
+		return search.Run(h)
 	})
-	for i := range s.found {
-		if s.unknown[i] = cmp.Or(s.unknown[i], err); s.found[i].Seq != 0 {
-			s.unknown[i] = nil
-		}
-	}
-	return c, s.unknown
+	c.Items, unknown = search.Results(err)
+	return c, unknown
 }
 
 // idSearch looks for many IDs at once, so that each segment's filters are read once.
@@ -262,6 +246,41 @@ type idSearch struct {
 	unknown []error
 }
 
+// NewIDSearch prepares a search for the IDs of some events of one account, among the sealed lines of about their times.
+func NewIDSearch(events []Event) *idSearch {
+	s := &idSearch{span: noTimes, unknown: make([]error, len(events))}
+	for i := range events {
+		e := &events[i]
+		span := timeSpan{saturate.Sub(e.At, recallMarginMS), saturate.Add(e.At, recallMarginMS)}
+		if e.Basis == Held {
+			span.Last = saturate.Add(span.Last, MaxReserveTTL.Milliseconds())
+		}
+		s.span, s.wanted = s.span.with(span), append(s.wanted, wantedID{segment.Key([]byte(e.ID)), span})
+		s.found = append(s.found, RecalledEvent{ID: e.ID, Hash: storedBodyHash(e.Hash)})
+	}
+	return s
+}
+
+// Run searches the segments whose lines have left the store.
+func (s *idSearch) Run(h *Reader) error {
+	return eachSegment(h, h.account, h.mark.Dropped+1, func(x *Segment) (bool, error) {
+		s.segment(h, x)
+		return x.File.Through < h.mark.Evicted, h.ctx.Err()
+	})
+}
+
+// Results returns an item for each event, in order. An item means nothing if unknown has an error in its place.
+// err is why the search has ended early, or nil.
+func (s *idSearch) Results(err error) (found []RecalledEvent, unknown []error) {
+	for i := range s.found {
+		s.unknown[i] = cmp.Or(s.unknown[i], err)
+		if s.found[i].Seq != 0 {
+			s.unknown[i] = nil
+		}
+	}
+	return s.found, s.unknown
+}
+
 type wantedID struct {
 	key  uint64
 	span timeSpan
@@ -270,7 +289,7 @@ type wantedID struct {
 func (s timeSpan) overlaps(first, last int64) bool { return first <= s.Last && last >= s.First }
 
 // segment searches one segment. A written-off one has no ID that the state lacks, or its time is closed.
-func (s *idSearch) segment(h *history, x *Segment) {
+func (s *idSearch) segment(h *Reader, x *Segment) {
 	mayHave := func(w wantedID) bool { return w.span.overlaps(x.FirstAt, x.LastAt) }
 	if x.WrittenOff || !s.span.overlaps(x.FirstAt, x.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
 		return
@@ -316,7 +335,7 @@ func (x *RecalledEvent) take(l *Line, _ []byte) (more bool, err error) {
 
 // eventLine returns the number of an event's line, or 0. For a forgotten ID it reads the index of one segment
 // after the other.
-func (h *history) eventLine(id string) (uint64, error) {
+func (h *Reader) eventLine(id string) (uint64, error) {
 	var row dedup
 	if _, err := h.get(eventKey(h.account, id), &row); err != nil || row.Seq != 0 || h.mark.Forgotten <= h.mark.Dropped {
 		return row.Seq, err
@@ -345,7 +364,7 @@ func (v *View) MayHaveForgotten(e *Event) bool {
 
 // EventLine returns the number of an event's line, however old it is, or 0.
 func (m *Machine) EventLine(ctx context.Context, account, id string) (seq uint64, err error) {
-	err = m.readHistory(ctx, account, func(h *history) (err error) {
+	err = m.readHistory(ctx, account, func(h *Reader) (err error) {
 		seq, err = h.eventLine(id)
 		return err
 	})

@@ -24,7 +24,7 @@ func (r *rig) ledger() (lines []Line) {
 	lower, upper := prefixRange(accountPrefix(tableLedger, "acme"))
 	err := r.m.scan(lower, upper, false, func(_, v []byte) (bool, error) {
 		var l Line
-		err := decodeValue(v, &l)
+		err := DecodeValue(v, &l)
 		lines = append(lines, l)
 		return true, err
 	})

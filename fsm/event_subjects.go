@@ -110,7 +110,7 @@ func (s Subjects) With(name, value []byte) (Subjects, error) {
 func NewSubjects(values map[string]string) (s Subjects, err error) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if s, err = s.With([]byte(name), []byte(values[name])); err != nil {
-			return nil, invalid(fmt.Sprintf("subjects.%.64s", name), "%v", err)
+			return nil, Invalid(fmt.Sprintf("subjects.%.64s", name), "%v", err)
 		}
 	}
 	return s, nil
@@ -200,13 +200,13 @@ func CheckSubjectFilter(pair string) error {
 		return nil
 	}
 	if !whole {
-		return invalid("subject", "The tag filter needs a name and a value, such as end_user:u-17.")
+		return Invalid("subject", "The tag filter needs a name and a value, such as end_user:u-17.")
 	}
 	if name == SubjectMember {
-		return invalid("subject", "The tag filter cannot select members. Use the member filter.")
+		return Invalid("subject", "The tag filter cannot select members. Use the member filter.")
 	}
 	if err := checkSubject([]byte(name), []byte(value)); err != nil {
-		return invalid("subject", "%v", err)
+		return Invalid("subject", "%v", err)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (c *Capability) fewCalls() int64 {
 }
 
 // sliceCap bounds the slices of a budget of r.
-func (s *state) sliceCap(r *record, b *cachedBudget) int64 {
+func (s *state) sliceCap(r *assignmentRecord, b *cachedBudget) int64 {
 	c := s.caps[r.terms.Capability]
 	if s.old(replay.SlicesAreUncapped) || c == nil {
 		return MaxAmount
@@ -69,7 +69,7 @@ func (v *View) SliceCap(b *Budget, end int64) int64 {
 }
 
 // birthSlice returns what each node that is born with a period has of it, without an entry.
-func (s *state) birthSlice(r *record, b *cachedBudget) int64 {
+func (s *state) birthSlice(r *assignmentRecord, b *cachedBudget) int64 {
 	slice := lease.Birth(b.Limit, s.settings.Shares)
 	if b.Key.Start <= s.settings.SlicesCappedAfter { // a node may have derived it before the upgrade
 		return slice

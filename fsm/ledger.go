@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"hash"
 	"slices"
 	"strings"
 
@@ -14,27 +13,13 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Ledger is one account's lines and sums at one index, sealed or not. It is all that package report knows of
-// them. A file that cannot be read is a *segment.UnavailableError. A Ledger is for one goroutine.
-type Ledger struct {
-	h     *history
-	zone  period.Zone
-	known bool // the account exists
-}
-
 // ErrTooManyLines is the error of a read beyond Ledger.Limit.
 var ErrTooManyLines = errors.New("too many sealed lines would be read")
 
 // ReadLedger calls f with an account's ledger as it is now. Entries are applied meanwhile.
-func (m *Machine) ReadLedger(ctx context.Context, account string, f func(*Ledger) error) error {
+func (m *Machine) ReadLedger(ctx context.Context, account string, f func(*Reader) error) error {
 	defer m.segments.Hold()()
-	return m.readHistory(ctx, account, func(h *history) error {
-		zone, known, err := storedZone(h.r, account)
-		if err != nil {
-			return err
-		}
-		return f(&Ledger{h, zone, known})
-	})
+	return m.readHistory(ctx, account, f)
 }
 
 // LedgerPosition says how far a Ledger has come.
@@ -45,50 +30,41 @@ type LedgerPosition struct {
 }
 
 // Position fails with ErrNotFound if the account does not exist.
-func (l *Ledger) Position() (p LedgerPosition, err error) {
+func (l *Reader) Position() (p LedgerPosition, err error) {
 	if !l.known {
-		return p, notFound("There is no account %q.", l.h.account)
+		return p, notFound("There is no account %q.", l.account)
 	}
-	var s state
-	if err = s.loadAppliedMark(l.h.r); err == nil {
-		p.Index, p.Now = s.index, s.now
-		p.Last, err = l.h.last()
+	applied, err := readApplied(l.r)
+	if err != nil {
+		return p, err
 	}
+	p.Index = applied.Index
+	p.Now = applied.Now
+	p.Last, err = l.last()
 	return p, err
 }
 
 // Billing returns the account's invoice settings, and its latest finalized statement or nil.
-func (l *Ledger) Billing() (settings InvoiceSettings, latest *StatementHead, err error) {
-	if settings, err = invoiceSettingsOf(l.h, l.h.account); err == nil {
-		latest, err = latestStatement(l.h, l.h.account)
+func (l *Reader) Billing() (settings InvoiceSettings, latest *StatementHead, err error) {
+	if settings, err = invoiceSettingsOf(l, l.account); err == nil {
+		latest, err = latestStatement(l, l.account)
 	}
 	return settings, latest, err
 }
 
-// Walk visits the lines in (after, through] that pass a filter, the oldest first. It first offers whole each segment
-// that lies in the range, and reads no line of one that whole takes. A line is valid during the call only.
-func (l *Ledger) Walk(f *LedgerFilter, after, through uint64, whole func(*Segment) (taken bool, err error), visit func(*Line) error) error {
-	return l.h.walk(f, after, through, whole, visit)
-}
-
-// Subtotals visits each subtotal of a segment: a line with the summed amounts of so many lines.
-func (l *Ledger) Subtotals(s *Segment, visit func(sum *Line, lines int64) error) error {
-	return l.h.eachSubtotal(s, visit)
-}
-
-// HashSegment adds the hashes of a segment's lines to a SHA-256, usually without reading them.
-func (l *Ledger) HashSegment(sum hash.Hash, s *Segment) error { return l.h.hashSegment(sum, s) }
+// HasAccount reports whether the account exists.
+func (l *Reader) HasAccount() bool { return l.known }
 
 // Zone returns the account's time zone.
-func (l *Ledger) Zone() period.Zone { return l.zone }
+func (l *Reader) Zone() period.Zone { return l.zone }
 
 // DroppedUntil returns the latest time of an event that retention has dropped. ok is false if it has dropped none.
-func (l *Ledger) DroppedUntil() (at int64, ok bool) {
-	return l.h.mark.DroppedLast, l.h.mark.Dropped > 0
+func (l *Reader) DroppedUntil() (at int64, ok bool) {
+	return l.mark.DroppedLast, l.mark.Dropped > 0
 }
 
 // Limit bounds the sealed lines that are read one by one from now on.
-func (l *Ledger) Limit(lines int) { l.h.read, l.h.maxRead = 0, lines }
+func (l *Reader) Limit(lines int) { l.read, l.maxRead = 0, lines }
 
 // ShareFunc gets what lines add under one model, as an event without parts, and their effect on the number of events.
 // The event is valid during the call only; its texts stay valid.
@@ -103,18 +79,18 @@ func (f ShareFunc) line(l *Line) error { return f.lines(l, 1) }
 
 // Totals visits what the lines that pass a filter add up to. A segment's subtotals stand for its lines where they can.
 // Those have chain, member, model and usage, and their time is exact to the hour.
-func (l *Ledger) Totals(f *LedgerFilter, visit ShareFunc) error {
-	return l.h.eachTotal(f, allLines, visit.lines)
+func (l *Reader) Totals(f *LedgerFilter, visit ShareFunc) error {
+	return l.eachTotal(f, allLines, visit.lines)
 }
 
 // Lines visits each line that passes a filter, except those of whole segments for which skip returns true.
-func (l *Ledger) Lines(f *LedgerFilter, skip func(*Segment) bool, visit ShareFunc) error {
-	return l.h.walk(f, 0, allLines, func(s *Segment) (bool, error) { return skip(s), nil }, visit.line)
+func (l *Reader) Lines(f *LedgerFilter, skip func(*Segment) bool, visit ShareFunc) error {
+	return l.Walk(f, 0, allLines, func(s *Segment) (bool, error) { return skip(s), nil }, visit.line)
 }
 
 // LinesOf visits each line of one segment that passes a filter.
-func (l *Ledger) LinesOf(s *Segment, f *LedgerFilter, visit ShareFunc) error {
-	return l.h.each(f, s.File.From-1, s.File.Through, visit.line)
+func (l *Reader) LinesOf(s *Segment, f *LedgerFilter, visit ShareFunc) error {
+	return l.each(f, s.File.From-1, s.File.Through, visit.line)
 }
 
 // SumDimension is what the stored sums are kept by.
@@ -217,13 +193,13 @@ type SumIterator struct {
 }
 
 // Sums returns an iterator over the sums of hours, days or months that begin in [from, to).
-func (l *Ledger) Sums(bucket Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
+func (l *Reader) Sums(bucket Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
 	code, err := codeOf(bucket)
 	if err != nil {
 		return nil, err
 	}
-	it := &SumIterator{prefix: rollupPrefix(nil, l.h.account, code, byte(dimension))}
-	it.rows, err = (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
+	it := &SumIterator{prefix: rollupPrefix(nil, l.account, code, byte(dimension))}
+	it.rows, err = l.r.rows(l.ctx).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
 	return it, err
 }
 

@@ -118,7 +118,7 @@ func (v *View) CheckBookable(account string, d Days) *Error {
 	zone := v.s.zone(account)
 	first, last := d.Noons(zone)
 	if first <= 0 || last < first {
-		return invalid("days", "The dates %q to %q are not a valid range. Use dates from 1970 on, the earlier one first.", d.First, d.Last)
+		return Invalid("days", "The dates %q to %q are not a valid range. Use dates from 1970 on, the earlier one first.", d.First, d.Last)
 	}
 	start, _ := zone.Day(first)
 	kept := int64(tn.mark.Retention.Days)
@@ -138,7 +138,7 @@ func (t *txn) book(account string, all []Booking) *Error {
 		return err
 	}
 	if len(all) > MaxBookings {
-		return invalid("lines", "The booking has %d lines. Send at most %d at a time.", len(all), MaxBookings)
+		return Invalid("lines", "The booking has %d lines. Send at most %d at a time.", len(all), MaxBookings)
 	}
 	for i := range all {
 		if err := t.checkBooking(tn, &all[i]); err != nil {
@@ -154,17 +154,18 @@ func (t *txn) book(account string, all []Booking) *Error {
 	return nil
 }
 
-func (t *txn) checkBooking(tn *tenant, b *Booking) *Error {
-	var f faults
-	f.id("provider", "provider's ID", b.Provider)
+func (t *txn) checkBooking(tn *accountState, b *Booking) *Error {
+	var f Faults
+	f.ID("provider", "provider's ID", b.Provider)
 	f.check("reason", nameFault("reason", b.Reason))
 	if b.USD < -MaxAmount || b.USD > MaxAmount {
-		f.add("amount", "The amount cannot be more than %s, whether positive or negative.", t.s.amounts(CapUSD).text(MaxAmount, ""))
+		f.Add("amount", "The amount cannot be more than %s, whether positive or negative.",
+			t.s.amounts(CapUSD).text(MaxAmount, ""))
 	}
 	if len(b.Chain) == 0 {
-		f.add("entity", "The booking does not say who spent the amount. Choose a team or customer.")
+		f.Add("entity", "The booking does not say who spent the amount. Choose a team or customer.")
 	}
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	if b.Key != "" {
@@ -175,7 +176,7 @@ func (t *txn) checkBooking(tn *tenant, b *Booking) *Error {
 	return (&View{s: t.s}).CheckBookable(tn.ID, b.Days)
 }
 
-func (t *txn) appendBooking(tn *tenant, b *Booking, names *Names) {
+func (t *txn) appendBooking(tn *accountState, b *Booking, names *Names) {
 	line := Line{Kind: b.Kind, Index: t.index, Settled: t.s.now, Corrects: b.Corrects, Correction: b.Key}
 	line.Reason = t.concealReason(tn, b.Reason)
 	line.Event = Event{

@@ -54,12 +54,12 @@ func (x *correction) divide() *Error {
 		return nil
 	}
 	if x.c.Kind != KindReprice || len(repriced) != len(e.parts) || len(x.c.Usage) != 1 || x.c.Usage[0].Capability != CapUSD {
-		return invalid("parts", "Bursar could not apply the correction to the %d parts of this call. This is an internal error.", len(e.parts))
+		return Invalid("parts", "Bursar could not apply the correction to the %d parts of this call. This is an internal error.", len(e.parts))
 	}
 	sum := e.unparted(CapUSD)
 	for i, p := range repriced {
 		if p.USD < 0 || p.USD > MaxAmount {
-			return invalid("parts", "The new cost for part of this call is negative or too large: %[1]d billionths of a dollar. Check the model's prices.", p.USD, MaxAmount)
+			return Invalid("parts", "The new cost for part of this call is negative or too large: %[1]d billionths of a dollar. Check the model's prices.", p.USD, MaxAmount)
 		}
 		sum, x.parts[i].Pricing = saturate.Add(sum, p.USD), p.Pricing
 		if d := p.USD - amountOf(e.parts[i].Usage, CapUSD); d != 0 {
@@ -111,7 +111,7 @@ func (x *correction) billing() *Billing {
 //
 // A budget for some models gets the differences of its models' parts. The node that accepted the event
 // knew further names from the price book, so where the names alone cannot tell, what was charged decides.
-func (x *correction) owed(v Version, r *record, key BudgetKey, line *Event, q Quantity) int64 {
+func (x *correction) owed(v Version, r *assignmentRecord, key BudgetKey, line *Event, q Quantity) int64 {
 	models, e := r.terms.Models, x.event
 	charged, was := e.amounts[key]
 	switch {

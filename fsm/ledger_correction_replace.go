@@ -65,10 +65,10 @@ func (e *Event) callers() []string {
 }
 
 // replace voids the one event of todo, and settles e.
-func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
+func (t *txn) replace(tn *accountState, todo []correction, e *Event) *Error {
 	switch x := &todo[0]; {
 	case len(todo) > 1 || x.c.Kind != KindVoid || e.Account != tn.ID:
-		return invalid("replacement", "The call was not replaced. To replace a call, send exactly one correction, of the kind \"void\". The old and new calls must be in the same account.")
+		return Invalid("replacement", "The call was not replaced. To replace a call, send exactly one correction, of the kind \"void\". The old and new calls must be in the same account.")
 	case x.event.times > 0: // an operator's word stands
 		return conflict("The call %q has been corrected in the ledger, so this late usage report was not applied. The correction stays in effect.", x.c.Event)
 	case !e.Replaces(&x.event.line.Event):

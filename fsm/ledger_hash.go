@@ -128,7 +128,7 @@ type chainScratch struct {
 }
 
 // chainLine sets the hash of a line that has just been given its number.
-func (t *txn) chainLine(account *tenant, line *Line) {
+func (t *txn) chainLine(account *accountState, line *Line) {
 	chain := t.chainOf(account)
 	if t.old(replay.FirstLedgerForm) && line.Seq == 1 {
 		t.putMark(account)
@@ -139,7 +139,7 @@ func (t *txn) chainLine(account *tenant, line *Line) {
 
 // chainOf returns the end of the chain of an account's lines. The first time, it reads the last
 // line from the store. If the store fails, so does the whole Apply call.
-func (t *txn) chainOf(account *tenant) *ledgerChain {
+func (t *txn) chainOf(account *accountState) *ledgerChain {
 	if account.chain != nil {
 		return account.chain
 	}

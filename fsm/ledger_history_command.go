@@ -9,8 +9,8 @@ import (
 // proposes a command looks up what the command needs of sealed lines, and sends that along. If more lines
 // have left the store by the time it is applied, the command is rejected, and the node looks again.
 
-// History is what a command carries of sealed lines.
-type History struct {
+// SealedLines is what a command carries of sealed lines.
+type SealedLines struct {
 	Through uint64        `msgpack:"t"`           // the proposer has looked at the lines up to this one
 	Lines   [][]byte      `msgpack:"l,omitempty"` // as they are stored
 	Used    []BackfillSum `msgpack:"u,omitempty"`
@@ -18,7 +18,7 @@ type History struct {
 
 const numberSealed = "sealed_through"
 
-func staleHistory(tn *tenant) *Error {
+func staleHistory(tn *accountState) *Error {
 	err := conflict("Old ledger lines were being archived during the request, so nothing was changed. Retry it.")
 	err.Numbers = map[string]int64{numberSealed: int64(tn.mark.Sealed)}
 	return err
@@ -48,7 +48,7 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 		return c, err
 	case ApplyDefaults:
 		if c.History == nil { // otherwise it comes from Backfill
-			sums := m.backfillsDue(c.Account, c.Spenders[:min(len(c.Spenders), MaxSpenders)], CountDue)
+			sums := m.backfillsDue(c.Account, c.Spenders[:min(len(c.Spenders), MaxSpenders)], BackfillDue)
 			c.History, err = m.historyFor(ctx, c.Account, sums, c.Called)
 		}
 		return c, err
@@ -60,26 +60,30 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 }
 
 // historyToCorrect gathers the events of some corrections, and some further lines.
-func (m *Machine) historyToCorrect(ctx context.Context, account string, items []Correction, lines ...uint64) (*History, error) {
+func (m *Machine) historyToCorrect(
+	ctx context.Context, account string, items []Correction, lines ...uint64,
+) (*SealedLines, error) {
 	return m.collect(ctx, account, func(r *lineRecorder) error {
 		for _, x := range items[:min(len(items), MaxBulk)] {
 			if _, err := correctedEventOf(r, account, x.Event, x.Seq); err != nil {
 				return err
 			}
 		}
-		_, err := linesLeft(r, &r.mark, lines[:min(len(lines), MaxBulk)])
+		_, err := linesLeft(r, r.Mark(), lines[:min(len(lines), MaxBulk)])
 		return err
 	})
 }
 
 // collect returns the History that read gathers, or nil if no line of the account is sealed.
-func (m *Machine) collect(ctx context.Context, account string, read func(*lineRecorder) error) (out *History, err error) {
-	err = m.readHistory(ctx, account, func(h *history) error {
-		if h.mark.Sealed == 0 {
+func (m *Machine) collect(
+	ctx context.Context, account string, read func(*lineRecorder) error,
+) (out *SealedLines, err error) {
+	err = m.readHistory(ctx, account, func(h *Reader) error {
+		if h.Mark().Sealed == 0 {
 			return nil
 		}
-		out = &History{Through: h.mark.Sealed}
-		return read(&lineRecorder{history: h, into: out})
+		out = &SealedLines{Through: h.Mark().Sealed}
+		return read(&lineRecorder{Reader: h, into: out})
 	})
 	return out, err
 }
@@ -93,14 +97,14 @@ type lineSource interface {
 
 // lineRecorder is a lineSource that copies the sealed lines which are read into a History.
 type lineRecorder struct {
-	*history
-	into   *History
+	*Reader
+	into   *SealedLines
 	packer eventPacker
 }
 
 func (r *lineRecorder) line(seq uint64, into *Line) (bool, error) {
-	ok, err := r.history.line(seq, into)
-	if ok && seq <= r.mark.Sealed {
+	ok, err := r.Reader.line(seq, into)
+	if ok && seq <= r.Mark().Sealed {
 		r.into.Lines = append(r.into.Lines, appendLedgerLine(nil, &r.packer, into))
 	}
 	return ok, err
@@ -110,20 +114,20 @@ func (r *lineRecorder) line(seq uint64, into *Line) (bool, error) {
 // which rejects the command, or the failure of the store.
 type entryLines struct {
 	*txn
-	tn       *tenant
+	tn       *accountState
 	carried  map[uint64]*Line
 	events   map[string]uint64 // the carried lines of events, by ID
 	searched uint64            // History.Through
 }
 
-func (t *txn) linesOf(tn *tenant, h *History) *entryLines {
+func (t *txn) linesOf(tn *accountState, h *SealedLines) *entryLines {
 	e := &entryLines{txn: t, tn: tn, carried: map[uint64]*Line{}, events: map[string]uint64{}}
 	if h == nil {
 		return e
 	}
 	e.searched = h.Through
 	for _, value := range h.Lines {
-		if l := new(Line); decodeValue(value, l) == nil && l.Event.Account == tn.ID {
+		if l := new(Line); DecodeValue(value, l) == nil && l.Event.Account == tn.ID {
 			if e.carried[l.Seq] = l; l.Kind == KindUsage {
 				e.events[l.Event.ID] = l.Seq
 			}

@@ -17,7 +17,7 @@ const (
 
 // sealedScan reads the lines in [from, through] that pass a filter from segments, in the filter's direction.
 type sealedScan struct {
-	h             *history
+	h             *Reader
 	f             *LedgerFilter
 	from, through uint64
 	// visit gets each line, which is valid during the call only, and its packed part. It returns false to end the scan.
@@ -31,7 +31,9 @@ type sealedScan struct {
 	packed           packedLine
 }
 
-func newSealedScan(h *history, f *LedgerFilter, from, through uint64, visit func(*Line, []byte) (bool, error)) *sealedScan {
+func newSealedScan(
+	h *Reader, f *LedgerFilter, from, through uint64, visit func(*Line, []byte) (bool, error),
+) *sealedScan {
 	return &sealedScan{h: h, f: f, from: from, through: through, visit: visit, texts: f.texts(h.account), terms: f.terms(h.account)}
 }
 
@@ -50,7 +52,7 @@ func (s *sealedScan) run() error {
 	}
 	err = h.scan(segmentKey(h.account, s.from), segmentKey(h.account, max(end, s.from)+1), !s.f.OldestFirst, func(_, value []byte) (_ bool, err error) {
 		var each Segment
-		if err := decodeValue(value, &each); err != nil || next < each.File.From || next > each.File.Through {
+		if err := DecodeValue(value, &each); err != nil || next < each.File.From || next > each.File.Through {
 			return false, err
 		}
 		if next = each.File.Through + 1; !s.f.OldestFirst {
@@ -154,13 +156,13 @@ func (s *sealedScan) group(file *segment.File, number int, g segment.Group) (mor
 
 // ownLine returns a line of a sealedScan in memory of its own.
 func ownLine(l *Line, packed []byte) (own Line, err error) {
-	err = decodeValue(packed, &own)
+	err = DecodeValue(packed, &own)
 	own.Event.ID, own.Hash = l.Event.ID, l.Hash
 	return own, err
 }
 
 // sealedPage is page for the lines that have left the store. next is 0 at their end.
-func (h *history) sealedPage(f *LedgerFilter, after uint64, limit int) (items []Line, next uint64, err error) {
+func (h *Reader) sealedPage(f *LedgerFilter, after uint64, limit int) (items []Line, next uint64, err error) {
 	from, through, cursor := h.mark.Dropped+1, h.mark.Evicted, (&ledgerQuery{f: f}).before
 	if f.OldestFirst {
 		from = max(from, after+1)

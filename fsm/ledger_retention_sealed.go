@@ -19,7 +19,7 @@ type SealedDrop struct {
 	Corrections []string `msgpack:"c,omitempty"`
 }
 
-func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
+func (t *txn) dropSealed(tn *accountState, d *retiring, c *DropLines) *Error {
 	s := c.Sealed
 	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || !d.isDue(s.LastSettled, s.LastAt) {
 		return conflict("Old records cannot be removed from the ledger of %[2]s yet, because the account's retention settings require some of them to be kept.", c.Through, message.Account(tn.ID))
@@ -46,10 +46,10 @@ var errEnough = errors.New("enough lines were read")
 
 // nextSealedDrop is NextDrop for the sealed lines up to through. It ends before a segment that it cannot read.
 func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq uint64) bool) (due *DropLines, err error) {
-	err = m.readHistory(context.Background(), d.account, func(h *history) error {
+	err = m.readHistory(context.Background(), d.account, func(h *Reader) error {
 		young := false
 		err := eachSegment(h, d.account, d.mark.Dropped+1, func(s *Segment) (bool, error) { young = s.FirstSettled > d.cutoff; return false, nil })
-		if err != nil || young || h.mark.Dropped != d.mark.Dropped {
+		if err != nil || young || h.Mark().Dropped != d.mark.Dropped {
 			return err
 		}
 		s := SealedDrop{After: d.mark.Dropped, LastAt: period.MinTime}
@@ -102,7 +102,7 @@ func (m *Machine) idsOfLines(prefix []byte, after, through uint64) (ids []string
 	lower, upper := prefixRange(prefix)
 	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		var row dedup
-		err := decodeValue(value, &row)
+		err := DecodeValue(value, &row)
 		if row.Seq > after && row.Seq <= through {
 			ids = append(ids, string(key[len(prefix):]))
 		}

@@ -96,7 +96,7 @@ func TestRetentionDropsWhatIsOldAndStated(t *testing.T) {
 		d.close()
 		d.open()
 	}
-	out := verifyWith(t, d.m, "acme", verifyRows)
+	out := verifyWith(t, d.m, "acme", 0)
 	if out.First != 385 || out.Dropped != 384 || out.UncheckedSums == 0 || out.UncheckedStatements != 2 {
 		t.Errorf("%+v", out)
 	}

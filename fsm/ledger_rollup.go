@@ -71,7 +71,7 @@ func codeOf(bucket Bucket) (byte, error) {
 			return b.code, nil
 		}
 	}
-	return 0, invalid("bucket", "Usage cannot be summed by %q. Choose hour, day or month.", bucket)
+	return 0, Invalid("bucket", "Usage cannot be summed by %q. Choose hour, day or month.", bucket)
 }
 
 // The dimensions, as bytes in a key.

@@ -90,7 +90,7 @@ func (o origin) eachBreakdown(account string, chain []string, model string, f fu
 }
 
 // beginBreakdowns marks an account's first line that is broken down.
-func (t *txn) beginBreakdowns(tn *tenant, seq uint64) {
+func (t *txn) beginBreakdowns(tn *accountState, seq uint64) {
 	if tn.mark.BrokenDown == 0 && !t.old(replay.NoBreakdowns) {
 		tn.mark.BrokenDown = seq
 		t.putMark(tn)
@@ -106,7 +106,7 @@ func (c *rollups) noteLastCalls(s *subtotal) {
 		return
 	}
 	if s.childKey != "" && s.tn.entities[s.childKey] != nil { // its row goes with its entity, and a buffer cannot forget one name
-		c.buffers.addUnbuffered(s, c.with(nil, nameOfLastCall, rollupName{dimension: dimEntity, value: s.childKey}))
+		c.buffers.addUnbuffered(s.usage(), c.with(nil, nameOfLastCall, rollupName{dimension: dimEntity, value: s.childKey}))
 	}
 	for _, id := range s.chain {
 		switch {
@@ -119,10 +119,10 @@ func (c *rollups) noteLastCalls(s *subtotal) {
 }
 
 // forgetLastCall deletes the row of a child key that is removed.
-func (t *txn) forgetLastCall(tn *tenant, id string) {
+func (t *txn) forgetLastCall(tn *accountState, id string) {
 	key := lastCallKey(tn.ID, id)
-	delete(t.s.rollups.buffers.deltas, string(key))
-	t.fail(t.tail.batch.Delete(key, nil)) // like all rollups, it is outside the checksum
+	t.s.rollups.buffers.Forget(key)
+	t.fail(t.writeBuffer.batch.Delete(key, nil)) // like all rollups, it is outside the checksum
 }
 
 func lastCallKey(account, id string) []byte {
@@ -130,8 +130,8 @@ func lastCallKey(account, id string) []byte {
 }
 
 // HasBrokenDown reports whether the breakdowns have every line with a time from one on, in Unix milliseconds.
-func (l *Ledger) HasBrokenDown(from int64) (bool, error) {
-	mark := &l.h.mark
+func (l *Reader) HasBrokenDown(from int64) (bool, error) {
+	mark := &l.mark
 	switch {
 	case mark.Gap != 0 && from <= mark.Gap:
 		return false, nil
@@ -140,17 +140,17 @@ func (l *Ledger) HasBrokenDown(from int64) (bool, error) {
 	case from <= mark.lostUntil():
 		return false, nil
 	}
-	earlier, next, err := l.h.page(&LedgerFilter{From: from}, mark.BrokenDown, 1)
+	earlier, next, err := l.page(&LedgerFilter{From: from}, mark.BrokenDown, 1)
 	return len(earlier) == 0 && next == 0, err
 }
 
 // KnowsAllLastCalls reports whether a key or a member without a last call has made none that the ledger still has.
-func (l *Ledger) KnowsAllLastCalls() bool { return l.h.mark.BrokenDown == 1 }
+func (l *Reader) KnowsAllLastCalls() bool { return l.mark.BrokenDown == 1 }
 
 // LastCallOfKey returns the time of a key's latest call, its children's included, or 0.
-func (l *Ledger) LastCallOfKey(id string) (at int64, err error) {
-	key := lastCallKey(l.h.account, id)
-	err = l.h.r.scanUnsealed(key, after(key), func(_, value []byte) (_ bool, err error) {
+func (l *Reader) LastCallOfKey(id string) (at int64, err error) {
+	key := lastCallKey(l.account, id)
+	err = l.r.scanUnsealed(key, after(key), func(_, value []byte) (_ bool, err error) {
 		at, _, err = cutRollupHead(value)
 		return false, err
 	})
@@ -158,7 +158,7 @@ func (l *Ledger) LastCallOfKey(id string) (at int64, err error) {
 }
 
 // LastCallsOfMembers visits the time of each member's latest call in a place. Names are as they are stored.
-func (l *Ledger) LastCallsOfMembers(place string, visit func(member string, at int64)) error {
+func (l *Reader) LastCallsOfMembers(place string, visit func(member string, at int64)) error {
 	return l.eachStored(SumRange{Dimension: SumByMemberWithin, Place: place, To: 1}, bucketLastCall, func(row, value []byte) error {
 		k, err := sumKeyWithin(row, place)
 		if err != nil {

@@ -236,7 +236,7 @@ func (r *breakdownRig) wantLastCalls() {
 			}
 		}
 	}
-	err := r.m.ReadLedger(r.t.Context(), "acme", func(l *Ledger) (err error) {
+	err := r.m.ReadLedger(r.t.Context(), "acme", func(l *Reader) (err error) {
 		for _, place := range breakdownPlaces {
 			err = errors.Join(err, l.LastCallsOfMembers(place, func(member string, at int64) { got[place+" "+member] = at }))
 		}

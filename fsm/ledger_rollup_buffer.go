@@ -20,7 +20,7 @@ import (
 // rewrites that value and reads nothing from the store. A buffer that is due (see isDue) is folded into the rollups, in the
 // order of their keys and a part with each commit.
 //
-// Invariant, whenever the tail is empty: a sum is its row in the store, plus its sealed rows, plus what the buffers have
+// Invariant, whenever the write buffer is empty: a sum is its row in the store, plus its sealed rows, plus what the buffers have
 // beyond their Folded. The buffers in memory are those in the store.
 //
 // What is buffered differs between replicas, so only whole sums may leave a node or decide an entry: see sumSnapshot and
@@ -107,7 +107,7 @@ type sumBuffers struct {
 	bytes    int
 	checked  int64 // the second of the log's clock in which no buffer was left due
 
-	// Of the tail.
+	// Of the write buffer.
 	changed []*sumBuffer
 	deltas  map[string][]byte // to be added to rollups, by their keys
 	err     error
@@ -118,12 +118,21 @@ type sumBuffers struct {
 
 func (c *sumBuffers) fail(err error) { c.err = cmp.Or(c.err, err) }
 
-// add adds a subtotal to the rows of some names.
-func (c *sumBuffers) add(s *subtotal, names namegroup.Group, now int64) {
+// Usage is the sum of some lines of one account and hour.
+type Usage struct {
+	Account string
+	Starts  bucketStarts // of the lines' hour, day and month
+	Sum     *rollup
+	// LastCall is the time of the latest event, in Unix milliseconds.
+	LastCall int64
+}
+
+// add adds usage to the rows of some names.
+func (c *sumBuffers) add(s Usage, names namegroup.Group, now int64) {
 	if len(names) == 0 {
 		return
 	}
-	b := c.open(bufferHead{Account: s.tn.ID, Starts: s.starts}, now)
+	b := c.open(bufferHead{Account: s.Account, Starts: s.Starts}, now)
 	if b == nil {
 		c.addUnbuffered(s, names)
 		return
@@ -138,23 +147,23 @@ func (c *sumBuffers) add(s *subtotal, names namegroup.Group, now int64) {
 }
 
 // addUnbuffered is add for rows that the next commit is to write.
-func (c *sumBuffers) addUnbuffered(s *subtotal, names namegroup.Group) {
-	head := bufferHead{Account: s.tn.ID, Starts: s.starts}
+func (c *sumBuffers) addUnbuffered(s Usage, names namegroup.Group) {
+	head := bufferHead{Account: s.Account, Starts: s.Starts}
 	value := slices.Clone(c.valueWith(nil, s))
 	for name := range names.Names() {
 		c.addDeltas(&head, name, value)
 	}
 }
 
-// valueWith returns a group's value plus a subtotal. It is valid until the next call.
-func (c *sumBuffers) valueWith(old []byte, s *subtotal) []byte {
+// valueWith returns a group's value plus some usage. It is valid until the next call.
+func (c *sumBuffers) valueWith(old []byte, s Usage) []byte {
 	c.sum.resetAsScratch()
 	lastCall, size := binary.Varint(old)
 	if size > 0 {
 		c.fail(c.sum.mergeStored(old[size:]))
 	}
-	c.sum.merge(&s.rollup)
-	c.value = c.sum.append(binary.AppendVarint(c.value[:0], max(lastCall, s.lastCall)))
+	c.sum.merge(s.Sum)
+	c.value = c.sum.append(binary.AppendVarint(c.value[:0], max(lastCall, s.LastCall)))
 	return c.value
 }
 
@@ -212,52 +221,63 @@ func (c *sumBuffers) sumOf(a, b []byte) []byte {
 	return c.value
 }
 
-// write adds the tail's usage to its batch, and folds a part of the buffers that are due.
-func (c *sumBuffers) write(t *tail) error {
+// SumWrite is the commit to which sumBuffers add their rows.
+type SumWrite struct {
+	Batch *kv.Batch
+	// Stored reads the store, with the batch's earlier writes if the batch is indexed.
+	Stored kv.Reader
+	// Now is the log's clock, in Unix milliseconds.
+	Now int64
+	// MaxBytes is the size of all buffers from which the oldest buffer is folded.
+	MaxBytes int
+}
+
+// write adds the write buffer's usage to its batch, and folds a part of the buffers that are due.
+func (c *sumBuffers) write(w SumWrite) error {
 	added := 0
 	for _, b := range c.changed {
-		added += c.writeBuffer(t.batch, b)
+		added += c.writeRows(w.Batch, b)
 	}
 	c.changed = slices.Delete(c.changed, 0, len(c.changed))
-	c.foldDue(t, minFoldedNames+2*added)
-	return c.writeDeltas(t)
+	c.foldDue(w, minFoldedNames+2*added)
+	return c.writeDeltas(w)
 }
 
 // foldDue folds about so many names of the buffers that are due, oldest first.
-func (c *sumBuffers) foldDue(t *tail, names int) {
-	second := t.s.now / 1000
-	if second == c.checked && c.bytes <= t.maxBufferBytes {
+func (c *sumBuffers) foldDue(w SumWrite, names int) {
+	second := w.Now / 1000
+	if second == c.checked && c.bytes <= w.MaxBytes {
 		return // there may be a buffer for each account, which are too many to look at in each commit
 	}
 	var finished []*sumBuffer // no other buffer's rows lie between theirs
 	for i := 0; i < len(c.queue); {
 		b := c.queue[i]
-		if !c.isDue(b, t) {
-			c.deleteRows(t.batch, finished...)
+		if !c.isDue(b, w) {
+			c.deleteRows(w.Batch, finished...)
 			finished = nil
 			i++
 			continue
 		}
 		names = c.fold(b, names)
 		if names <= 0 {
-			c.writeHead(t.batch, b)
+			c.writeHead(w.Batch, b)
 			second = 0 // the next commit goes on
 			break
 		}
 		c.dequeue(b)
 		finished = append(finished, b)
 	}
-	c.deleteRows(t.batch, finished...)
+	c.deleteRows(w.Batch, finished...)
 	c.checked = second
 }
 
 // isDue reports whether a buffer is to be folded.
-func (c *sumBuffers) isDue(b *sumBuffer, t *tail) bool {
-	idle := t.s.now - b.addedAt
+func (c *sumBuffers) isDue(b *sumBuffer, w SumWrite) bool {
+	idle := w.Now - b.addedAt
 	switch {
-	case b.Folded != nil, c.bytes > t.maxBufferBytes:
+	case b.Folded != nil, c.bytes > w.MaxBytes:
 		return true
-	case b.isOf(t.s.now):
+	case b.isOf(w.Now):
 		return false
 	case idle < 0: // the log's time was reset
 		return true
@@ -267,7 +287,7 @@ func (c *sumBuffers) isDue(b *sumBuffer, t *tail) bool {
 	return idle >= bufferIdleMS
 }
 
-func (c *sumBuffers) writeBuffer(batch *kv.Batch, b *sumBuffer) (addedNames int) {
+func (c *sumBuffers) writeRows(batch *kv.Batch, b *sumBuffer) (addedNames int) {
 	put := func(kind byte, position uint32, data []byte) {
 		c.key = b.rowKey(c.key[:0], kind, position)
 		c.fail(batch.Set(c.key, data, nil))
@@ -319,12 +339,12 @@ func (c *sumBuffers) deleteRows(batch *kv.Batch, buffers ...*sumBuffer) {
 }
 
 // writeDeltas adds the deltas to their rows. In the order of the keys, one iterator finds each near the last.
-func (c *sumBuffers) writeDeltas(t *tail) error {
+func (c *sumBuffers) writeDeltas(w SumWrite) error {
 	if len(c.deltas) == 0 || c.err != nil {
 		return c.err
 	}
 	keys := slices.Sorted(maps.Keys(c.deltas))
-	stored, err := t.reader().NewIter(kv.IterOptions{LowerBound: []byte(keys[0]), UpperBound: after([]byte(keys[len(keys)-1]))})
+	stored, err := w.Stored.NewIter(kv.IterOptions{LowerBound: []byte(keys[0]), UpperBound: after([]byte(keys[len(keys)-1]))})
 	if err != nil {
 		return err
 	}
@@ -340,7 +360,7 @@ func (c *sumBuffers) writeDeltas(t *tail) error {
 			c.fail(err)
 			value = c.sumOf(old, value)
 		}
-		c.fail(t.batch.Set(c.key, value, nil))
+		c.fail(w.Batch.Set(c.key, value, nil))
 	}
 	c.deltas = nil
 	c.fail(stored.Error())
@@ -348,28 +368,35 @@ func (c *sumBuffers) writeDeltas(t *tail) error {
 	return c.err
 }
 
-// foldRange makes an indexed tail read the whole unsealed sums in [lower, upper), which are of one account.
-func (t *txn) foldRange(lower, upper []byte) {
-	t.fail(t.s.rollups.write(t.tail))
-	c := &t.s.rollups.buffers
+// FoldRange folds each buffer that has sums in [lower, upper), which are keys of one account.
+func (c *sumBuffers) FoldRange(w SumWrite, lower, upper []byte) error {
 	for _, b := range slices.Clone(c.accounts[accountOfRollup(lower)]) {
 		if len(b.view().cursors(lower, upper)) > 0 {
 			c.fold(b, math.MaxInt)
 			c.dequeue(b)
-			c.deleteRows(t.tail.batch, b)
+			c.deleteRows(w.Batch, b)
 		}
 	}
-	t.fail(c.writeDeltas(t.tail))
+	return c.writeDeltas(w)
 }
 
-// dropBuffers forgets the buffered usage of an account whose rollups are about to be deleted.
-func (t *txn) dropBuffers(account string) {
-	t.fail(t.s.rollups.write(t.tail)) // or the commit would write sums of earlier entries afterwards
-	c := &t.s.rollups.buffers
+// Drop forgets an account's buffers, and deletes their rows.
+func (c *sumBuffers) Drop(batch *kv.Batch, account string) {
 	for _, b := range slices.Clone(c.accounts[account]) {
 		c.dequeue(b)
-		c.deleteRows(t.tail.batch, b)
+		c.deleteRows(batch, b)
 	}
+}
+
+// Forget drops the unbuffered usage that the next commit would add to the rollup with a key.
+func (c *sumBuffers) Forget(key []byte) { delete(c.deltas, string(key)) }
+
+// Heads returns the head of each buffer, the oldest first.
+func (c *sumBuffers) Heads() (heads []bufferHead) {
+	for _, b := range c.queue {
+		heads = append(heads, b.bufferHead)
+	}
+	return heads
 }
 
 // load reads the buffers of a store.
@@ -391,7 +418,7 @@ func (c *sumBuffers) load(r kv.Reader) error {
 		}
 		switch b := all[len(all)-1]; key[kindAt] {
 		case bufferHeadRow:
-			return true, decodeValue(value, &b.bufferHead)
+			return true, DecodeValue(value, &b.bufferHead)
 		case bufferNamesRow:
 			b.names = append(b.names, value...)
 		default:

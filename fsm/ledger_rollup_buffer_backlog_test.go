@@ -34,7 +34,7 @@ func bufferedHours(r *rig, waitMS int64) (hours []int) {
 	r.now += waitMS
 	r.must(Tick{})
 	committed(r.t, r.m)
-	for _, b := range r.m.s.rollups.buffers.queue {
+	for _, b := range r.m.s.rollups.buffers.Heads() {
 		hours = append(hours, int((r.now-b.Starts[0])/hourMS))
 	}
 	return hours
@@ -91,7 +91,7 @@ func TestAnImportOfManyHoursFindsBuffersAndTheirNumberIsBounded(t *testing.T) {
 func TestReplicasAgreeOnABacklogWhetherOrNotTheyBufferIt(t *testing.T) {
 	for seed := range *bufferSeeds {
 		direct, dice := newRig(t), rand.New(rand.NewPCG(seed, 2))
-		direct.m.tail.maxBufferBytes = 0
+		direct.m.writeBuffer.maxBufferBytes = 0
 		fs := vfs.NewCrashableMem()
 		buffering := emptyRig(t, fs)
 		catchUp := func(step int) {
@@ -129,7 +129,7 @@ func TestReplicasAgreeOnABacklogWhetherOrNotTheyBufferIt(t *testing.T) {
 				catchUp(step)
 			}
 		}
-		if out := verifyWith(t, direct.m, "acme", verifyRows); !out.Sound() { // the other lacks the sealed files
+		if out := verifyWith(t, direct.m, "acme", 0); !out.Sound() { // the other lacks the sealed files
 			t.Fatalf("seed %d: %.1000s", seed, faultText(out))
 		}
 		direct.m.Close()

@@ -7,21 +7,23 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/internal/kv"
 	"github.com/bursar-dev/bursar/fsm/internal/namegroup"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // sumSnapshot is the store at one index, with the buffers of some accounts at that index. Its own methods of reading lack
 // the buffered usage; rowReader and scanUnsealed add it.
 type sumSnapshot struct {
 	*kv.Snapshot
+	files   *segment.Dir
 	buffers map[string][]*bufferView // by account
 }
 
-// snapshot must be called while the tail is empty. accounts nil: all.
-func (c *sumBuffers) snapshot(db *kv.DB, accounts []string) *sumSnapshot {
+// snapshot must be called while the write buffer is empty. accounts nil: all.
+func (c *sumBuffers) snapshot(db *kv.DB, files *segment.Dir, accounts []string) *sumSnapshot {
 	if accounts == nil {
 		accounts = slices.Collect(maps.Keys(c.accounts))
 	}
-	s := &sumSnapshot{db.NewSnapshot(), map[string][]*bufferView{}}
+	s := &sumSnapshot{db.NewSnapshot(), files, map[string][]*bufferView{}}
 	for _, account := range accounts {
 		var views []*bufferView
 		for _, b := range c.accounts[account] {
@@ -32,11 +34,14 @@ func (c *sumBuffers) snapshot(db *kv.DB, accounts []string) *sumSnapshot {
 	return s
 }
 
+// Files returns the node's directory of segments.
+func (s *sumSnapshot) Files() *segment.Dir { return s.files }
+
 // readSums calls f with a snapshot that has the sums of some accounts; nil: of all.
 func (m *Machine) readSums(accounts []string, f func(*sumSnapshot) error) (err error) {
 	var snap *sumSnapshot
 	st, err := m.pin(func(s *state) error {
-		snap = s.rollups.buffers.snapshot(m.store.db, accounts)
+		snap = s.rollups.buffers.snapshot(m.store.db, m.segments, accounts)
 		return nil
 	})
 	if err != nil {
@@ -76,8 +81,8 @@ func (s *sumSnapshot) scanUnsealed(lower, upper []byte, f func(key, value []byte
 	return it.each(lower, f)
 }
 
-// eachReplicatedRow visits the store as it would be with all buffers folded, which is the same on every replica.
-func (s *sumSnapshot) eachReplicatedRow(visit func(key, value []byte) error) error {
+// EachReplicatedRow visits the store as it would be with all buffers folded, which is the same on every replica.
+func (s *sumSnapshot) EachReplicatedRow(visit func(key, value []byte) error) error {
 	f := func(key, value []byte) (bool, error) { return true, visit(key, value) }
 	buffers, from := tableRange(tableSumBuffer) // which is before tableRollup
 	if err := scan(s, nil, buffers, false, f); err != nil {

@@ -46,10 +46,10 @@ func TestSumsAreTheSameWhereverTheyAreBuffered(t *testing.T) {
 			if dice.IntN(2) == 0 {
 				r.now += dice.Int64N(2 * hourMS)
 			} else {
-				r.m.tail.maxBufferBytes = dice.IntN(400 << 10)
+				r.m.writeBuffer.maxBufferBytes = dice.IntN(400 << 10)
 			}
 			r.must(Tick{})
-			if queue := r.m.s.rollups.buffers.queue; len(queue) > 0 && queue[0].Folded != nil {
+			if queue := r.m.s.rollups.buffers.Heads(); len(queue) > 0 && queue[0].Folded != nil {
 				halfFolded++
 			}
 			before := dump(t, r.m)
@@ -63,7 +63,7 @@ func TestSumsAreTheSameWhereverTheyAreBuffered(t *testing.T) {
 			}
 		}
 		for _, account := range []string{"acme", "acme2"} {
-			if out := verifyWith(t, r.m, account, verifyRows); !out.Sound() {
+			if out := verifyWith(t, r.m, account, 0); !out.Sound() {
 				t.Fatalf("seed %d: %.1000s", seed, faultText(out))
 			}
 		}
@@ -116,7 +116,7 @@ func TestEventsOfThisHourReadNoSumsAndChangeNoReadersSums(t *testing.T) {
 		}
 		r.now += hourMS
 		record()
-		return snap.eachReplicatedRow(func(key, value []byte) error {
+		return snap.EachReplicatedRow(func(key, value []byte) error {
 			if before[string(key)] != string(value) {
 				return fmt.Errorf("%q has changed under its reader", key)
 			}

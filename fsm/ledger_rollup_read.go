@@ -29,7 +29,7 @@ type SumTarget interface{ Merge(*Sum) }
 
 // AddSums adds each sum of a range to what into returns for its key; nil passes it over. Without PerBucket the
 // key has no start. into is asked about twice for each key, however many buckets have it.
-func (l *Ledger) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error {
+func (l *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error {
 	code, err := codeOf(s.Bucket)
 	if err != nil {
 		return err
@@ -113,15 +113,15 @@ func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 }
 
 // eachStored visits the rows of a range, with their keys less the prefix. Both are valid during the call only.
-func (l *Ledger) eachStored(s SumRange, bucket byte, visit func(row, value []byte) error) error {
+func (l *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byte) error) error {
 	const rowsPerCheck = 1024 // of whether the caller has left
-	prefix := rollupPrefix(nil, l.h.account, bucket, byte(s.Dimension))
+	prefix := rollupPrefix(nil, l.account, bucket, byte(s.Dimension))
 	if s.Values != nil && len(s.Values) == 0 {
 		return nil
 	}
 	wanted := &wantedRows{SumRange: s, prefix: prefix}
 	upper := slices.Clone(wanted.firstOf(s.To))
-	it, err := (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(slices.Clone(wanted.firstOf(min(s.From, s.To))), upper)
+	it, err := l.r.rows(l.ctx).iterate(slices.Clone(wanted.firstOf(min(s.From, s.To))), upper)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (l *Ledger) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 			more = it.seek(next)
 		}
 		if rows%rowsPerCheck == 0 {
-			err = cmp.Or(err, l.h.ctx.Err())
+			err = cmp.Or(err, l.ctx.Err())
 		}
 	}
 	return cmp.Or(err, it.close())

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -61,7 +62,7 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 	}
 	sums, doubtful, err := c.decode(tn)
 	if err != nil {
-		return invalid("sums", "The usage totals cannot be read: %v. This is an internal error.", err)
+		return Invalid("sums", "The usage totals cannot be read: %v. This is an internal error.", err)
 	}
 	tn.mark.BrokenDown = c.From
 	tn.mark.noteGap(c.From, c.Through)
@@ -78,7 +79,7 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 	return nil
 }
 
-func (c *BreakDownLines) decode(tn *tenant) (sums []subtotal, doubtful []Line, err error) {
+func (c *BreakDownLines) decode(tn *accountState) (sums []subtotal, doubtful []Line, err error) {
 	sums, doubtful = make([]subtotal, len(c.Sums)), make([]Line, len(c.Doubtful))
 	for i, x := range c.Sums {
 		sums[i] = subtotal{tn: tn, chain: x.Chain, model: x.Model, origin: origin{x.Member, x.Provider, x.SharedKey, x.ChildKey, x.Session}, lastCall: x.LastCall}
@@ -87,7 +88,7 @@ func (c *BreakDownLines) decode(tn *tenant) (sums []subtotal, doubtful []Line, e
 		}
 	}
 	for i, value := range c.Doubtful {
-		if err := decodeValue(value, &doubtful[i]); err != nil {
+		if err := DecodeValue(value, &doubtful[i]); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -127,9 +128,9 @@ func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines ui
 		return nil, nil
 	}
 	p := &rebuildPiece{Account: account, From: through + 1, Through: through, maxLines: maxLines, open: map[string]*openSum{}}
-	err = m.ReadLedger(ctx, account, func(l *Ledger) error {
-		p.zone = l.zone
-		return p.read(l.h)
+	err = m.ReadLedger(ctx, account, func(l *Reader) error {
+		p.zone = l.Zone()
+		return cmp.Or(p.read(l), ctx.Err())
 	})
 	if err != nil {
 		return nil, err
@@ -162,7 +163,7 @@ func (p *rebuildPiece) isFull() bool {
 }
 
 // read goes back through the lines until the piece is full.
-func (p *rebuildPiece) read(h *history) error {
+func (p *rebuildPiece) read(h *Reader) error {
 	for p.From > 1 && !p.isFull() {
 		lines, next, err := h.page(&LedgerFilter{SkipWrittenOff: true}, p.From, MaxPage)
 		if err != nil {
@@ -177,7 +178,7 @@ func (p *rebuildPiece) read(h *history) error {
 		}
 		p.From = max(next, 1)
 	}
-	return h.ctx.Err()
+	return nil
 }
 
 func (p *rebuildPiece) add(l *Line) {

@@ -83,7 +83,7 @@ func (k *ledgerMark) unsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
 func (k *ledgerMark) storedAfter() uint64 { return max(k.Evicted, k.Dropped) }
 
 // evictable returns how far the next EvictLines may go.
-func (t *tenant) evictable() uint64 {
+func (t *accountState) evictable() uint64 {
 	return min(t.mark.Sealed, max(t.ledgerSeq, 1)-1, t.mark.storedAfter()+maxEvictLines) &^ (blockLines - 1)
 }
 
@@ -135,7 +135,7 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 }
 
 // deleteIndexRows deletes the index of the lines in (after, through], whose blocks have no filters.
-func (t *txn) deleteIndexRows(tn *tenant, after, through uint64) error {
+func (t *txn) deleteIndexRows(tn *accountState, after, through uint64) error {
 	var packed packedLine
 	var key []byte
 	rows := map[string]struct{}{}
@@ -210,7 +210,7 @@ func (m *Machine) SegmentFiles() *segment.Dir { return m.segments }
 // ListSegments lists an account's segments, the oldest first. It continues after the one that ends with line after.
 func (m *Machine) ListSegments(account string, after uint64, limit int) (items []Segment, next uint64, err error) {
 	limit = pageSize(limit)
-	err = eachSegment(m, account, after+1, func(s *Segment) (bool, error) {
+	err = eachSegment(machineRows{m}, account, after+1, func(s *Segment) (bool, error) {
 		if len(items) == limit {
 			next = items[limit-1].File.Through
 			return false, nil
@@ -226,7 +226,7 @@ func eachSegment(r reader, account string, from uint64, f func(*Segment) (bool, 
 	_, upper := prefixRange(accountPrefix(tableSegment, account))
 	return r.scan(segmentKey(account, from), upper, false, func(_, value []byte) (bool, error) {
 		var s Segment
-		if err := decodeValue(value, &s); err != nil {
+		if err := DecodeValue(value, &s); err != nil {
 			return false, err
 		}
 		return f(&s)
@@ -246,7 +246,7 @@ func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
 			decided = v.s.sealedRows
 		}
 	})
-	err = eachSegment(m, account, 0, func(s *Segment) (bool, error) {
+	err = eachSegment(machineRows{m}, account, 0, func(s *Segment) (bool, error) {
 		if files = append(files, s.File); !s.WrittenOff {
 			listed = append(listed, *s)
 		}

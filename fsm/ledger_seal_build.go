@@ -37,23 +37,8 @@ func (m *Machine) OldestUnsealed(x LedgerExtent) (settled int64, ok bool, err er
 // BuildSegment writes an account's next unsealed lines to a file on this node, and reads it back. It changes
 // nothing in the state: propose SealLines for that. It fails if the lines do not continue the hash chain.
 func (m *Machine) BuildSegment(ctx context.Context, account string) (s *Segment, err error) {
-	err = m.readHistory(ctx, account, func(h *history) error {
-		w, err := h.files.Create(account, h.mark.unsealedAfter()+1)
-		if err != nil {
-			return err
-		}
-		defer w.Discard()
-		b := &segmentBuilder{h: h, w: w, stored: sha256.New()}
-		if err := b.write(); err != nil {
-			return err
-		}
-		s = &b.segment
-		if s.File, err = w.Finish(b.subtotals.encode()); err != nil {
-			return err
-		}
-		if err = b.readBack(); errors.Is(err, errUnfaithful) { // after any other error, the same file may be a listed one
-			_ = h.files.Evict(&s.File) // or every attempt would leave a file
-		}
+	err = m.readHistory(ctx, account, func(h *Reader) error {
+		s, err = h.BuildSegment()
 		return err
 	})
 	if err != nil {
@@ -62,9 +47,31 @@ func (m *Machine) BuildSegment(ctx context.Context, account string) (s *Segment,
 	return s, nil
 }
 
+// BuildSegment writes the account's next unsealed lines to a file on this node, and reads the file back. It fails if
+// the lines do not continue the hash chain.
+func (h *Reader) BuildSegment() (*Segment, error) {
+	w, err := h.files.Create(h.account, h.mark.unsealedAfter()+1)
+	if err != nil {
+		return nil, err
+	}
+	defer w.Discard()
+	b := &segmentBuilder{h: h, w: w, stored: sha256.New()}
+	if err := b.write(); err != nil {
+		return nil, err
+	}
+	s := &b.segment
+	if s.File, err = w.Finish(b.subtotals.encode()); err != nil {
+		return nil, err
+	}
+	if err = b.readBack(); errors.Is(err, errUnfaithful) { // after any other error, the same file may be a listed one
+		_ = h.files.Evict(&s.File) // or every attempt would leave a file
+	}
+	return s, err
+}
+
 // segmentBuilder turns stored lines into a segment.
 type segmentBuilder struct {
-	h         *history
+	h         *Reader
 	w         *segment.Writer
 	segment   Segment
 	subtotals subtotals
@@ -83,11 +90,7 @@ type segmentBuilder struct {
 
 func (b *segmentBuilder) write() (err error) {
 	h := b.h
-	zone, _, err := storedZone(h.r, h.account)
-	if err != nil {
-		return err
-	}
-	b.subtotals.zone = zone
+	b.subtotals.zone = h.zone
 	b.segment = Segment{LastHash: h.mark.DroppedHash, FirstAt: math.MaxInt64, LastAt: math.MinInt64, FirstSettled: math.MaxInt64}
 	if h.mark.Sealed > h.mark.Dropped {
 		var before Segment
@@ -96,7 +99,7 @@ func (b *segmentBuilder) write() (err error) {
 		}
 		b.segment.LastHash = before.LastHash
 	}
-	if err := b.digests.open(h, zone); err != nil {
+	if err := b.digests.open(h, h.zone); err != nil {
 		return err
 	}
 	var packed packedLine
@@ -179,7 +182,7 @@ func (b *segmentBuilder) readBack() error {
 		return fmt.Errorf("the lines of segment %s %w", b.segment.File.Name(), errUnfaithful)
 	}
 	var lines int64
-	err := b.h.eachSubtotal(&b.segment, func(l *Line, n int64) error {
+	err := b.h.Subtotals(&b.segment, func(l *Line, n int64) error {
 		lines += n
 		for i := range l.Event.Usage {
 			l.Event.Usage[i].Amount *= -1

@@ -18,10 +18,13 @@ type rowReader struct {
 	files *segment.Dir
 }
 
+// rows returns a reader of the snapshot's rows, sealed or not.
+func (s *sumSnapshot) rows(ctx context.Context) *rowReader { return &rowReader{ctx, s, s.files} }
+
 // readRows calls f with a reader that has the sums of some accounts, and all other rows.
 func (m *Machine) readRows(f func(r *rowReader) error, accounts ...string) error {
 	return m.readSums(append([]string{}, accounts...), func(snap *sumSnapshot) error {
-		return f(&rowReader{context.Background(), snap, m.segments})
+		return f(snap.rows(context.Background()))
 	})
 }
 
@@ -38,7 +41,7 @@ func (r *rowReader) filesOf(lower, upper []byte) (files []RowFile, err error) {
 	_, end := prefixRange(rowFileKey(lower[:1]))
 	err = scan(r.r, rowFileKey(lower), end, false, func(_, value []byte) (bool, error) {
 		var x RowFile
-		if err := decodeValue(value, &x); err != nil {
+		if err := DecodeValue(value, &x); err != nil {
 			return false, err
 		}
 		if bytes.Compare(x.First, upper) < 0 {
@@ -66,7 +69,7 @@ func (r *rowReader) getSealed(key []byte, into any) (ok bool, err error) {
 	}
 	err = r.scan(key, after(key), false, func(_, value []byte) (bool, error) {
 		ok = true
-		return false, decodeValue(value, into)
+		return false, DecodeValue(value, into)
 	})
 	return ok, err
 }

@@ -109,8 +109,8 @@ func (s *subtotals) encode() (b []byte) {
 	return b
 }
 
-// eachSubtotal calls visit with each subtotal of a segment and the number of its lines.
-func (h *history) eachSubtotal(s *Segment, visit func(l *Line, lines int64) error) error {
+// Subtotals calls visit with each subtotal of a segment and the number of its lines.
+func (h *Reader) Subtotals(s *Segment, visit func(l *Line, lines int64) error) error {
 	b, err := h.files.Subtotals(h.ctx, &s.File)
 	if err != nil {
 		return err
@@ -136,16 +136,12 @@ func (h *history) eachSubtotal(s *Segment, visit func(l *Line, lines int64) erro
 
 // eachTotal calls visit with what the lines up to through that pass a filter add up to: subtotals where they
 // can tell, and otherwise lines, for which n is 1. The time of a subtotal is exact to the hour.
-func (h *history) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line, n int64) error) error {
-	zone, _, err := storedZone(h.r, h.account)
-	if err != nil {
-		return err
-	}
+func (h *Reader) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line, n int64) error) error {
 	splitsNoHour := func(at int64, s *Segment) bool {
 		if at == 0 || at <= s.FirstAt || at > s.LastAt {
 			return true
 		}
-		start, _ := BucketHour.Period(zone, at)
+		start, _ := BucketHour.Period(h.zone, at)
 		return start == at
 	}
 	coarse := *f == LedgerFilter{Entity: f.Entity, Member: f.Member, Model: f.Model, From: f.From, To: f.To, OldestFirst: f.OldestFirst}
@@ -153,12 +149,12 @@ func (h *history) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line,
 		if !coarse || !splitsNoHour(f.From, s) || !splitsNoHour(f.To, s) {
 			return false, nil
 		}
-		return true, h.eachSubtotal(s, func(l *Line, n int64) error {
+		return true, h.Subtotals(s, func(l *Line, n int64) error {
 			if !f.match(&l.Event) {
 				return nil
 			}
 			return visit(l, n)
 		})
 	}
-	return h.walk(f, 0, through, whole, func(l *Line) error { return visit(l, 1) })
+	return h.Walk(f, 0, through, whole, func(l *Line) error { return visit(l, 1) })
 }

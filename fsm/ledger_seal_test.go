@@ -489,7 +489,7 @@ func TestACommandWithoutItsSealedLinesIsRejected(t *testing.T) {
 	for _, c := range []Body{
 		Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "evt-1", Kind: KindVoid}}},
 		MarkExported{Account: "acme", Through: 5},
-		PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a, Backfill: true}}, History: &History{Through: 64}},
+		PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a, Backfill: true}}, History: &SealedLines{Through: 64}},
 	} {
 		if err := w.sealed.refuse(CodeConflict, c); !IsStaleHistory(err) {
 			t.Errorf("%T: %v", c, err)

@@ -51,6 +51,11 @@ func (s *spellings) note(of spelledSubject, value string) {
 	s.of[of][folded] = append(known, strings.Clone(value))
 }
 
+// NoteMember notes the spelling of a member's name.
+func (s *spellings) NoteMember(account, member string) {
+	s.note(spelledSubject{account, SubjectMember}, member)
+}
+
 // noteSubject notes a subject, given as "name:value", if it is an end user's address.
 func (s *spellings) noteSubject(account, subject string) {
 	if IsEndUserAddress(subject) {
@@ -60,9 +65,17 @@ func (s *spellings) noteSubject(account, subject string) {
 
 // spellingsOf returns the spellings with capitals that history has of a value, given in lower case. hasAny says whether
 // any value of the subject has such a spelling.
-func (m *Machine) spellingsOf(of spelledSubject, value string) (all []string, hasAny bool) {
+func (m *Machine) spellingsOf(account, subject, value string) (all []string, hasAny bool) {
 	var s *spellings
 	m.View(func(v *View) { s = &v.s.rollups.spellings })
+	read := func(f func(*Reader) error) error { return m.ReadLedger(context.Background(), account, f) }
+	return s.Of(account, subject, value, read)
+}
+
+// Of returns the spellings with capitals that the ledger has of a value, given in lower case. hasAny says whether any
+// value of the subject has such a spelling. On a subject's first use, Of calls read to load the stored spellings.
+func (s *spellings) Of(account, subject, value string, read func(func(*Reader) error) error) (all []string, hasAny bool) {
+	of := spelledSubject{account, subject}
 	s.mu.Lock()
 	loaded := s.loaded[of]
 	s.mu.Unlock()
@@ -71,7 +84,7 @@ func (m *Machine) spellingsOf(of spelledSubject, value string) (all []string, ha
 		load = s.loadEndUsers
 	}
 	// If old sums cannot be read, neither can a report that needs them, and a report of recent days must still work.
-	loaded = loaded || m.ReadLedger(context.Background(), of.account, load) == nil
+	loaded = loaded || read(load) == nil
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.loaded == nil {
@@ -81,21 +94,21 @@ func (m *Machine) spellingsOf(of spelledSubject, value string) (all []string, ha
 	return slices.Clone(s.of[of][value]), len(s.of[of]) > 0
 }
 
-func (s *spellings) loadMembers(l *Ledger) error {
+func (s *spellings) loadMembers(l *Reader) error {
 	it, err := l.Sums(BucketMonth, SumByMember, period.MinTime, period.MaxTime)
 	if err != nil {
 		return err
 	}
 	for more := it.Seek(SumKey{Start: period.MinTime}); more; more = it.Next() {
-		s.note(spelledSubject{l.h.account, SubjectMember}, it.Key().Value)
+		s.NoteMember(l.account, it.Key().Value)
 	}
 	return it.Close()
 }
 
-func (s *spellings) loadEndUsers(l *Ledger) error {
-	account := l.h.account
+func (s *spellings) loadEndUsers(l *Reader) error {
+	account := l.account
 	lower, upper := prefixRange(appendPseudonymKey(nil, account, SubjectEndUser, ""))
-	err := l.h.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
+	err := l.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		s.noteSubject(account, view(key[len(lower)-len(endUserPrefix):]))
 		return true, nil
 	})

@@ -138,7 +138,7 @@ type ReplaceStandIns struct {
 	Group   uint64       `msgpack:"g"`
 	Lines   []uint64     `msgpack:"l"`
 	Items   []Correction `msgpack:"i,omitempty"` // for those whose cost changes
-	History *History     `msgpack:"h,omitempty"`
+	History *SealedLines `msgpack:"h,omitempty"`
 
 	// AtMakersPrice lists those of Lines that get the maker's price, and go on to wait for the cloud's.
 	AtMakersPrice []uint64 `msgpack:"m,omitempty"`
@@ -151,7 +151,7 @@ func (ReplaceStandIns) kind() kind { return kindReplaceStandIns }
 
 func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 	if max(len(c.Lines), len(c.Items), len(c.AtMakersPrice)) > MaxBulk {
-		return invalid("lines", "The list has too many lines. Send at most %d at a time.", MaxBulk)
+		return Invalid("lines", "The list has too many lines. Send at most %d at a time.", MaxBulk)
 	}
 	tn, refusal := t.account(c.Account)
 	if refusal != nil {
@@ -245,7 +245,7 @@ func (m *Machine) PlanStandIns(g StandInGroup, job string) (plan ReplaceStandIns
 	lower, upper := prefixRange(g.prefix())
 	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		var event string
-		err := decodeValue(value, &event)
+		err := DecodeValue(value, &event)
 		seqs = append(seqs, binary.BigEndian.Uint64(key[len(key)-8:]))
 		events = append(events, event)
 		return len(seqs) < standInBatch, err

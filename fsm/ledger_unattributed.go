@@ -36,12 +36,21 @@ const (
 // Unattributed adds up an account's unattributed events of [from, to), oldest first, after a line.
 // from and to are Unix milliseconds; 0 means no bound. An event that named several entities counts
 // under each of them. Errors: *Error with CodeConflict for a sum beyond int64.
-func (m *Machine) Unattributed(ctx context.Context, account string, from, to int64, after uint64) (*UnattributedPage, error) {
+func (m *Machine) Unattributed(ctx context.Context, account string, from, to int64, after uint64) (page *UnattributedPage, err error) {
+	err = m.readHistory(ctx, account, func(l *Reader) error {
+		page, err = l.Unattributed(from, to, after)
+		return err
+	})
+	return page, err
+}
+
+// Unattributed adds up one page of the unattributed events of [from, to), oldest first, after a line.
+func (l *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, error) {
 	total, entities := &rollup{}, map[string]*rollup{}
 	f := LedgerFilter{Unattributed: true, From: from, To: to, OldestFirst: true}
 	for read := 0; read < maxUnattributedLines && len(entities) < maxUnattributedEntities; {
-		lines, next, err := m.ListLedger(ctx, account, f, after, MaxPage)
-		if err != nil {
+		lines, next, err := l.page(&f, after, MaxPage)
+		if err = cmp.Or(l.ctx.Err(), err); err != nil {
 			return nil, err
 		}
 		for i := range lines {
@@ -120,15 +129,28 @@ const (
 // UnknownNames adds up the events by each name that they had and that is no entity now, most events first. It reads the stored
 // sums of the whole days that [from, to) touches, the latest first, within its bounds. from may be 0.
 func (m *Machine) UnknownNames(ctx context.Context, account string, from, to int64) (all []UnattributedSum, err error) {
+	exists := func(entity string) (ok bool) {
+		m.View(func(v *View) { ok = v.Entity(account, entity) != nil })
+		return ok
+	}
+	err = m.ReadLedger(ctx, account, func(l *Reader) error {
+		all, err = l.UnknownNames(from, to, exists)
+		return err
+	})
+	return all, err
+}
+
+// UnknownNames adds up the events by each entity ID that they named and for which exists returns false, most events
+// first. It reads the stored sums of the whole days that [from, to) touches, the latest first, within its bounds.
+func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (all []UnattributedSum, err error) {
 	names, rows := map[string]*Sum{}, 0
 	into := func(k SumKey) (SumTarget, error) {
 		rows++
 		if rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
 			return nil, errEnough
 		}
-		isKnown := strings.HasPrefix(k.Value, keyIDPrefix) // a key may be gone, but was not misspelled
-		m.View(func(v *View) { isKnown = isKnown || v.Entity(account, k.Value) != nil })
-		if isKnown {
+		isKey := strings.HasPrefix(k.Value, keyIDPrefix) // a key may be gone, but was not misspelled
+		if isKey || exists(k.Value) {
 			return nil, nil
 		}
 		if names[k.Value] == nil {
@@ -136,14 +158,11 @@ func (m *Machine) UnknownNames(ctx context.Context, account string, from, to int
 		}
 		return names[k.Value], nil
 	}
-	err = m.ReadLedger(ctx, account, func(l *Ledger) (err error) {
-		for days := 0; days < unknownNamesDays && to > from && err == nil; days++ {
-			day, _ := BucketDay.Period(l.zone, to-1)
-			err = l.AddSums(SumRange{Bucket: BucketDay, From: day, To: to, Dimension: SumByEntity, PerBucket: true}, into)
-			to = day
-		}
-		return err
-	})
+	for days := 0; days < unknownNamesDays && to > from && err == nil; days++ {
+		day, _ := BucketDay.Period(l.zone, to-1)
+		err = l.AddSums(SumRange{Bucket: BucketDay, From: day, To: to, Dimension: SumByEntity, PerBucket: true}, into)
+		to = day
+	}
 	if err != nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}

@@ -84,7 +84,7 @@ func openDoubtsOf(r reader, l *Line) ([]rollupName, error) {
 }
 
 // countOpenDoubts adds a stored line's open doubts to the breakdowns, or with events of −1 takes them off.
-func (t *txn) countOpenDoubts(tn *tenant, l *Line, events int64) {
+func (t *txn) countOpenDoubts(tn *accountState, l *Line, events int64) {
 	if tn.mark.isBrokenDown(l.Seq) {
 		rows, err := openDoubtsOf(t, l)
 		t.fail(err)
@@ -92,7 +92,7 @@ func (t *txn) countOpenDoubts(tn *tenant, l *Line, events int64) {
 	}
 }
 
-func (t *txn) countDoubts(tn *tenant, e *Event, rows []rollupName, events int64) {
+func (t *txn) countDoubts(tn *accountState, e *Event, rows []rollupName, events int64) {
 	if len(rows) == 0 {
 		return
 	}
@@ -106,7 +106,7 @@ func (t *txn) countDoubts(tn *tenant, e *Event, rows []rollupName, events int64)
 			name.place = place
 			c.own = c.with(c.own, nameInBuckets, name)
 		}
-		c.buffers.add(s, c.own, t.s.now)
+		c.buffers.add(s.usage(), c.own, t.s.now)
 	})
 }
 
@@ -133,31 +133,34 @@ type DoubtSum struct {
 	Account     string // that has that event
 }
 
-// AddDoubts adds the events of an entity since a time (Unix milliseconds) to d. It reads lines only for the part of an
-// hour with which that begins, and for times that the breakdowns lack.
+// AddDoubts adds the events of an entity since a time (Unix milliseconds) to d.
 func (m *Machine) AddDoubts(ctx context.Context, d *Doubts, account, entity string, from int64) error {
-	return m.ReadLedger(ctx, account, func(l *Ledger) error {
-		// Nobody can look at a line that is gone, so its doubt does not count.
-		_, firstHour := BucketHour.Period(l.zone, max(from-1, l.h.mark.lostUntil(), period.MinTime))
-		summed, err := l.HasBrokenDown(firstHour)
-		if err != nil {
+	return m.ReadLedger(ctx, account, func(l *Reader) error { return d.Add(l, entity, from) })
+}
+
+// Add adds the doubtful events of an entity since a time, in Unix milliseconds. It reads lines only for the part of an
+// hour with which that time begins, and for times that the breakdowns lack.
+func (d *Doubts) Add(l *Reader, entity string, from int64) error {
+	// Nobody can look at a line that is gone, so its doubt does not count.
+	_, firstHour := BucketHour.Period(l.zone, max(from-1, l.mark.lostUntil(), period.MinTime))
+	summed, err := l.HasBrokenDown(firstHour)
+	if err != nil {
+		return err
+	}
+	f := LedgerFilter{Entity: entity, From: from, SkipWrittenOff: true}
+	if summed && HasBreakdowns(entity) {
+		if err := d.addSums(l, entity, firstHour); err != nil || firstHour == from {
 			return err
 		}
-		f := LedgerFilter{Entity: entity, From: from, SkipWrittenOff: true}
-		if summed && HasBreakdowns(entity) {
-			if err := d.addSums(l, entity, firstHour); err != nil || firstHour == from {
-				return err
-			}
-			f.To = firstHour
-		}
-		touched := func(w WriteOff) bool { return f.touches(w.FirstAt, w.LastAt) }
-		d.Truncated = d.Truncated || slices.ContainsFunc(l.h.mark.WriteOffs, touched)
-		return cmp.Or(d.addLines(l.h, f, dimUncertain), d.addLines(l.h, f, dimUnpriced))
-	})
+		f.To = firstHour
+	}
+	touched := func(w WriteOff) bool { return f.touches(w.FirstAt, w.LastAt) }
+	d.Truncated = d.Truncated || slices.ContainsFunc(l.mark.WriteOffs, touched)
+	return cmp.Or(d.addLines(l, f, dimUncertain), d.addLines(l, f, dimUnpriced))
 }
 
 // addSums adds the breakdowns of a place, from the start of an hour on.
-func (d *Doubts) addSums(l *Ledger, place string, from int64) error {
+func (d *Doubts) addSums(l *Reader, place string, from int64) error {
 	_, midnight := BucketDay.Period(l.zone, from-1)
 	sums := map[rollupName]*Sum{}
 	for _, dimension := range []byte{dimUncertain, dimUnpriced} {
@@ -180,13 +183,13 @@ func (d *Doubts) addSums(l *Ledger, place string, from int64) error {
 		if usd.TooLarge {
 			usd.Amount = MaxAmount
 		}
-		d.add(name, DoubtSum{Events: s.Events(), USD: usd.Amount, LastAt: s.r.last, Account: l.h.account})
+		d.add(name, DoubtSum{Events: s.Events(), USD: usd.Amount, LastAt: s.r.last, Account: l.account})
 	}
 	return nil
 }
 
 // addLines adds the doubts of one dimension that the lines of a filter have, the newest first.
-func (d *Doubts) addLines(h *history, f LedgerFilter, dimension byte) error {
+func (d *Doubts) addLines(h *Reader, f LedgerFilter, dimension byte) error {
 	f.Uncertain, f.Unpriced = dimension == dimUncertain, dimension == dimUnpriced
 	read := &d.read[0]
 	if f.Unpriced {
@@ -206,7 +209,7 @@ func (d *Doubts) addLines(h *history, f LedgerFilter, dimension byte) error {
 	return nil
 }
 
-func (d *Doubts) addLine(h *history, l *Line, dimension byte) error {
+func (d *Doubts) addLine(h *Reader, l *Line, dimension byte) error {
 	rows, err := openDoubtsOf(h, l)
 	for _, name := range rows {
 		if e := &l.Event; name.dimension == dimension {

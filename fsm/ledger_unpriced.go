@@ -85,7 +85,7 @@ func (s *state) holdsCredits(key BudgetKey) bool {
 
 // planUnpriced adds the lines of a group to a plan. waits: it has stopped at one that still has no price.
 func (m *Machine) planUnpriced(plan *ReplaceStandIns, seqs []uint64, events []string, job string) (waits bool, err error) {
-	finalized, err := latestStatement(m, plan.Account)
+	finalized, err := latestStatement(machineRows{m}, plan.Account)
 	if err != nil {
 		return false, err
 	}

@@ -59,11 +59,11 @@ type writeOffDocument struct {
 }
 
 func (t *txn) applyWriteOffSegment(c WriteOffSegment) *Error {
-	var f faults
+	var f Faults
 	if f.check("reason", nameFault("reason", c.Reason)); c.Reason == "" {
-		f.add("reason", "The reason is missing. Say how this ledger file was lost.")
+		f.Add("reason", "The reason is missing. Say how this ledger file was lost.")
 	}
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	var s Segment
@@ -120,7 +120,7 @@ func (k *ledgerMark) isWrittenOff(seq uint64) bool {
 func (k *ledgerMark) isLost(seq uint64) bool { return seq <= k.Evicted && k.isWrittenOff(seq) }
 
 // refusesNew reports whether an event of this time with an unknown ID may have been charged before.
-func (t *tenant) refusesNew(at int64) bool {
+func (t *accountState) refusesNew(at int64) bool {
 	return t.closed(at) || slices.ContainsFunc(t.mark.Closed, func(s timeSpan) bool { return s.overlaps(at, at) })
 }
 
@@ -137,7 +137,7 @@ func (v *View) WriteOffs(account string, f *LedgerFilter) (all []WriteOff) {
 }
 
 // WriteOffsOf returns the write-offs that may have lines of a statement.
-func (l *Ledger) WriteOffsOf(s *StatementHead) []WriteOff { return l.h.mark.writeOffsOf(s) }
+func (l *Reader) WriteOffsOf(s *StatementHead) []WriteOff { return l.mark.writeOffsOf(s) }
 
 func (k *ledgerMark) writeOffsOf(s *StatementHead) (all []WriteOff) {
 	for _, w := range k.WriteOffs {

@@ -24,7 +24,7 @@ func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
 	if err := m.fail.err(); err != nil {
 		return nil, err
 	}
-	if m.tailSize() >= m.fullTailBytes() {
+	if m.writeBufferSize() >= m.fullTailBytes() {
 		if err := m.Commit(); err != nil {
 			return nil, err
 		}
@@ -58,7 +58,7 @@ func (m *Machine) notify(c *Changes) {
 	m.waiters.wake(c.Index)
 }
 
-// applyAll applies entries to the state, and adds their writes to the tail, which buffers them for the store. It
+// applyAll applies entries to the state, and adds their writes to the write buffer, which buffers them for the store. It
 // returns nil changes if all the entries had been applied before.
 func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error) {
 	m.writer.Lock()
@@ -69,17 +69,17 @@ func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error
 		n, err := m.applyRun(entries, outcomes, batch)
 		entries = entries[n:]
 		outcomes = outcomes[n:]
-		// A tail with more than events ("indexed") is rare, and is committed at once to survive a crash of the process.
-		due := m.tail.indexed
+		// A write buffer with more than events ("indexed") is rare, and is committed at once to survive a crash of the process.
+		due := m.writeBuffer.indexed
 		if len(entries) > 0 {
-			// Between two runs, the tail is committed only if the next entry does not fit into it.
+			// Between two runs, the write buffer is committed only if the next entry does not fit into it.
 			needsIndex := !eventsOnly(entries[0].Data)
-			due = !m.tail.fits(needsIndex)
+			due = !m.writeBuffer.fits(needsIndex)
 		}
 		if err == nil && due {
-			// A changed budget is sure to stay in memory only until its tail is committed.
+			// A changed budget is sure to stay in memory only until its write buffer is committed.
 			batch.reloaded = true
-			err = m.commitTail()
+			err = m.commitWriteBuffer()
 		}
 		if err != nil {
 			// The failure is recorded under the lock, before a reader can commit the failed writes.
@@ -97,7 +97,7 @@ func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error
 const maxRunBytes = 32 << 10
 
 // applyRun applies entries under one hold of the lock, and returns how many it has consumed. It stops after
-// maxRunBytes, or before an entry that does not fit into the tail. The caller must hold m.writer.
+// maxRunBytes, or before an entry that does not fit into the write buffer. The caller must hold m.writer.
 func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) (n int, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -116,13 +116,13 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) 
 			continue
 		}
 		indexed := !eventsOnly(entry.Data)
-		if !m.tail.fits(indexed) {
+		if !m.writeBuffer.fits(indexed) {
 			break
 		}
 		batch.reloaded = batch.reloaded || indexed
 		m.inHand.set(entry)
-		m.tail.begin(indexed)
-		outcomes[n], err = m.s.apply(entry, m.tail, batch)
+		m.writeBuffer.begin(indexed)
+		outcomes[n], err = m.s.apply(entry, m.writeBuffer, batch)
 		if err != nil {
 			return n, err
 		}
@@ -136,14 +136,14 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) 
 }
 
 // eventsOnly reports whether an entry is empty or a Reconcile, as nearly all entries are. Such an entry reads nothing
-// that the tail does not have in memory; see tail.
+// that the write buffer does not have in memory; see write buffer.
 func eventsOnly(data []byte) bool {
 	isReconcile := len(data) > 2 && kind(data[2]) == kindReconcile
 	return isReconcile || len(data) == 0
 }
 
 // apply applies one entry. A command that is refused is an Outcome with an error. An error result stops the node.
-func (s *state) apply(entry Entry, tail *tail, batch *pending) (Outcome, error) {
+func (s *state) apply(entry Entry, tail *writeBuffer, batch *pending) (Outcome, error) {
 	outcome := Outcome{Index: entry.Index}
 	if len(entry.Data) == 0 {
 		s.index = entry.Index
@@ -174,7 +174,7 @@ func (s *state) apply(entry Entry, tail *tail, batch *pending) (Outcome, error) 
 		cmd:         cmd,
 		index:       entry.Index,
 		clockBefore: before,
-		tail:        tail,
+		writeBuffer: tail,
 		changes:     batch,
 		roster:      s.proposerRoster(cmd.Leader),
 	}

@@ -94,8 +94,8 @@ func TestRepeatedCommandTakesEffectOnceAndAnswersAlike(t *testing.T) {
 func TestRejectedNumbersAreRememberedInFull(t *testing.T) {
 	e := &Error{Code: CodeConflict, Message: "m", Fields: []FieldError{{Field: "f", Message: "x"}}, Numbers: map[string]int64{"a": 1, "b": 2, "c": 3}}
 	r := newRig(t)
-	r.m.tail.begin(true)
-	tx := &txn{s: r.m.s, cmd: &Command{ID: "c"}, tail: r.m.tail}
+	r.m.writeBuffer.begin(true)
+	tx := &txn{s: r.m.s, cmd: &Command{ID: "c"}, writeBuffer: r.m.writeBuffer}
 	tx.learn(Outcome{Index: 7, Err: e})
 	if tx.err != nil {
 		t.Fatal(tx.err)

@@ -439,7 +439,7 @@ func dump(t fataler, m *Machine) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	err := m.readSums(nil, func(snap *sumSnapshot) error {
-		return snap.eachReplicatedRow(func(k, v []byte) error {
+		return snap.EachReplicatedRow(func(k, v []byte) error {
 			out[string(k)] = string(v)
 			return nil
 		})

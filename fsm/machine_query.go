@@ -53,7 +53,7 @@ func page[T any](m *Machine, prefix []byte, after string, limit int, pick func(v
 // CheckCursor refuses what cannot be the next of a list by id.
 func CheckCursor(after string) error {
 	if after != "" && !ValidID(after) {
-		return invalid("after", "The cursor does not belong to this list. Start again from the first page.")
+		return Invalid("after", "The cursor does not belong to this list. Start again from the first page.")
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ const maxScan = 10_000
 
 // all picks every value.
 func all[T any](value []byte) (item T, keep bool, err error) {
-	err = decodeValue(value, &item)
+	err = DecodeValue(value, &item)
 	return item, err == nil, err
 }
 

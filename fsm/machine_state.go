@@ -13,15 +13,15 @@ type state struct {
 	scrubs   Scrubs
 
 	types    map[string]*EntityType
-	caps     map[string]*Capability // built-in ones included
-	accounts map[string]*tenant     // also those that are being purged; see liveAccount
+	caps     map[string]*Capability   // built-in ones included
+	accounts map[string]*accountState // also those that are being purged; see liveAccount
 
 	deletions map[string]*Deletion // by account
 
 	nextAssignment uint64 // the number of the next assignment
 	// records has the assignments. Each has all its stored budgets whose period ended less than
 	// budgetKeep ago, and perhaps some older ones.
-	records records
+	records assignmentRecords
 	terms   map[termsKey]*Terms    // shared by records
 	oddIDs  map[uint64]string      // assignment ids that are not ULIDs
 	seeds   seeds                  // shared by records
@@ -84,8 +84,8 @@ type scratch struct {
 	packer     eventPacker
 }
 
-// tenant is an account with its tree.
-type tenant struct {
+// accountState is an account with its tree.
+type accountState struct {
 	Account
 	purging   bool // see account_delete.go
 	hasSwitch bool // some entity has had a Switch
@@ -93,10 +93,10 @@ type tenant struct {
 	order     byID // all entities, by id
 	names     runFilters
 	capitals  capitalIDs
-	orphans   []*treeNode        // entities whose parent comes later in the same command; empty between entries
-	carved    carved             // the allocated assignments
-	rests     map[uint64]*record // by the number of their pool; see budget_allocation_guarantee.go
-	moves     uint64             // number of moves since the state was loaded; see Machine.Rows
+	orphans   []*treeNode                  // entities whose parent comes later in the same command; empty between entries
+	carved    carved                       // the allocated assignments
+	rests     map[uint64]*assignmentRecord // by the number of their pool; see budget_allocation_guarantee.go
+	moves     uint64                       // number of moves since the state was loaded; see Machine.Rows
 	defaults  defaults
 	pools     pools
 	poolNames map[string][]string      // by entity
@@ -104,9 +104,9 @@ type tenant struct {
 
 	capitalized capitalized
 
-	divisions  map[uint64][]*division // by the number of their pool; see budget_allocation_sum.go
-	filedIn    map[*record]*division  // by allocation
-	restMeters map[meter]int          // how many rests each meter has
+	divisions  map[uint64][]*division          // by the number of their pool; see budget_allocation_sum.go
+	filedIn    map[*assignmentRecord]*division // by allocation
+	restMeters map[meter]int                   // how many rests each meter has
 
 	alerts alertIndex
 	// unawareUntil is at least the record.unawareUntil of each budget with a count. It only saves work, and is not replicated.
@@ -127,7 +127,7 @@ func newState() *state {
 	s := &state{
 		types:          map[string]*EntityType{},
 		caps:           map[string]*Capability{},
-		accounts:       map[string]*tenant{},
+		accounts:       map[string]*accountState{},
 		deletions:      map[string]*Deletion{},
 		nextAssignment: 1,
 		terms:          map[termsKey]*Terms{},
@@ -161,11 +161,11 @@ func (s *state) addBuiltins() {
 	}
 }
 
-// newTenant returns an account without entities.
-func newTenant(a Account) *tenant {
-	return &tenant{
+// newAccountState returns an account without entities.
+func newAccountState(a Account) *accountState {
+	return &accountState{
 		Account: a, entities: map[string]*treeNode{}, carved: carved{},
-		divisions: map[uint64][]*division{}, filedIn: map[*record]*division{},
+		divisions: map[uint64][]*division{}, filedIn: map[*assignmentRecord]*division{},
 		pools: pools{}, poolNames: map[string][]string{}, values: map[string]*subjectValue{}, closedCredits: map[string][]string{},
 	}
 }

@@ -86,7 +86,7 @@ func (v *View) Within(account, id, root string) bool {
 }
 
 // within is View.Within. tn may be nil.
-func (tn *tenant) within(id, root string) bool {
+func (tn *accountState) within(id, root string) bool {
 	for range MaxDepth {
 		if root == "" || id == root {
 			return true
@@ -148,7 +148,7 @@ func (v *View) Budget(a *Assignment, start int64) Budget {
 	return v.budgetOf(r, start)
 }
 
-func (v *View) budgetOf(r *record, start int64) Budget {
+func (v *View) budgetOf(r *assignmentRecord, start int64) Budget {
 	k := BudgetKey{Assignment: r.num, Start: start}
 	if b, ok := v.s.peek(k); ok {
 		v.preview(r, &b)
@@ -174,13 +174,13 @@ func (v *View) Token(id string) *Token { return v.s.tokenIDs[id] }
 
 // Event reports whether an event is in the ledger, with its body hash and the line's sequence
 // number. It reads the store, and may be called outside View. It is called for each event, so
-// unlike other readers of the store it does not commit the tail.
+// unlike other readers of the store it does not commit the write buffer.
 func (m *Machine) Event(account, id string) (hash [32]byte, seq uint64, ok bool, err error) {
 	key := eventKey(account, id)
 	m.mu.RLock()
-	d, ok := m.tail.events[eventName{account, id}]
-	sound := !m.tail.indexed && m.fail.err() == nil
-	isNew := sound && m.tail.filter.lacks(key)
+	d, ok := m.writeBuffer.events[eventName{account, id}]
+	sound := !m.writeBuffer.indexed && m.fail.err() == nil
+	isNew := sound && m.writeBuffer.filter.lacks(key)
 	pinned := sound && !ok && !isNew
 	st := m.store
 	if pinned {

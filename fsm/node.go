@@ -97,13 +97,13 @@ func (t *txn) applyInit(c Init) *Error {
 	}
 	switch {
 	case c.ClusterID == "" || len(c.ClusterID) > MaxIDBytes:
-		return invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
+		return Invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
 	case c.Shares < 1 || c.Shares > maxShares:
-		return invalid("shares", "The number of shares must be between 1 and %d.", maxShares)
+		return Invalid("shares", "The number of shares must be between 1 and %d.", maxShares)
 	case c.MaxStalenessMS < 1 || c.MaxStalenessMS > maxStalenessMax:
-		return invalid("max_staleness", "The maximum staleness must be between 1 and %d milliseconds.", maxStalenessMax)
+		return Invalid("max_staleness", "The maximum staleness must be between 1 and %d milliseconds.", maxStalenessMax)
 	case c.Version > LatestVersion:
-		return invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", LatestVersion)
+		return Invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", LatestVersion)
 	}
 	s := &Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version}
 	t.adoptZones(s, replay.FirstRelease)
@@ -116,9 +116,9 @@ func (t *txn) applyInit(c Init) *Error {
 func (t *txn) applyAdmitNode(c AdmitNode) *Error {
 	switch {
 	case c.Name == "" || len(c.Name) > MaxIDBytes:
-		return invalid("name", "The node's name must have 1 to %d bytes.", MaxIDBytes)
+		return Invalid("name", "The node's name must have 1 to %d bytes.", MaxIDBytes)
 	case len(c.Addr) > MaxNameBytes:
-		return invalid("addr", "The node's address must have at most %d bytes.", MaxNameBytes)
+		return Invalid("addr", "The node's address must have at most %d bytes.", MaxNameBytes)
 	case t.s.settings == nil:
 		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
 	}

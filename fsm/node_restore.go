@@ -49,13 +49,13 @@ func (t *txn) applyRestore(c Restore) *Error {
 	case t.s.settings == nil:
 		return conflict("The backup is of a cluster that was never initialized, so it has nothing to restore. Use another backup.")
 	case c.ClusterID == "" || len(c.ClusterID) > MaxIDBytes:
-		return invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
+		return Invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
 	case c.ClusterID == t.s.settings.ClusterID:
 		return conflict("The restored cluster cannot have the ID of the cluster that was backed up. Give it a new ID.")
 	case c.Node == "" || len(c.Node) > MaxIDBytes:
-		return invalid("node", "The node's name must have 1 to %d bytes.", MaxIDBytes)
+		return Invalid("node", "The node's name must have 1 to %d bytes.", MaxIDBytes)
 	case c.InDoubt > DoubtCharged:
-		return invalid("in_doubt", "The old nodes may have spent their reserved budget after the backup was taken. Choose what to do with that budget: \"wait\" releases it later, \"free\" releases it now, and \"charge\" counts it as spent.")
+		return Invalid("in_doubt", "The old nodes may have spent their reserved budget after the backup was taken. Choose what to do with that budget: \"wait\" releases it later, \"free\" releases it now, and \"charge\" counts it as spent.")
 	case len(t.s.nodes) >= 1<<16-1:
 		return conflict("This backup cannot be restored. A restore adds one node, and the backed-up cluster had already reached its lifetime limit of 65,535 nodes. Use an earlier backup.")
 	}

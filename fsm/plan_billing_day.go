@@ -21,7 +21,7 @@ import (
 const freshPeriodMS = 60 * 60 * 1000
 
 // billingPlan returns the plan whose day an entity follows, or nil.
-func (s *state) billingPlan(tn *tenant, entity string) *CustomerPlan {
+func (s *state) billingPlan(tn *accountState, entity string) *CustomerPlan {
 	if s.old(replay.BudgetsIgnoreBillingDay) {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (s *state) billingPlan(tn *tenant, entity string) *CustomerPlan {
 }
 
 // billingDay returns the anchor and zone of an entity's billingPlan, or else of the calendar.
-func (s *state) billingDay(tn *tenant, entity string) Cadence {
+func (s *state) billingDay(tn *accountState, entity string) Cadence {
 	if p := s.billingPlan(tn, entity); p != nil {
 		return withAnchorOf(Cadence{}, p.Followed)
 	}
@@ -60,7 +60,7 @@ func (b *Assignment) takesBillingDay(all []Assignment) bool {
 }
 
 // onBillingDay returns b, one of all budgets of a default or a policy, as it is made for an entity.
-func (s *state) onBillingDay(tn *tenant, entity string, b *Assignment, all []Assignment) *Assignment {
+func (s *state) onBillingDay(tn *accountState, entity string, b *Assignment, all []Assignment) *Assignment {
 	if !b.takesBillingDay(all) {
 		return b
 	}
@@ -75,12 +75,12 @@ func (s *state) onBillingDay(tn *tenant, entity string, b *Assignment, all []Ass
 
 // defaultBudget returns a budget of a default as a spender has it. An exception in the calendar month stays there, and
 // so does what the default has given below a plan that is not Aligned.
-func (s *state) defaultBudget(tn *tenant, sp Spender, d *Default, b *Assignment) *Assignment {
+func (s *state) defaultBudget(tn *accountState, sp Spender, d *Default, b *Assignment) *Assignment {
 	made := s.onBillingDay(tn, sp.Entity, b, d.Budgets)
 	if made == b {
 		return b
 	}
-	var inCalendar, onDay *record
+	var inCalendar, onDay *assignmentRecord
 	for r := range tn.records(sp) {
 		if r.measures(b) {
 			inCalendar = r
@@ -149,7 +149,7 @@ func (v *View) OnBillingDay(account, entity string, b *Assignment) *Assignment {
 
 // alignNewEntities gives the billing day to the budgets that policies bring to the entities of a module's plan. These were
 // not in the tree when it was made.
-func (t *txn) alignNewEntities(tn *tenant, p *Plan) {
+func (t *txn) alignNewEntities(tn *accountState, p *Plan) {
 	for _, e := range p.Entities {
 		var given []*Assignment
 		byPolicy := map[string][]Assignment{}
@@ -165,7 +165,7 @@ func (t *txn) alignNewEntities(tn *tenant, p *Plan) {
 }
 
 // changeDay moves the budgets at and below an entity to its billing day, which was another until a time.
-func (t *txn) changeDay(tn *tenant, top string, from Cadence, at int64) {
+func (t *txn) changeDay(tn *accountState, top string, from Cadence, at int64) {
 	to := t.s.billingDay(tn, top)
 	if from == to {
 		return
@@ -189,7 +189,7 @@ func (t *txn) changeDay(tn *tenant, top string, from Cadence, at int64) {
 }
 
 // spendersAt returns an entity and the values of its subjects.
-func (tn *tenant) spendersAt(entity string) []Spender {
+func (tn *accountState) spendersAt(entity string) []Spender {
 	all := []Spender{{Entity: entity}}
 	for _, name := range slices.Sorted(slices.Values(tn.poolNames[entity])) {
 		values := tn.pools[Spender{Entity: entity, Subject: name + ":"}.pool()]
@@ -202,7 +202,7 @@ func (tn *tenant) spendersAt(entity string) []Spender {
 
 // changeDayOfGiven is changeDay for what policies and defaults have given a spender. A default may have more spenders
 // than one entry can move. The rest is behind.
-func (t *txn) changeDayOfGiven(tn *tenant, sp Spender, at int64) {
+func (t *txn) changeDayOfGiven(tn *accountState, sp Spender, at int64) {
 	hasDefault := false
 	for _, r := range slices.Collect(tn.records(sp)) {
 		if r.terms.Default != "" && r.terms.Cadence.Every != EveryNever {
@@ -224,7 +224,7 @@ func (t *txn) changeDayOfGiven(tn *tenant, sp Spender, at int64) {
 
 // alignGiven moves a budget of a policy or a default to the day that a new one would have. It reports whether that is
 // another.
-func (t *txn) alignGiven(tn *tenant, r *record, at int64) bool {
+func (t *txn) alignGiven(tn *accountState, r *assignmentRecord, at int64) bool {
 	var all []Assignment
 	if d := tn.defaults.byID[r.terms.Default]; d != nil {
 		all = d.Budgets
@@ -245,7 +245,7 @@ func (t *txn) alignGiven(tn *tenant, r *record, at int64) bool {
 }
 
 // replaceBudget replaces a budget by one on another day, as of a time.
-func (t *txn) replaceBudget(tn *tenant, r *record, next *Assignment, at int64) {
+func (t *txn) replaceBudget(tn *accountState, r *assignmentRecord, next *Assignment, at int64) {
 	next.ID = followerID(t.s.now, t.s.nextAssignment)
 	next.BirthFrom, next.CreatedAt, next.UpdatedAt = t.s.now, t.s.now, t.s.now
 	next.Backfill, next.BackfillWithin, next.Raises = false, "", nil
@@ -255,7 +255,9 @@ func (t *txn) replaceBudget(tn *tenant, r *record, next *Assignment, at int64) {
 
 // inheritanceIn returns what a default's new budget begins with: that of the one on another day that some steps delete.
 // changesDay says that there is one, unless it has counted only another customer's usage.
-func (t *txn) inheritanceIn(tn *tenant, steps []step, a *Assignment, at int64) (most inheritance, changesDay bool) {
+func (t *txn) inheritanceIn(
+	tn *accountState, steps []step, a *Assignment, at int64,
+) (most inheritance, changesDay bool) {
 	followsPlan := t.s.billingPlan(tn, a.Entity) != nil
 	for _, s := range steps {
 		if s.r == nil || s.to.from != nil || !t.s.assignment(s.r).DiffersAtMostInDay(a) {

@@ -21,7 +21,7 @@ const maxClosingRead = 20_000 // customers that one search for due periods reads
 const actionClusterResumePeriods = "cluster.resume_periods"
 
 // finishPeriods writes the rows of those waiting periods of a budget that are due.
-func (t *txn) finishPeriods(r *record, b *cachedBudget, isDue func(*credit.ClosingPeriod) bool) {
+func (t *txn) finishPeriods(r *assignmentRecord, b *cachedBudget, isDue func(*credit.ClosingPeriod) bool) {
 	if b.Credits.FindClosing(isDue) == nil {
 		return
 	}
@@ -73,7 +73,8 @@ func (ClosePeriods) kind() kind { return kindClosePeriods }
 
 func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 	if len(c.Assignments) > MaxRenewed {
-		return invalid("assignments", "The list has %d budgets. Send at most %d at a time.", len(c.Assignments), MaxRenewed)
+		return Invalid("assignments", "The list has %d budgets. Send at most %d at a time.", len(c.Assignments),
+			MaxRenewed)
 	}
 	if c.OnlyReplays {
 		if s := t.s.settings; s.BackupAt < c.SeriesSince && c.SeriesSince < s.SeriesSince {
@@ -90,7 +91,7 @@ func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 	}
 	served := t.s.served(t.s.now)
 	t.noteProgress(func(s *Settings) { s.ServedMS, s.ServedUntil = served, t.s.now })
-	t.eachReplayable(c.Assignments, func(r *record, b *cachedBudget) (steps int) {
+	t.eachReplayable(c.Assignments, func(r *assignmentRecord, b *cachedBudget) (steps int) {
 		steps = t.endJournal(r, b)
 		t.finishPeriods(r, b, func(p *credit.ClosingPeriod) bool { return p.IsDue(served) })
 		return steps
@@ -99,7 +100,7 @@ func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 }
 
 // eachReplayable calls replay for budgets with credits, until it has read as many steps as one entry may.
-func (t *txn) eachReplayable(assignments []uint64, replay func(*record, *cachedBudget) (steps int)) {
+func (t *txn) eachReplayable(assignments []uint64, replay func(*assignmentRecord, *cachedBudget) (steps int)) {
 	replayed := 0
 	for _, num := range assignments {
 		if replayed >= maxReplayed { // the others are still due at the next beat

@@ -89,7 +89,8 @@ func (m *Machine) ListAccountPeriods(
 	if cursor != "" {
 		place, err := hex.DecodeString(cursor)
 		if err != nil || len(place) != closingOrderBytes {
-			return nil, "", invalid("after", "The cursor is not from this list. Pass the \"next\" value of the previous page.")
+			return nil, "", Invalid("after",
+				"The cursor is not from this list. Pass the \"next\" value of the previous page.")
 		}
 		lower = slices.Concat(prefix, place)
 	}
@@ -101,7 +102,7 @@ func (m *Machine) ListAccountPeriods(
 				return false, nil
 			}
 			var p CustomerPeriod
-			if err := decodeValue(value, &p.Entity); err != nil {
+			if err := DecodeValue(value, &p.Entity); err != nil {
 				return false, err
 			}
 			position := binary.BigEndian.Uint64(place[closingOrderBytes-8:])

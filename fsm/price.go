@@ -192,7 +192,7 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 
 func (t *txn) checkEffective(at int64) *Error {
 	if reach := MaxPast.Milliseconds(); at != 0 && (at < t.s.now-reach || at > t.s.now+reach) {
-		return invalid("effective_at", "The prices must take effect within %d days before or after today. Choose a nearer date.", int(MaxPast.Hours()/24))
+		return Invalid("effective_at", "The prices must take effect within %d days before or after today. Choose a nearer date.", int(MaxPast.Hours()/24))
 	}
 	return nil
 }
@@ -203,13 +203,13 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 		return err
 	}
 	if len(c.Entries) == 0 {
-		return invalid("prices", "The price file has no models. Add at least one.")
+		return Invalid("prices", "The price file has no models. Add at least one.")
 	}
 	if _, err := price.NewBook(c.Entries); err != nil {
 		return priceError(err)
 	}
 	if !slices.IsSortedFunc(c.Entries, func(a, b price.Entry) int { return cmp.Compare(a.Name, b.Name) }) {
-		return invalid("prices", "The price file's models are out of order. Sort them by name.")
+		return Invalid("prices", "The price file's models are out of order. Sort them by name.")
 	}
 	if len(t.s.prices) >= MaxPriceVersions {
 		err := conflict("No more price files can be imported. Prices have been imported %d times, and the limit is %d. Use price overrides to change the prices of individual models instead.", len(t.s.prices), MaxPriceVersions)
@@ -224,7 +224,7 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 func priceError(err error) *Error {
 	faults, ok := errors.AsType[price.Faults](err)
 	if !ok {
-		return invalid("prices", "The built-in prices that come with this version of Bursar could not be read (%v). To use your own prices, import a price file.", err)
+		return Invalid("prices", "The built-in prices that come with this version of Bursar could not be read (%v). To use your own prices, import a price file.", err)
 	}
 	all := faults.Text()
 	e := &Error{Code: CodeInvalid, Message: all.Error(), Text: all}

@@ -40,7 +40,7 @@ type PriceRevision struct {
 	Model    string        `msgpack:"m,omitempty"`
 	Override *price.Entry  `msgpack:"o,omitempty"` // nil: the model's override ends
 
-	Setting *PutPriceSetting `msgpack:"s,omitempty"` // in place of the others
+	Setting *PriceSetting `msgpack:"s,omitempty"` // in place of the others
 
 	// ExactNames: the editions that end with this revision follow price.Book.ExactNamesFirst. Only older ones do not.
 	ExactNames bool `msgpack:"x,omitempty"`

@@ -112,7 +112,7 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		return priceError(err)
 	}
 	if len(r.Override.Aliases) > 0 { // two overrides could claim one
-		return invalid("aliases", "A price override cannot list aliases (other names for the model). Add a separate override for each name instead.")
+		return Invalid("aliases", "A price override cannot list aliases (other names for the model). Add a separate override for each name instead.")
 	}
 	globs := map[string]bool{}
 	for _, other := range append(slices.Clip(t.s.revisions), *r) {
@@ -152,7 +152,7 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 			return priceError(err)
 		}
 		if r.Catalog.Models = len(entries); len(entries) == 0 {
-			return invalid("catalog", "The built-in prices were not updated, because the price list that comes with this version of Bursar is empty. To add prices yourself, import a price file.")
+			return Invalid("catalog", "The built-in prices were not updated, because the price list that comes with this version of Bursar is empty. To add prices yourself, import a price file.")
 		}
 	}
 	if err := t.revise(&r, actionCatalogPut, "builtin", before); err != nil {
@@ -179,7 +179,7 @@ func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevis
 // priced it. A book without revisions has no list prices, and its first revision brings the rules.
 func (t *txn) putPricingRules() {
 	if len(t.s.revisions) > 0 {
-		t.addRevision(&PriceRevision{Setting: &PutPriceSetting{}})
+		t.addRevision(&PriceRevision{Setting: &PriceSetting{}})
 	}
 }
 

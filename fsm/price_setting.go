@@ -14,9 +14,12 @@ const (
 	MaxRefreshURLBytes = 1024
 )
 
-// PutPriceSetting changes a setting of the price book from now on. It has a discount or an address. It is kept as a revision,
-// so the revision and the time of a ledger line say which discounts it had.
-type PutPriceSetting struct {
+// PutPriceSetting changes a setting of the price book from now on. It is kept as a revision, so the revision and the
+// time of a ledger line say which discounts it had.
+type PutPriceSetting PriceSetting
+
+// PriceSetting is one setting of the price book: a discount, or the address from which prices are refreshed.
+type PriceSetting struct {
 	Discount   *price.Discount `msgpack:"d,omitempty"`
 	RefreshURL *string         `msgpack:"u,omitempty"` // of a price map that the leader merges daily; empty: none
 
@@ -27,7 +30,7 @@ type PutPriceSetting struct {
 func (PutPriceSetting) kind() kind { return kindPutPriceSetting }
 
 // latestSetting returns the last revision that sets the same thing as c, or nil.
-func (l revisionList) latestSetting(c PutPriceSetting) *PriceRevision {
+func (l revisionList) latestSetting(c PriceSetting) *PriceRevision {
 	for i := range slices.Backward(l) {
 		switch s := l[i].Setting; {
 		case s == nil:
@@ -58,28 +61,29 @@ func (v *View) PriceRefreshURL() string { return v.s.revisions.refreshURL() }
 
 // PriceRefreshRequest returns a number that changes whenever somebody asks for a refresh.
 func (v *View) PriceRefreshRequest() uint64 {
-	if r := v.s.revisions.latestSetting(PutPriceSetting{RefreshURL: new(string)}); r != nil {
+	if r := v.s.revisions.latestSetting(PriceSetting{RefreshURL: new(string)}); r != nil {
 		return r.Revision
 	}
 	return 0
 }
 
 func (l revisionList) refreshURL() string {
-	if r := l.latestSetting(PutPriceSetting{RefreshURL: new(string)}); r != nil {
+	if r := l.latestSetting(PriceSetting{RefreshURL: new(string)}); r != nil {
 		return *r.Setting.RefreshURL
 	}
 	return ""
 }
 
-func (t *txn) applyPutPriceSetting(c PutPriceSetting) *Error {
+func (t *txn) applyPutPriceSetting(put PutPriceSetting) *Error {
+	c := PriceSetting(put)
 	revisions, r := t.s.revisions, PriceRevision{EffectiveAt: t.s.now, Setting: &c}
 	switch {
 	case (c.Discount == nil) == (c.RefreshURL == nil):
-		return invalid("setting", "The request must set either a discount or the URL from which prices are refreshed. Send exactly one of the two.")
+		return Invalid("setting", "The request must set either a discount or the URL from which prices are refreshed. Send exactly one of the two.")
 	case c.Discount != nil:
 		return t.putDiscount(&r)
 	case len(*c.RefreshURL) > MaxRefreshURLBytes:
-		return invalid("url", "The URL is too long. Shorten it to at most %d bytes.", MaxRefreshURLBytes)
+		return Invalid("url", "The URL is too long. Shorten it to at most %d bytes.", MaxRefreshURLBytes)
 	case *c.RefreshURL == revisions.refreshURL() && !c.Now:
 		return nil
 	}
@@ -89,7 +93,7 @@ func (t *txn) applyPutPriceSetting(c PutPriceSetting) *Error {
 func (t *txn) putDiscount(r *PriceRevision) *Error {
 	d, all := *r.Setting.Discount, t.s.revisions.discounts(Forever)
 	if err := d.Check(); err != nil {
-		return invalid("name", "%v", err)
+		return Invalid("name", "%v", err)
 	}
 	action, exists := actionDiscountPut, slices.ContainsFunc(all, func(o price.Discount) bool { return o.Name == d.Name })
 	switch ends := d.Percent.Coef == 0; {
@@ -106,7 +110,7 @@ func (t *txn) putDiscount(r *PriceRevision) *Error {
 }
 
 // document returns the setting for the audit trail; nil if it is off.
-func (c *PutPriceSetting) document() any {
+func (c *PriceSetting) document() any {
 	switch {
 	case c.Discount != nil && c.Discount.Percent.Coef != 0:
 		return map[string]string{"percent": c.Discount.Percent.String()}

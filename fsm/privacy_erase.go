@@ -175,7 +175,7 @@ func eachWithName[T any](x *Erasure, prefix []byte, f func(key []byte, row *T)) 
 			return true, nil
 		}
 		row := new(T)
-		err := decodeValue(value, row)
+		err := DecodeValue(value, row)
 		if err == nil {
 			f(slices.Clone(key), row)
 		}
@@ -195,7 +195,8 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 	subject, value, _ := strings.Cut(c.Subject, ":")
 	for _, err := range []error{CheckSubjectName(subject), CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			return nil, invalid("subject", "%s Enter the person as TAG:VALUE, such as end_user:u-17 or member:ada@example.com.", err)
+			return nil, Invalid("subject",
+				"%s Enter the person as TAG:VALUE, such as end_user:u-17 or member:ada@example.com.", err)
 		}
 	}
 	x := &Erasure{Account: tn.ID, Subject: subject, Value: normalValue(subject, value), s: s, store: store, renamed: map[string]bool{}}
@@ -232,7 +233,7 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 // ErrCallsUnderWay refuses an erasure, because the events of those calls would bring the name back.
 var ErrCallsUnderWay = conflict("This person still has calls in progress. Stop their calls, wait until those have finished or expired, and retry.")
 
-func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
+func (x *Erasure) planBudgets(tn *accountState, value string) *Error {
 	held, pair := x.s.heldAssignments(), x.Subject+":"+value
 	for _, entity := range slices.Sorted(maps.Keys(tn.poolNames)) {
 		for r := range tn.records(Spender{entity, pair}) {
@@ -261,7 +262,7 @@ func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
 	return nil
 }
 
-func (x *Erasure) planEntities(tn *tenant) {
+func (x *Erasure) planEntities(tn *accountState) {
 	tn.walk(tn.ID, func(e *Entity, _ int) bool {
 		if x.Is(e.ID) || x.Mentions(e.ID) {
 			x.Keep("the ID %s of a team, customer or key: IDs never change, and ledger lines have it", e.ID)
@@ -296,7 +297,7 @@ func (x *Erasure) planEntities(tn *tenant) {
 }
 
 // planRaises redacts the reasons of raises. Every raise is in the heap of ends, in an order that differs between replicas.
-func (x *Erasure) planRaises(tn *tenant) {
+func (x *Erasure) planRaises(tn *accountState) {
 	mentioned := map[uint64]bool{}
 	for _, end := range x.s.raiseEnds {
 		r := x.s.records.get(end.assignment)
@@ -342,8 +343,8 @@ func (x *Erasure) planAlerts() {
 }
 
 // planPseudonyms deletes the rows of the name under its subject, and as an address in free text.
-func (x *Erasure) planPseudonyms(tn *tenant, value string) {
-	names := &Names{account: tn.ID, setting: tn.Pseudonyms, get: x.store.get}
+func (x *Erasure) planPseudonyms(tn *accountState, value string) {
+	names := NewNames(tn.ID, tn.Pseudonyms, x.store.get, nil)
 	x.Pseudonym = cmp.Or(x.Pseudonym, names.Pseudonym(x.Subject, value))
 	subjects, others := []string{x.Subject, subjectText}, tn.Pseudonyms.Covered()
 	if x.anyCase && value != x.Value { // the lower case has had what all spellings share
@@ -377,9 +378,9 @@ type erasureDocument struct {
 }
 
 func (t *txn) applyErase(c Erase) *Error {
-	var f faults
-	if f.id("id", "ID", c.ID); f.err() != nil {
-		return f.err()
+	var f Faults
+	if f.ID("id", "ID", c.ID); f.Err() != nil {
+		return f.Err()
 	}
 	x, err := t.s.planErasure(t, c)
 	if err != nil {
@@ -392,7 +393,7 @@ func (t *txn) applyErase(c Erase) *Error {
 		step(&Txn{t: t})
 	}
 	t.unaudited = false
-	t.s.pseudonyms.byKey = nil // this entry's tail is indexed, so it needs no cache
+	t.s.pseudonyms.byKey = nil // this entry's write buffer is indexed, so it needs no cache
 	t.forgetRefusals(x)
 	for i := 0; i < len(x.values) && !t.old(replay.BudgetsStartAtZero); i++ {
 		t.delFew(prefixRange(forgottenPrefix(x.Account, x.Subject+":"+x.values[i])))
@@ -422,7 +423,7 @@ func (t *txn) forgetRefusals(x *Erasure) {
 		r.Message = "This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."
 		stored, err := encodeValue(r)
 		t.fail(err)
-		t.fail(t.tail.batch.Set(memoryKey(uint16(r.Seq%memorySize)), stored, nil))
+		t.fail(t.writeBuffer.batch.Set(memoryKey(uint16(r.Seq%memorySize)), stored, nil))
 	}
 }
 

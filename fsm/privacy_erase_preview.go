@@ -85,9 +85,9 @@ func (x *Erasure) findInCreditGrants() {
 		var d CreditDebit
 		switch _, kind, _ := bytes.Cut(key[len(lower):], []byte{0}); {
 		case len(kind) == 0 || !x.mayHave(value):
-		case kind[0] == creditGrants && decodeValue(value, &g) == nil && x.Mentions(g.ID, g.Reason):
+		case kind[0] == creditGrants && DecodeValue(value, &g) == nil && x.Mentions(g.ID, g.Reason):
 			grants++
-		case kind[0] == creditDebits && decodeValue(value, &d) == nil && x.Mentions(d.ID, d.Reason):
+		case kind[0] == creditDebits && DecodeValue(value, &d) == nil && x.Mentions(d.ID, d.Reason):
 			debits++
 		}
 		return true, nil
@@ -132,7 +132,7 @@ func (m *Machine) countClearEntries(ctx context.Context, x *Erasure, email strin
 
 // eachMonthlySum visits every stored sum of a month by member or by subject.
 func (m *Machine) eachMonthlySum(ctx context.Context, account string, visit func(subject, value string, events int64)) error {
-	return m.ReadLedger(ctx, account, func(l *Ledger) error {
+	return m.ReadLedger(ctx, account, func(l *Reader) error {
 		for _, dimension := range []SumDimension{SumByMember, SumBySubject} {
 			it, err := l.Sums(BucketMonth, dimension, math.MinInt64, math.MaxInt64)
 			if err != nil {

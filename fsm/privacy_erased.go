@@ -60,11 +60,11 @@ func (m *Machine) StoreApplied() {
 
 // StoredPseudonym is Names.Pseudonym without a wait for the latest entries. It returns "" if the store fails.
 func (m *Machine) StoredPseudonym(account, subject, value string) string {
-	n := &Names{account: account, get: m.getCommitted}
+	var setting *Pseudonyms
 	m.View(func(v *View) {
 		if a := v.Account(account); a != nil && a.Pseudonyms.covers(subject) {
-			n.setting = a.Pseudonyms
+			setting = a.Pseudonyms
 		}
 	})
-	return n.Pseudonym(subject, value)
+	return NewNames(account, setting, m.getCommitted, nil).Pseudonym(subject, value)
 }

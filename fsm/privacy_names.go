@@ -15,7 +15,7 @@ type Names struct {
 	known   map[uint64]string // subject:value by number; empty: erased
 	err     error
 
-	spellings func(of spelledSubject, value string) ([]string, bool) // nil: no other spelling is looked for
+	spellings SpellingFunc // nil: no other spelling is looked for
 }
 
 // maxKnownNames bounds the names that one reader remembers.
@@ -24,19 +24,32 @@ const maxKnownNames = 1 << 14
 // Names returns an account's Names. They have every pseudonym that was applied before the call, or that is in anything
 // read from the store afterwards.
 func (m *Machine) Names(account string) *Names {
-	n := &Names{account: account, get: m.getCommitted, spellings: m.spellingsOf}
+	var setting *Pseudonyms
 	m.View(func(v *View) {
 		if a := v.Account(account); a != nil {
-			n.setting = a.Pseudonyms
+			setting = a.Pseudonyms
 		}
 	})
-	if n.setting != nil {
-		n.err = m.read(func(*store) error { return nil })
+	n := NewNames(account, setting, m.getCommitted, m.spellingsOf)
+	if setting != nil {
+		n.Fail(m.read(func(*store) error { return nil }))
 	}
 	return n
 }
 
-// getCommitted is get without the tail. A report reads thousands of names, and each must not end a tail.
+// SpellingFunc returns the spellings with capitals that the ledger has of a value, as spellings.Of does.
+type SpellingFunc func(account, subject, value string) (all []string, hasAny bool)
+
+// NewNames returns the Names of an account with a setting of pseudonyms, which may be nil. get reads one stored value.
+// With nil for spellings, no other spelling of a name is looked for.
+func NewNames(account string, setting *Pseudonyms, get getter, spellings SpellingFunc) *Names {
+	return &Names{account: account, setting: setting, get: get, spellings: spellings}
+}
+
+// Fail records a failure of the store, unless an earlier failure is recorded. err may be nil.
+func (n *Names) Fail(err error) { n.err = cmp.Or(n.err, err) }
+
+// getCommitted is get without the write buffer. A report reads thousands of names, and each must not end a write buffer.
 func (m *Machine) getCommitted(key []byte, into any) (bool, error) {
 	m.mu.RLock()
 	st, err := m.pinLocked(nil)
@@ -48,8 +61,8 @@ func (m *Machine) getCommitted(key []byte, into any) (bool, error) {
 }
 
 // names returns an account's Names as of an entry that is not one of events.
-func (t *txn) names(tn *tenant) *Names {
-	return &Names{account: tn.ID, setting: tn.Pseudonyms, get: t.get}
+func (t *txn) names(tn *accountState) *Names {
+	return NewNames(tn.ID, tn.Pseudonyms, t.get, nil)
 }
 
 // Err returns the first failure of the store. After one, pseudonyms have stayed as they were.
@@ -63,7 +76,7 @@ func (n *Names) Mixed() bool { return n.setting != nil && n.setting.Mixed }
 
 func (n *Names) read(key []byte, into any) {
 	_, err := n.get(key, into)
-	n.err = cmp.Or(n.err, err)
+	n.Fail(err)
 }
 
 // lookUp returns whose a pseudonym is. Both are empty for any other text.
@@ -130,7 +143,7 @@ func (n *Names) spellingsOf(subject, value string) []string {
 		return []string{normalValue(subject, value)}
 	}
 	folded := FoldedValue(subject, value)
-	others, _ := n.spellings(spelledSubject{n.account, subject}, folded)
+	others, _ := n.spellings(n.account, subject, folded)
 	return append(others, folded)
 }
 
@@ -142,7 +155,7 @@ func (n *Names) HasSeveralForms(subject string) bool {
 	if subject != SubjectEndUser || n.spellings == nil {
 		return false
 	}
-	_, hasAny := n.spellings(spelledSubject{n.account, subject}, "")
+	_, hasAny := n.spellings(n.account, subject, "")
 	return hasAny
 }
 

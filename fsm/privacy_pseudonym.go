@@ -83,17 +83,18 @@ func (p *Pseudonyms) Covered() []string {
 	return p.Subjects
 }
 
-func (c *Pseudonymize) check(f *faults) {
+func (c *Pseudonymize) check(f *Faults) {
 	if c == nil {
 		return
 	}
 	if len(c.Subjects) > MaxPseudonymized {
-		f.add("pseudonymize", "The list of tags (subjects) to pseudonymize has %d entries. Keep at most %d.", len(c.Subjects), MaxPseudonymized)
+		f.Add("pseudonymize", "The list of tags (subjects) to pseudonymize has %d entries. Keep at most %d.",
+			len(c.Subjects), MaxPseudonymized)
 		return
 	}
 	for i, name := range c.Subjects {
 		if err := CheckSubjectName(name); err != nil {
-			f.add(item("pseudonymize", i), "%s Use a name such as member or end_user.", err)
+			f.Add(item("pseudonymize", i), "%s Use a name such as member or end_user.", err)
 		}
 	}
 }
@@ -112,8 +113,8 @@ func (c *Pseudonymize) next(present *Pseudonyms, hasLines bool) *Pseudonyms {
 
 // pseudonymCache has the pseudonyms that entries have lately used, by their keys.
 //
-// Invariant: it has every pseudonym that was made in the present tail, because an entry with events reads the store
-// without the tail. Nothing replicated depends on what else it has.
+// Invariant: it has every pseudonym that was made in the present write buffer, because an entry with events reads the store
+// without the write buffer. Nothing replicated depends on what else it has.
 type pseudonymCache struct {
 	byKey map[string]string
 	scrub uint64 // the request for a scrub that was the latest when it was last emptied
@@ -123,7 +124,7 @@ type pseudonymCache struct {
 // maxCachedPseudonyms bounds the cache to about 30 MB. A name that is not in it costs one read of the store.
 const maxCachedPseudonyms = 1 << 18
 
-// trim empties the cache if it is full, or may have names that were deleted. The store must have the whole tail.
+// trim empties the cache if it is full, or may have names that were deleted. The store must have the whole write buffer.
 func (c *pseudonymCache) trim(scrub uint64) {
 	if len(c.byKey) > maxCachedPseudonyms || c.scrub != scrub {
 		*c = pseudonymCache{scrub: scrub}
@@ -131,7 +132,7 @@ func (c *pseudonymCache) trim(scrub uint64) {
 }
 
 // conceal returns what history stores for the value of a subject. The account must have Pseudonyms.
-func (t *txn) conceal(tn *tenant, subject, value string) string {
+func (t *txn) conceal(tn *accountState, subject, value string) string {
 	if value == "" || !tn.Pseudonyms.covers(subject) && pseudonymNumber(value) == 0 {
 		return value
 	}
@@ -140,7 +141,7 @@ func (t *txn) conceal(tn *tenant, subject, value string) string {
 
 // pseudonym returns the pseudonym of a name, and makes it if there is none. If the store fails, so does the whole
 // Apply call.
-func (t *txn) pseudonym(tn *tenant, subject, value string) string {
+func (t *txn) pseudonym(tn *accountState, subject, value string) string {
 	c := &t.s.pseudonyms
 	c.key = appendPseudonymKey(c.key[:0], tn.ID, subject, value)
 	if known, ok := c.byKey[string(c.key)]; ok {
@@ -164,20 +165,20 @@ func (t *txn) pseudonym(tn *tenant, subject, value string) string {
 }
 
 // lastPseudonym returns the highest number that an account has used. It outlives an erasure, so no number is used twice.
-func (t *txn) lastPseudonym(tn *tenant) uint64 {
+func (t *txn) lastPseudonym(tn *accountState) uint64 {
 	if tn.lastPseudonym == 0 {
 		_, _ = t.get(lastPseudonymKey(tn.ID), &tn.lastPseudonym) // an error fails the whole Apply call
 	}
 	return tn.lastPseudonym
 }
 
-func (t *txn) setLastPseudonym(tn *tenant, number uint64) {
+func (t *txn) setLastPseudonym(tn *accountState, number uint64) {
 	tn.lastPseudonym = number
 	t.put(lastPseudonymKey(tn.ID), number)
 }
 
 // concealEvent replaces the names in the event of a new line.
-func (t *txn) concealEvent(tn *tenant, e *Event) {
+func (t *txn) concealEvent(tn *accountState, e *Event) {
 	if tn.Pseudonyms == nil {
 		return
 	}

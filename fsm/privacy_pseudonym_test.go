@@ -108,7 +108,7 @@ func TestAnErasureWaitsUntilCreditsAreVoid(t *testing.T) {
 	lower, upper := tableRange(tableCredits)
 	_ = r.m.scan(lower, upper, false, func(_, value []byte) (bool, error) {
 		var row creditRow
-		if err := decodeValue(value, &row); err != nil || row.Subject != "" {
+		if err := DecodeValue(value, &row); err != nil || row.Subject != "" {
 			t.Errorf("the credits are still those of %q: %v", row.Subject, err)
 		}
 		return true, nil

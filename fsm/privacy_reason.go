@@ -24,7 +24,7 @@ const (
 )
 
 // concealReason returns the reason of a new line as it is stored.
-func (t *txn) concealReason(tn *tenant, reason string) string {
+func (t *txn) concealReason(tn *accountState, reason string) string {
 	if tn.Pseudonyms == nil || t.old(replay.ReasonsKeepNames) {
 		return reason
 	}
@@ -71,7 +71,7 @@ func (m *Machine) findInReasons(ctx context.Context, x *Erasure) error {
 	lower, upper := prefixRange(accountPrefix(tableCorrectionID, x.Account))
 	err := m.scan(lower, upper, false, func(_, value []byte) (bool, error) {
 		var row corrected
-		err := decodeValue(value, &row)
+		err := DecodeValue(value, &row)
 		if row.Seq != 0 {
 			seqs = append(seqs, row.Seq)
 		}
@@ -84,7 +84,7 @@ func (m *Machine) findInReasons(ctx context.Context, x *Erasure) error {
 	found := 0
 	ctx, cancel := context.WithTimeout(ctx, maxReasonSearch)
 	defer cancel()
-	err = m.readHistory(ctx, x.Account, func(h *history) error {
+	err = m.readHistory(ctx, x.Account, func(h *Reader) error {
 		for _, seq := range seqs {
 			var l Line
 			if _, err := h.line(seq, &l); err != nil {

@@ -96,7 +96,7 @@ func (p *assignmentPut) summedUse(targets map[string][]backfillTarget) (used map
 }
 
 // usedBy returns the sum of each target, by index of change. fits is false if one is missing, as after the end of a period.
-func (h *History) usedBy(targets map[string][]backfillTarget) (used map[int]int64, fits bool) {
+func (h *SealedLines) usedBy(targets map[string][]backfillTarget) (used map[int]int64, fits bool) {
 	if h == nil {
 		return nil, false
 	}
@@ -125,7 +125,7 @@ func (all spenderSums) addToEachInChain(e *Event) {
 }
 
 // createIfSummed makes a default's budget with its period's usage, or leaves that to an entry that has the sum.
-func (t *txn) createIfSummed(tn *tenant, a *Assignment) {
+func (t *txn) createIfSummed(tn *accountState, a *Assignment) {
 	wanted := t.s.backfillFor(tn, a.Spender(), a)
 	sum, isSummed := t.backfills[wanted.key()]
 	if !isSummed && !t.isNewKey(tn, a.Entity) {

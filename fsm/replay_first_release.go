@@ -35,7 +35,7 @@ func IsLegacy(entry []byte) bool {
 // MayBeLegacy reports whether an entry is one that the first release wrote if an IsLegacy entry
 // follows it in the log.
 func MayBeLegacy(entry []byte) bool {
-	if len(entry) < commandHeader || entry[1] != formats[Version1].log {
+	if len(entry) < commandHeader || entry[1] != Version1.LogFormat() {
 		return false
 	}
 	_, err := Decode(entry)
@@ -68,12 +68,12 @@ type legacyMark struct {
 	ledgerMark `msgpack:",inline"`
 }
 
-func (t *txn) putLegacyMark(tn *tenant) {
+func (t *txn) putLegacyMark(tn *accountState) {
 	t.put(ledgerMarkKey(tn.ID), &legacyMark{min(tn.ledgerSeq, 1), tn.mark})
 }
 
 // putLegacyIndexStart writes that an account's index begins with its first line. Nothing reads it.
-func (t *txn) putLegacyIndexStart(tn *tenant) {
+func (t *txn) putLegacyIndexStart(tn *accountState) {
 	t.put(append(accountPrefix(tableCorrection, tn.ID), 0), uint64(0))
 }
 
@@ -127,14 +127,14 @@ func (t *txn) chainLegacyAudit() {
 	lower, upper := tableRange(tableAudit)
 	_ = t.scan(lower, upper, false, func(_, value []byte) (bool, error) { // an error fails the entry
 		var e AuditEntry
-		if err := decodeValue(value, &e); err != nil || !e.legacy() {
+		if err := DecodeValue(value, &e); err != nil || !e.legacy() {
 			return false, err
 		}
 		if e.Account == "" {
 			return true, nil
 		}
 		if _, known := begun[e.Account]; !known {
-			end, err := t.s.trailEnd(t.tail.reader(), e.Account)
+			end, err := t.s.trailEnd(t.writeBuffer.reader(), e.Account)
 			if err != nil {
 				return false, err
 			}

@@ -8,7 +8,7 @@ import (
 // This file applies the moves under replay.MovesCarryOnlyUsage, whose entries must write the same bytes on every replica.
 
 // carryUsageV7 knows only the places of the entities that move, and only budgets with the same periods.
-func (t *txn) carryUsageV7(tn *tenant, subject string, from []string, to string) {
+func (t *txn) carryUsageV7(tn *accountState, subject string, from []string, to string) {
 	v := &View{s: t.s}
 	var left []*Assignment
 	for _, place := range from {
@@ -42,7 +42,7 @@ func (t *txn) carryUsageV7(tn *tenant, subject string, from []string, to string)
 
 // carryLimitV7 gives a member's own hard limit to them at their new place, unless a limit there is as low. A higher one
 // was the old place's to give, so it stays behind.
-func (t *txn) carryLimitV7(tn *tenant, own *Assignment, to string) {
+func (t *txn) carryLimitV7(tn *accountState, own *Assignment, to string) {
 	if own.Default != "" || own.Policy != "" || own.Unlimited || own.Enforcement == Soft || t.s.records.get(own.Num).credits() != nil {
 		return
 	}

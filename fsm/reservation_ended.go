@@ -22,7 +22,7 @@ func marker(account, reservation string) string { return account + "/" + reserva
 func (t *txn) markEnded(account, reservation string) {
 	hour, name := hourOf(t.s.now), marker(account, reservation)
 	t.put(reservationKey(hour, name), t.s.now)
-	t.tail.ended[hourMarker{hour, name}] = struct{}{}
+	t.writeBuffer.ended[hourMarker{hour, name}] = struct{}{}
 	if hour >= t.s.settledFrom+endedHours {
 		from := hour - endedHours + 1
 		t.delRange([]byte{tableReservation}, reservationKey(from, ""))
@@ -51,7 +51,7 @@ func (s *state) markerHours() (hours []uint32) {
 func (t *txn) hasEnded(account, reservation string) bool {
 	name := marker(account, reservation)
 	for _, hour := range t.s.markerHours() {
-		if _, ok := t.tail.ended[hourMarker{hour, name}]; ok {
+		if _, ok := t.writeBuffer.ended[hourMarker{hour, name}]; ok {
 			return true
 		}
 		var at int64

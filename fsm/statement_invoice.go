@@ -140,65 +140,70 @@ func (t *txn) applyPutInvoice(c PutInvoice) *Error {
 }
 
 func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
-	var f faults
+	var f Faults
 	checkParty(&f, "seller", &s.Seller)
 	checkParty(&f, "buyer", &s.Buyer)
 	if len(s.TaxNote) > MaxTaxNoteBytes {
-		f.add("tax_note", "The tax note has %d bytes. Shorten it to at most %d.", len(s.TaxNote), MaxTaxNoteBytes)
+		f.Add("tax_note", "The tax note has %d bytes. Shorten it to at most %d.", len(s.TaxNote), MaxTaxNoteBytes)
 	}
 	f.check("tax_note", textFault("tax note", s.TaxNote))
 	if len(s.Currency) != 3 || strings.Trim(s.Currency, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
-		f.add("currency", "%q is not a currency code. Use three capital letters, such as USD.", s.Currency)
+		f.Add("currency", "%q is not a currency code. Use three capital letters, such as USD.", s.Currency)
 	}
 	if t.capability(s.Capability) == nil {
-		f.add("capability", "There is no metric named %q. Choose an existing metric to bill on invoices, such as usd.", s.Capability)
+		f.Add("capability", "There is no metric named %q. Choose an existing metric to bill on invoices, such as usd.",
+			s.Capability)
 	}
 	if s.DueDays < 0 || s.DueDays > MaxDueDays {
-		f.add("due_days", "The number of days until an invoice is due must be from 0 to %[2]d.", s.DueDays, MaxDueDays)
+		f.Add("due_days", "The number of days until an invoice is due must be from 0 to %[2]d.", s.DueDays, MaxDueDays)
 	}
 	n := &s.Numbers
 	f.check("numbers.prefix", textFault("prefix of invoice numbers", n.Prefix))
 	if len(n.Prefix) > MaxNumberBytes-20 { // a uint64 has at most 20 digits
-		f.add("numbers.prefix", "The invoice number prefix has %d bytes. Shorten it to at most %d.", len(n.Prefix), MaxNumberBytes-20)
+		f.Add("numbers.prefix", "The invoice number prefix has %d bytes. Shorten it to at most %d.", len(n.Prefix),
+			MaxNumberBytes-20)
 	}
 	if n.Digits < 0 || n.Digits > MaxNumberDigits {
-		f.add("numbers.digits", "The number of digits in an invoice number must be from 0 to %[2]d.", n.Digits, MaxNumberDigits)
+		f.Add("numbers.digits", "The number of digits in an invoice number must be from 0 to %[2]d.", n.Digits,
+			MaxNumberDigits)
 	}
 	if n.Next > 1<<53 { // JSON readers are exact for whole numbers up to there
-		f.add("numbers.next", "The next invoice number must be from 1 to %[2]d.", n.Next, uint64(1<<53))
+		f.Add("numbers.next", "The next invoice number must be from 1 to %[2]d.", n.Next, uint64(1<<53))
 	}
 	if s.CloseLagMS < 0 || s.CloseLagMS > MaxCloseLag.Milliseconds() {
-		f.add("close_lag_hours", "The wait before a month can be finalized must be from 0 to %[2]d hours.", s.CloseLagMS/hourMS, int64(MaxCloseLag/time.Hour))
+		f.Add("close_lag_hours", "The wait before a month can be finalized must be from 0 to %[2]d hours.",
+			s.CloseLagMS/hourMS, int64(MaxCloseLag/time.Hour))
 	}
 	t.checkLayout(&f, "layout", s.Layout)
 	checkRates(&f, s)
-	return f.err()
+	return f.Err()
 }
 
-func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
+func (t *txn) checkLayout(f *Faults, field string, y StatementLayout) {
 	if y.GroupBy != "" {
 		f.check(below(field, "group_by"), groupFault(y.GroupBy))
 	}
 	switch {
 	case y.EntityType != "" && y.EntityType != TypeAccount && t.s.types[y.EntityType] == nil:
-		f.add(below(field, "entity_type"), "There is no entity type %q. Choose one such as team or project.", y.EntityType)
+		f.Add(below(field, "entity_type"), "There is no entity type %q. Choose one such as team or project.",
+			y.EntityType)
 	case y.EntityType != "" && y.Depth != 0:
-		f.add(below(field, "depth"), "A statement's rows can be grouped by entity type or by depth in the hierarchy, but not by both. Remove one of them from the layout.")
+		f.Add(below(field, "depth"), "A statement's rows can be grouped by entity type or by depth in the hierarchy, but not by both. Remove one of them from the layout.")
 	case y.Depth < 0 || y.Depth >= MaxDepth:
-		f.add(below(field, "depth"), "Choose a depth from 0 to %[2]d. Depth 0 shows the whole account, and each higher number breaks the statement down one level further.", y.Depth, MaxDepth-1)
+		f.Add(below(field, "depth"), "Choose a depth from 0 to %[2]d. Depth 0 shows the whole account, and each higher number breaks the statement down one level further.", y.Depth, MaxDepth-1)
 	}
 }
 
-func checkParty(f *faults, field string, p *Party) {
-	f.name(below(field, "name"), "name", p.Name)
-	f.name(below(field, "tax_id"), "tax ID", p.TaxID)
-	f.name(below(field, "contact"), "contact", p.Contact)
+func checkParty(f *Faults, field string, p *Party) {
+	f.Name(below(field, "name"), "name", p.Name)
+	f.Name(below(field, "tax_id"), "tax ID", p.TaxID)
+	f.Name(below(field, "contact"), "contact", p.Contact)
 	if len(p.Address) > MaxAddressLines {
-		f.add(below(field, "address"), "The address has %d lines. Use at most %d.", len(p.Address), MaxAddressLines)
+		f.Add(below(field, "address"), "The address has %d lines. Use at most %d.", len(p.Address), MaxAddressLines)
 		return
 	}
 	for i, line := range p.Address {
-		f.name(item(below(field, "address"), i), "address line", line)
+		f.Name(item(below(field, "address"), i), "address line", line)
 	}
 }
 
@@ -217,7 +222,7 @@ func invoiceSettingsOf(r reader, account string) (s InvoiceSettings, err error) 
 
 // InvoiceSettings returns the settings that an account's next statement will copy.
 func (m *Machine) InvoiceSettings(account string) (InvoiceSettings, error) {
-	return invoiceSettingsOf(m, account)
+	return invoiceSettingsOf(machineRows{m}, account)
 }
 
 type layoutDocument struct {
@@ -258,7 +263,7 @@ func (t *txn) taken(account, number string) (found bool) {
 	lower, upper := prefixRange(accountPrefix(tableStatement, account))
 	_ = t.scan(lower, upper, false, func(_, value []byte) (bool, error) {
 		var h StatementHead
-		err := decodeValue(value, &h)
+		err := DecodeValue(value, &h)
 		found = h.Invoice.Number == number
 		return !found, err
 	})

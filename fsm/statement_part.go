@@ -103,17 +103,17 @@ func (t *txn) applyPutBuyer(c PutBuyer) *Error {
 		return err
 	}
 	id, party := c.Buyer.Entity, c.Buyer.Party
-	var f faults
+	var f Faults
 	switch e := tn.entities[id]; {
 	case e == nil:
 		return notFound("There is no team or customer with the ID %[2]q. Check the ID.", tn.ID, id)
 	case id == tn.ID:
-		f.add("id", "The account's own billing details are in its invoice settings. Change them there, or choose a team or customer.")
+		f.Add("id", "The account's own billing details are in its invoice settings. Change them there, or choose a team or customer.")
 	case e.Type == TypeKey:
-		f.add("id", "A key is not billed, so it cannot have billing details. Choose its team or customer.")
+		f.Add("id", "A key is not billed, so it cannot have billing details. Choose its team or customer.")
 	}
-	if checkParty(&f, "", &party); f.err() != nil {
-		return f.err()
+	if checkParty(&f, "", &party); f.Err() != nil {
+		return f.Err()
 	}
 	settings, _ := invoiceSettingsOf(t, tn.ID) // a failed store fails the whole Apply call
 	var before, after any

@@ -63,31 +63,31 @@ type Payable struct {
 	Due      int64 `msgpack:"d" json:"due"`
 }
 
-func checkRates(f *faults, s *InvoiceSettings) {
+func checkRates(f *Faults, s *InvoiceSettings) {
 	if s.ExchangeRate < 0 || s.ExchangeRate > MaxExchangeRate {
-		f.add("exchange_rate", "The exchange rate must be more than 0 and at most %d.", MaxExchangeRate/WholeRate)
+		f.Add("exchange_rate", "The exchange rate must be more than 0 and at most %d.", MaxExchangeRate/WholeRate)
 	}
 	if t := s.Tax; t != nil {
-		f.name("tax.name", "tax's name", t.Name)
+		f.Name("tax.name", "tax's name", t.Name)
 		if t.Rate < 0 || t.Rate > WholeRate {
-			f.add("tax.percent", "The tax rate must be from 0 to 100 percent.")
+			f.Add("tax.percent", "The tax rate must be from 0 to 100 percent.")
 		}
 	}
 	if len(s.Markups) > MaxMarkups {
-		f.add("markups", "There are %d markups. Keep at most %d.", len(s.Markups), MaxMarkups)
+		f.Add("markups", "There are %d markups. Keep at most %d.", len(s.Markups), MaxMarkups)
 		return
 	}
 	seen := map[Markup]int{}
 	for i, m := range s.Markups {
 		field := item("markups", i)
-		f.name(below(field, "entity"), "team or customer", m.Entity)
-		f.name(below(field, "model"), "model", m.Model)
+		f.Name(below(field, "entity"), "team or customer", m.Entity)
+		f.Name(below(field, "model"), "model", m.Model)
 		if m.Rate < -WholeRate || m.Rate > MaxMarkup {
-			f.add(below(field, "percent"), "A markup must be from -100 to %d percent.", MaxMarkup/WholeRate*100)
+			f.Add(below(field, "percent"), "A markup must be from -100 to %d percent.", MaxMarkup/WholeRate*100)
 		}
 		m.Rate = 0
 		if j, twice := seen[m]; twice {
-			f.add(field, "This team or customer already has a markup for this model, in entry %[2]d of the list. Keep only one of them.", j, j+1)
+			f.Add(field, "This team or customer already has a markup for this model, in entry %[2]d of the list. Keep only one of them.", j, j+1)
 		}
 		seen[m] = i
 	}

@@ -22,11 +22,11 @@ type StatementQuery struct {
 
 // CheckLayout refuses a layout that names an unknown type.
 func (m *Machine) CheckLayout(y StatementLayout) error {
-	var f faults
+	var f Faults
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	(&txn{s: m.s}).checkLayout(&f, "layout", y)
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return err
 	}
 	return nil
@@ -37,7 +37,7 @@ func latestStatement(r reader, account string) (latest *StatementHead, err error
 	lower, upper := prefixRange(accountPrefix(tableStatement, account))
 	err = r.scan(lower, upper, true, func(_, value []byte) (bool, error) {
 		latest = new(StatementHead)
-		return false, decodeValue(value, latest)
+		return false, DecodeValue(value, latest)
 	})
 	return latest, err
 }
@@ -49,7 +49,8 @@ func (m *Machine) ListStatements(account, after string, limit int) (items []Stat
 	if after != "" {
 		from, err := m.monthOf(account, after)
 		if err != nil {
-			return nil, "", invalid("after", "The cursor is not from this list. Pass the \"next\" value of the previous page.")
+			return nil, "", Invalid("after",
+				"The cursor is not from this list. Pass the \"next\" value of the previous page.")
 		}
 		upper = statementKey(account, from)
 	}
@@ -60,7 +61,7 @@ func (m *Machine) ListStatements(account, after string, limit int) (items []Stat
 			return false, nil
 		}
 		var h StatementHead
-		err := decodeValue(value, &h)
+		err := DecodeValue(value, &h)
 		items = append(items, h)
 		return true, err
 	})

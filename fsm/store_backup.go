@@ -55,26 +55,58 @@ func newCompressor(w io.Writer) (*zstd.Encoder, error) {
 
 func (m *Machine) writeBackup(ctx context.Context, w io.Writer, withSegments bool) (index uint64, err error) {
 	defer m.segments.Hold()()
-	compressor, err := newCompressor(w)
+	backup, err := NewBackupWriter(w)
 	if err != nil {
 		return 0, err
 	}
-	w = compressor
-	var files segmentList
-	if index, err = m.writeSnapshot(w, files.note); err != nil {
+	err = m.readSums(nil, func(snap *sumSnapshot) (err error) {
+		index, err = backup.WriteState(snap)
+		return err
+	})
+	if err != nil {
 		return 0, err
 	}
-	for i := 0; withSegments && i < len(files); i++ {
-		err := m.segments.Export(ctx, &files[i], w)
-		if errors.Is(err, segment.ErrLost) { // nothing of it was written
-			_, err = io.WriteString(w, lostMarker)
-		}
-		if err != nil {
+	if withSegments {
+		if err := backup.WriteSegments(ctx, m.segments); err != nil {
 			return 0, err
 		}
 	}
-	return index, compressor.Close()
+	return index, backup.Close()
 }
+
+// BackupWriter writes a backup in order: WriteState, WriteSegments, and Close.
+type BackupWriter struct {
+	compressor *zstd.Encoder
+	files      segmentList
+}
+
+// NewBackupWriter begins a backup.
+func NewBackupWriter(w io.Writer) (*BackupWriter, error) {
+	compressor, err := newCompressor(w)
+	return &BackupWriter{compressor: compressor}, err
+}
+
+// WriteState writes a snapshot of the state, and returns the state's applied index.
+func (b *BackupWriter) WriteState(source SnapshotSource) (index uint64, err error) {
+	return writeSnapshot(b.compressor, source, b.files.note)
+}
+
+// WriteSegments writes the file of each segment that the state lists, or a marker for a file that is lost.
+func (b *BackupWriter) WriteSegments(ctx context.Context, segments *segment.Dir) error {
+	for i := range b.files {
+		err := segments.Export(ctx, &b.files[i], b.compressor)
+		if errors.Is(err, segment.ErrLost) { // nothing of the file was written
+			_, err = io.WriteString(b.compressor, lostMarker)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close ends the backup.
+func (b *BackupWriter) Close() error { return b.compressor.Close() }
 
 // segmentList collects the segments among the pairs of a snapshot.
 type segmentList []segment.File
@@ -84,7 +116,7 @@ func (l *segmentList) note(key, value []byte) error {
 		return nil
 	}
 	var s Segment
-	if err := decodeValue(value, &s); err != nil {
+	if err := DecodeValue(value, &s); err != nil {
 		return badSnapshot("its list of segments cannot be read: %v", err)
 	}
 	if !s.WrittenOff {
@@ -112,13 +144,13 @@ const ActionBackupStore = "backup.store"
 func (o *BackupOrigin) note(key, value []byte) error {
 	if bytes.Equal(key, keySettings) {
 		var s Settings
-		if err := decodeValue(value, &s); err != nil {
+		if err := DecodeValue(value, &s); err != nil {
 			return badSnapshot("its settings cannot be read: %v", err)
 		}
 		o.Cluster, o.Lineage = s.ClusterID, s.Lineage
 	}
 	var e AuditEntry
-	if len(key) == 0 || key[0] != tableAudit || decodeValue(value, &e) != nil || e.Reason != "" {
+	if len(key) == 0 || key[0] != tableAudit || DecodeValue(value, &e) != nil || e.Reason != "" {
 		return nil
 	}
 	switch e.Action {
@@ -143,7 +175,7 @@ type BackupInfo struct {
 	Bytes    int64          // as it is stored
 }
 
-// BackupReader reads a backup in order: CheckState or InstallState, Next for each of Segments, and End. Its errors wrap
+// BackupReader reads a backup in order: CheckState or State, Next for each of Segments, and End. Its errors wrap
 // ErrSnapshot, or say that this program does not read the format, or come from the stream.
 type BackupReader struct {
 	BackupInfo
@@ -182,14 +214,25 @@ func (b *BackupReader) CheckState() error {
 	return err
 }
 
-// InstallState is InstallSnapshot for the state.
-func (b *BackupReader) InstallState(m *Machine) error {
-	if err := m.InstallSnapshot(b.r); err != nil {
+// State returns the stream at the backup's snapshot. After installing that snapshot, call NoteInstalled.
+func (b *BackupReader) State() io.Reader { return b.r }
+
+// NoteInstalled takes the backup's index and its list of segments from the state that was installed.
+func (b *BackupReader) NoteInstalled(index uint64, installed reader) error {
+	b.Index = index
+	lower, upper := tableRange(tableSegment)
+	return installed.scan(lower, upper, false, func(key, value []byte) (bool, error) {
+		return true, (*segmentList)(&b.Segments).note(key, value)
+	})
+}
+
+// InstallBackupState is InstallSnapshot for the state of a backup.
+func (m *Machine) InstallBackupState(b *BackupReader) error {
+	if err := m.InstallSnapshot(b.State()); err != nil {
 		return err
 	}
-	b.Index, _ = m.Applied()
-	lower, upper := tableRange(tableSegment)
-	return m.scan(lower, upper, false, func(key, value []byte) (bool, error) { return true, (*segmentList)(&b.Segments).note(key, value) })
+	index, _ := m.Applied()
+	return b.NoteInstalled(index, machineRows{m})
 }
 
 // Next is the segment.Source of the next file. The error is ErrLostBeforeBackup if the backup says that the file was lost.
@@ -241,7 +284,7 @@ func CheckBackupState(r io.Reader) (BackupInfo, error) {
 
 // InstallBackup is InstallSnapshot for a backup. After an error the machine may lack segments, and must not be used.
 func (m *Machine) InstallBackup(r io.Reader) error {
-	_, err := readBackup(r, func(b *BackupReader) error { return b.InstallState(m) }, m.segments.Receive)
+	_, err := readBackup(r, m.InstallBackupState, m.segments.Receive)
 	return err
 }
 

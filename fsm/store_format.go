@@ -55,7 +55,7 @@ func (k kind) known() bool {
 // CheckDir reads the state directory of a stopped node without changing it. It returns the applied
 // index, or an error that wraps ErrFormat. Other trouble is left to Open, which can say more.
 func CheckDir(dir string, o Options) (applied uint64, err error) {
-	b, err := OpenBooks(dir, o)
+	b, err := OpenOffline(dir, o)
 	if errors.Is(err, ErrFormat) {
 		return 0, err
 	}
@@ -63,23 +63,23 @@ func CheckDir(dir string, o Options) (applied uint64, err error) {
 		return 0, nil
 	}
 	defer b.Close()
-	s := new(state)
+	var mark appliedMark
 	func() {
 		defer guard(&err)
-		err = s.loadAppliedMark(b.store.db)
+		mark, err = readApplied(b.store.db)
 	}()
-	return s.index, nil
+	return mark.Index, nil
 }
 
 // checkStoreFormat refuses the format of a store or a snapshot unless this program reads it.
 func checkStoreFormat(what string, format uint32) error {
-	if format == 0 || format > formats[LatestVersion].store {
+	if format == 0 || format > LatestVersion.StoreFormat() {
 		return UnknownFormat(what, format)
 	}
 	return nil
 }
 
-func formatValue(v Version) []byte { return binary.BigEndian.AppendUint32(nil, formats[v].store) }
+func formatValue(v Version) []byte { return binary.BigEndian.AppendUint32(nil, v.StoreFormat()) }
 
 // format returns the store's format if this program reads it, and 0 for an empty store.
 func (s *store) format() (uint32, error) {

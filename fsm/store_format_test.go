@@ -56,7 +56,7 @@ func setFormat(t *testing.T, m *Machine, format uint32) {
 
 func TestOpeningAStoreLocksOlderProgramsOut(t *testing.T) {
 	r := newRig(t)
-	setFormat(t, r.m, formats[Version1].store)
+	setFormat(t, r.m, Version1.StoreFormat())
 	if err := r.m.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -64,17 +64,17 @@ func TestOpeningAStoreLocksOlderProgramsOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.m = m; storedFormat(t, m) != formats[Version1].store {
+	if r.m = m; storedFormat(t, m) != Version1.StoreFormat() {
 		t.Errorf("KeepFormat left format %d", storedFormat(t, m))
 	}
-	if r.reopen(); storedFormat(t, r.m) != formats[LatestVersion].store {
+	if r.reopen(); storedFormat(t, r.m) != LatestVersion.StoreFormat() {
 		t.Errorf("Open left format %d", storedFormat(t, r.m))
 	}
 }
 
 func TestAStoreOfALaterFormatIsRefused(t *testing.T) {
 	r := newRig(t)
-	setFormat(t, r.m, formats[LatestVersion].store+1)
+	setFormat(t, r.m, LatestVersion.StoreFormat()+1)
 	if err := r.m.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -103,11 +103,11 @@ func TestASnapshotHasTheFormatOfItsClusterVersion(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil || h.Format != formats[v].store || !bytes.Equal(inside, formatValue(v)) {
+		if err != nil || h.Format != v.StoreFormat() || !bytes.Equal(inside, formatValue(v)) {
 			t.Errorf("version %d: format %d, inside %x, %v", v, h.Format, inside, err)
 		}
 		to := emptyRig(t, vfs.NewMem())
-		if err := to.m.InstallSnapshot(&b); err != nil || to.m.Version() != v || storedFormat(t, to.m) != formats[LatestVersion].store {
+		if err := to.m.InstallSnapshot(&b); err != nil || to.m.Version() != v || storedFormat(t, to.m) != LatestVersion.StoreFormat() {
 			t.Errorf("version %d was installed as %d, in a store of format %d: %v", v, to.m.Version(), storedFormat(t, to.m), err)
 		}
 	}
@@ -116,11 +116,11 @@ func TestASnapshotHasTheFormatOfItsClusterVersion(t *testing.T) {
 func TestNoFormatNumberIsUsedTwice(t *testing.T) {
 	logs := map[byte]bool{2: true, logLegacy: true, logLegacyStart: true}
 	for v := Version1; v <= LatestVersion; v++ {
-		f := formats[v]
-		if f.log == 0 || logs[f.log] || f.store <= formats[v-1].store {
-			t.Errorf("version %d has the formats %+v", v, f)
+		log, state := v.LogFormat(), v.StoreFormat()
+		if log == 0 || logs[log] || state <= (v-1).StoreFormat() {
+			t.Errorf("version %d has the log format %d and the store format %d", v, log, state)
 		}
-		logs[f.log] = true
+		logs[log] = true
 	}
 }
 
@@ -154,7 +154,7 @@ func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
 
 func TestAStoreThatIsUnclaimedHasTheFormatOfItsClusterVersion(t *testing.T) {
 	r := newRigAt(t, Version11)
-	if err := r.m.Unclaim(); err != nil || storedFormat(t, r.m) != formats[Version11].store {
+	if err := r.m.Unclaim(); err != nil || storedFormat(t, r.m) != Version11.StoreFormat() {
 		t.Errorf("the store has format %d: %v", storedFormat(t, r.m), err)
 	}
 }

@@ -65,12 +65,13 @@ func (t *txn) applyPruneRows(c PruneRows) *Error {
 }
 
 // pruneBudgets deletes from memory too, because replicas differ in which old budgets they have there.
-func (t *txn) pruneBudgets(r *record, before BudgetKey) {
+func (t *txn) pruneBudgets(r *assignmentRecord, before BudgetKey) {
 	for b := r.budgets; b != nil && b.Key.Start < before.Start; b = r.budgets {
 		r.drop(b)
 		t.s.dequeue(b)
 		delete(t.s.tight, b.Key)
-		t.tail.unwritten = slices.DeleteFunc(t.tail.unwritten, func(other *cachedBudget) bool { return other == b })
+		t.writeBuffer.unwritten = slices.DeleteFunc(t.writeBuffer.unwritten,
+			func(other *cachedBudget) bool { return other == b })
 	}
 	if r.seed != nil && r.seed.start < before.Start {
 		r.seed = nil

@@ -10,6 +10,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/bursar-dev/bursar/fsm/internal/kv"
 )
 
 // A snapshot is every key and value of the store at one applied index. It is a stream whose numbers
@@ -45,39 +47,47 @@ type snapshotHeader struct {
 // WriteSnapshot streams a consistent copy of the state, with its applied index, while entries are
 // applied. Its memory does not grow with the state. It lists the segments and lacks their files; see WriteBackup.
 func (m *Machine) WriteSnapshot(w io.Writer) (index uint64, err error) {
-	return m.writeSnapshot(w, func(_, _ []byte) error { return nil })
-}
-
-// writeSnapshot shows each pair to note before it is written.
-func (m *Machine) writeSnapshot(w io.Writer, note func(key, value []byte) error) (index uint64, err error) {
 	err = m.readSums(nil, func(snap *sumSnapshot) error {
-		at := new(state)
-		if err := at.loadAppliedMark(snap); err != nil {
-			return err
-		}
-		index = at.index
-		var settings Settings
-		if _, err := getFrom(snap, keySettings, &settings); err != nil {
-			return err
-		}
-		version := settings.ClusterVersion()
-		sw := newSnapshotWriter(w, snapshotHeader{formats[version].store, at.index, at.term, at.sum})
-		err := snap.eachReplicatedRow(func(key, value []byte) error {
-			if bytes.Equal(key, keyFormat) {
-				value = formatValue(version)
-			}
-			if err := note(key, value); err != nil {
-				return err
-			}
-			_, err := sw.pair(key, value)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		return sw.end()
+		index, err = writeSnapshot(w, snap, func(_, _ []byte) error { return nil })
+		return err
 	})
 	return index, err
+}
+
+// SnapshotSource is the state at one applied index.
+type SnapshotSource interface {
+	kv.Reader
+	// EachReplicatedRow visits the rows that are the same on every replica, in the order of their keys.
+	EachReplicatedRow(visit func(key, value []byte) error) error
+}
+
+// writeSnapshot streams a state as a snapshot, and returns the state's applied index. It shows each pair to note before
+// it writes the pair.
+func writeSnapshot(w io.Writer, source SnapshotSource, note func(key, value []byte) error) (index uint64, err error) {
+	at, err := readApplied(source)
+	if err != nil {
+		return 0, err
+	}
+	var settings Settings
+	if _, err := getFrom(source, keySettings, &settings); err != nil {
+		return at.Index, err
+	}
+	version := settings.ClusterVersion()
+	sw := newSnapshotWriter(w, snapshotHeader{version.StoreFormat(), at.Index, at.Term, at.Sum})
+	err = source.EachReplicatedRow(func(key, value []byte) error {
+		if bytes.Equal(key, keyFormat) {
+			value = formatValue(version)
+		}
+		if err := note(key, value); err != nil {
+			return err
+		}
+		_, err := sw.pair(key, value)
+		return err
+	})
+	if err != nil {
+		return at.Index, err
+	}
+	return at.Index, sw.end()
 }
 
 // snapshotWriter writes pairs as frames.
@@ -315,7 +325,9 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store, s *state, err 
 	if err := m.fs.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, err
 	}
-	if st, err = openStore(m.fs, dir, m.fail, false, m.smallStore); err != nil {
+	loading := m.storeOptions()
+	loading.NoLog = true
+	if st, err = openStore(dir, loading); err != nil {
 		return nil, nil, err
 	}
 	h, err := st.fill(r)
@@ -328,7 +340,7 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store, s *state, err 
 	if err := st.close(); err != nil {
 		return nil, nil, err
 	}
-	if st, err = openStore(m.fs, dir, m.fail, true, m.smallStore); err != nil {
+	if st, err = openStore(dir, m.storeOptions()); err != nil {
 		return nil, nil, err
 	}
 	if _, err := st.format(); err != nil {
@@ -378,10 +390,10 @@ func (m *Machine) swap(st *store, s *state) {
 	m.writer.Lock()
 	m.mu.Lock()
 	old := m.store
-	if err := m.tail.drop(); err != nil {
+	if err := m.writeBuffer.drop(); err != nil {
 		m.log.Warn("what the replaced state had not committed was not freed", "error", err)
 	}
-	m.store, m.s, m.tail = st, s, newTail(st, s)
+	m.store, m.s, m.writeBuffer = st, s, newWriteBuffer(st, s)
 	m.publish()
 	m.sums = checksums{}
 	m.sums.add(s.index, s.sum)

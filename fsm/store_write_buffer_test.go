@@ -20,7 +20,7 @@ func stored(t *testing.T, m *Machine) uint64 {
 	return s.index
 }
 
-// Event ids are looked up for every event, so that must not commit the tail; whatever else reads the store has to.
+// Event ids are looked up for every event, so that must not commit the write buffer; whatever else reads the store has to.
 func TestReadersSeeWhatTheStoreDoesNotHaveYet(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(100))
@@ -56,7 +56,7 @@ func TestReadersSeeWhatTheStoreDoesNotHaveYet(t *testing.T) {
 	}
 }
 
-// A crash takes the tail, and the log gives it back.
+// A crash takes the write buffer, and the log gives it back.
 func TestACrashTakesWhatTheLogGivesBack(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	r := newRig(t)
@@ -102,7 +102,7 @@ func TestACrashTakesWhatTheLogGivesBack(t *testing.T) {
 	}
 }
 
-// Nobody reads, and the tail is committed all the same.
+// Nobody reads, and the write buffer is committed all the same.
 func TestTheTailIsBounded(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(MaxAmount))
@@ -113,7 +113,7 @@ func TestTheTailIsBounded(t *testing.T) {
 			events = append(events, r.event(fmt.Sprint(i+n), k, 1, 0, 1))
 		}
 		r.must(settle(1, events...))
-		if size := r.m.tail.size(); size > maxTailBytes+1<<20 {
+		if size := r.m.writeBuffer.size(); size > maxWriteBufferBytes+1<<20 {
 			t.Fatalf("the tail has %d bytes", size)
 		}
 	}
@@ -142,7 +142,7 @@ func TestAnEntryAppliedByHalfIsNotCommitted(t *testing.T) {
 	}
 }
 
-// A budget that is changed and deleted before the tail is committed must not keep the others in memory.
+// A budget that is changed and deleted before the write buffer is committed must not keep the others in memory.
 func TestDeletedBudgetsLeaveTheExpiryQueue(t *testing.T) {
 	r := newRig(t)
 	gone, kept := r.assign(100, per(EveryMinute)), r.assign(100, per(EveryHour))
@@ -187,7 +187,7 @@ func TestABudgetThatIsAsItWasBornStaysUntilItIsWritten(t *testing.T) {
 	}
 	settleAll("again-", 0)
 	settleAll("seven-", 7)
-	if n := len(r.m.tail.unwritten); n != len(keys) {
+	if n := len(r.m.writeBuffer.unwritten); n != len(keys) {
 		t.Errorf("%d budgets are to be written, there are %d", n, len(keys))
 	}
 	r.reopen()

@@ -18,7 +18,7 @@ func (v *verifier) statements() error {
 	return v.scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		s := new(Statement)
 		where := func() string { return fmt.Sprintf("statement %s", s.ID) }
-		err := decodeValue(value, &s.StatementHead)
+		err := DecodeValue(value, &s.StatementHead)
 		if err == nil {
 			var ok bool
 			if ok, err = v.get(statementRowsKey(v.account, s.From), &s.StatementRows); err == nil && !ok {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -321,7 +322,7 @@ func (c *sumCheck) compare() error {
 	if err != nil || c.over {
 		return err
 	}
-	for _, key := range slices.Sorted(keysOf(c.rows)) {
+	for _, key := range slices.Sorted(maps.Keys(c.rows)) {
 		if start, _, _, ok := splitRollupRow([]byte(key)[n:]); ok && start > v.unsure {
 			v.fault(LedgerFault{Kind: FaultSum, Where: c.name([]byte(key)), Want: c.rows[key].String(), Found: "no row"})
 		}

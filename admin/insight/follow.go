@@ -102,7 +102,7 @@ func (c *Cache) step(ctx context.Context, x fsm.LedgerExtent) (more bool, err er
 		return false, nil
 	}
 	isPruned := true
-	err = c.m.ReadLedger(ctx, x.Account, func(l *fsm.Ledger) error {
+	err = c.m.ReadLedger(ctx, x.Account, func(l *fsm.Reader) error {
 		u := newUpdate(ctx, c.m, l, f.progress)
 		if err := u.gather(x); err != nil {
 			return err
@@ -184,7 +184,7 @@ func (u *update) hashOf(seq uint64, x fsm.LedgerExtent) (hash [32]byte, err erro
 func readLines(*fsm.Segment) (taken bool, err error) { return false, nil }
 
 // hasSessions reports whether any call has had a session since the month of a time began.
-func hasSessions(l *fsm.Ledger, since int64) (found bool, err error) {
+func hasSessions(l *fsm.Reader, since int64) (found bool, err error) {
 	const stem = fsm.SubjectSession + ":"
 	month, _ := fsm.BucketMonth.Period(l.Zone(), since)
 	it, err := l.Sums(fsm.BucketMonth, fsm.SumBySubject, month, fsm.Forever)

@@ -22,7 +22,7 @@ import (
 type update struct {
 	progress
 	ctx     context.Context
-	ledger  *fsm.Ledger
+	ledger  *fsm.Reader
 	prices  pricer
 	anew    bool // the stored rows are of another ledger or time zone
 	threads map[threadID][]call
@@ -32,7 +32,7 @@ type update struct {
 	added   map[string]amounts // to sums, by key
 }
 
-func newUpdate(ctx context.Context, m *fsm.Machine, l *fsm.Ledger, p progress) *update {
+func newUpdate(ctx context.Context, m *fsm.Machine, l *fsm.Reader, p progress) *update {
 	return &update{
 		progress: p, ctx: ctx, ledger: l, prices: pricer{m: m},
 		threads: map[threadID][]call{}, changed: map[string][]byte{}, added: map[string]amounts{},

@@ -189,7 +189,7 @@ func (f *Fence) Sums(ctx context.Context, ranges []EntityRange) (map[int]*fsm.Su
 	if len(sums) == 0 {
 		return nil, nil
 	}
-	return sums, f.m.ReadLedger(ctx, f.account, func(l *fsm.Ledger) error {
+	return sums, f.m.ReadLedger(ctx, f.account, func(l *fsm.Reader) error {
 		for filter, byEntity := range readings {
 			if err := f.addLines(l, filter, byEntity); err != nil {
 				return err
@@ -215,7 +215,7 @@ func (readings lineReadings) sumOf(customer string, r EntityRange) *fsm.Sum {
 }
 
 // addLines adds the customer's lines in the time of a filter to the sums of some entities.
-func (f *Fence) addLines(l *fsm.Ledger, filter fsm.LedgerFilter, byEntity map[string]*fsm.Sum) error {
+func (f *Fence) addLines(l *fsm.Reader, filter fsm.LedgerFilter, byEntity map[string]*fsm.Sum) error {
 	if len(byEntity) > maxOwnReadings {
 		return l.Totals(&filter, func(e *fsm.Event, events int64) error {
 			for _, id := range e.Chain {

@@ -101,7 +101,7 @@ func (f *Fence) foreignNewcomers(ctx context.Context, ranges []EntityRange) (for
 	if len(open) == 0 {
 		return foreign, nil
 	}
-	err = f.m.ReadLedger(ctx, f.account, func(l *fsm.Ledger) error {
+	err = f.m.ReadLedger(ctx, f.account, func(l *fsm.Reader) error {
 		found, err := f.judge(l, open)
 		foreign = append(foreign, found...)
 		return err
@@ -110,7 +110,7 @@ func (f *Fence) foreignNewcomers(ctx context.Context, ranges []EntityRange) (for
 }
 
 // judge returns the newcomers that have early usage outside the customer, and notes each verdict in the index.
-func (f *Fence) judge(l *fsm.Ledger, newcomers []newcomer) (foreign []newcomer, err error) {
+func (f *Fence) judge(l *fsm.Reader, newcomers []newcomer) (foreign []newcomer, err error) {
 	position, err := l.Position()
 	if err != nil {
 		return nil, err
@@ -169,7 +169,7 @@ func (f *Fence) judge(l *fsm.Ledger, newcomers []newcomer) (foreign []newcomer, 
 
 // earlyRanges returns for each newcomer the whole hours before the hour of its creation, and those from then until
 // earlyGrace has passed. They omit the hours whose lines retention has dropped.
-func earlyRanges(l *fsm.Ledger, newcomers []newcomer) (before, around []EntityRange) {
+func earlyRanges(l *fsm.Reader, newcomers []newcomer) (before, around []EntityRange) {
 	zone, kept := l.Zone(), int64(0)
 	if until, hasDropped := l.DroppedUntil(); hasDropped {
 		kept = hourAtOrAfter(until+1, zone)

@@ -53,5 +53,6 @@ func (f *Fence) readSubjectSums(ctx context.Context, r EntityRange) (map[string]
 	}
 	filter := fsm.LedgerFilter{Entity: r.Entity, From: max(0, r.From), To: r.To}
 	skipNone := func(*fsm.Segment) bool { return false }
-	return sums, f.m.ReadLedger(ctx, f.account, func(l *fsm.Ledger) error { return l.Lines(&filter, skipNone, f.within(visit)) })
+	return sums, f.m.ReadLedger(ctx, f.account,
+		func(l *fsm.Reader) error { return l.Lines(&filter, skipNone, f.within(visit)) })
 }

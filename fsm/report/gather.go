@@ -126,7 +126,7 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 		readers[i] = &storedReader{plan: p, m: r.m, want: &wants[i], names: names, arrivals: arrivals}
 		needsBreakdowns = needsBreakdowns || p.place != ""
 	}
-	err := r.readLedger(ctx, account, func(l *fsm.Ledger) error {
+	err := r.readLedger(ctx, account, func(l *fsm.Reader) error {
 		if needsBreakdowns && len(spans) > 0 {
 			if has, err := l.HasBrokenDown(spans[0].From); err != nil || !has {
 				return cmp.Or(err, errNotStored)
@@ -145,7 +145,7 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 	return cmp.Or(err, names.Err())
 }
 
-func (r *Reader) readLedger(ctx context.Context, account string, f func(*fsm.Ledger) error) error {
+func (r *Reader) readLedger(ctx context.Context, account string, f func(*fsm.Reader) error) error {
 	if r.ledger != nil {
 		return f(r.ledger)
 	}
@@ -207,7 +207,7 @@ type storedReader struct {
 	arrivals Arrivals
 }
 
-func (s *storedReader) read(l *fsm.Ledger, span Span) error {
+func (s *storedReader) read(l *fsm.Reader, span Span) error {
 	all := fsm.SumRange{Bucket: span.Bucket, From: span.From, To: span.To, Dimension: s.dimension, PerBucket: s.want.perBucket}
 	switch s.dimension {
 	case byProvider:
@@ -257,7 +257,7 @@ func (s *storedReader) memberName(stored string) string {
 	return modelname.Fold(s.names.Name(fsm.SubjectMember, stored))
 }
 
-func (s *storedReader) readSpenders(l *fsm.Ledger, all fsm.SumRange) (err error) {
+func (s *storedReader) readSpenders(l *fsm.Reader, all fsm.SumRange) (err error) {
 	one := s.q.Spender
 	if one.ID == "" || one.IsKey {
 		keys := all
@@ -281,7 +281,7 @@ func (s *storedReader) readSpenders(l *fsm.Ledger, all fsm.SumRange) (err error)
 	return err
 }
 
-func (s *storedReader) readSessions(l *fsm.Ledger, all fsm.SumRange) (err error) {
+func (s *storedReader) readSessions(l *fsm.Reader, all fsm.SumRange) (err error) {
 	sessions := []string{""}
 	if s.value != "" {
 		sessions = s.forms
@@ -300,7 +300,7 @@ func (s *storedReader) readSessions(l *fsm.Ledger, all fsm.SumRange) (err error)
 }
 
 // readProviders gives the events that no gateway sent what the providers leave of the place's total.
-func (s *storedReader) readProviders(l *fsm.Ledger, all fsm.SumRange) error {
+func (s *storedReader) readProviders(l *fsm.Reader, all fsm.SumRange) error {
 	providers, total := all, all
 	providers.Place, providers.Values = s.place, only(s.value)
 	if err := l.AddSums(providers, s.named); err != nil || s.value != "" {

@@ -164,7 +164,9 @@ func (s *mergedSums) take(it *fsm.SumIterator, at fsm.SumKey, value string) (mor
 }
 
 // readStored fills the page from an iterator of l.
-func (p *page) readStored(l *fsm.Ledger, it *fsm.SumIterator, names *fsm.Names, from fsm.SumKey) (next string, err error) {
+func (p *page) readStored(
+	l *fsm.Reader, it *fsm.SumIterator, names *fsm.Names, from fsm.SumKey,
+) (next string, err error) {
 	if subject, _, _ := p.subjectOf(cmp.Or(p.value, p.stem)); subject == "" || !names.HasSeveralForms(subject) {
 		return p.read(it, from)
 	}

@@ -31,7 +31,7 @@ const (
 // InPasses calls f until each group has been in one pass that has succeeded: once, unless the groups do not fit into
 // memory. All passes read the stored sums of one moment. f must have no effect if it returns ErrTooManyGroups.
 func (r *Reader) InPasses(ctx context.Context, account string, f func(*Pass) error) error {
-	return r.m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	return r.m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		fixed := *r
 		fixed.ledger = l
 		for left := []Pass{{r: &fixed, account: account, shares: 1}}; len(left) > 0; {

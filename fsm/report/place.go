@@ -240,7 +240,7 @@ func (r *Reader) gatherMisplaced(ctx context.Context, account string, spans []Sp
 // splitAtRetention divides spans into the buckets that have lost lines, of which it warns, and those that have all.
 func (r *Reader) splitAtRetention(ctx context.Context, account string, spans []Span) (dropped, kept []Span, err error) {
 	kept = spans
-	err = r.m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err = r.m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		if until, hasDropped := l.DroppedUntil(); hasDropped {
 			dropped, kept = splitSpans(spans, until+1)
 		}

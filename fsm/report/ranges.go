@@ -26,7 +26,7 @@ type EntityRange struct {
 // moves that end of the range on to the next whole hour.
 func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []EntityRange) ([]fsm.Sum, error) {
 	sums, ofEdgeHours := make([]fsm.Sum, len(ranges)), make([]fsm.Sum, len(ranges))
-	err := m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err := m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		if err := addHours(l, ranges, sums, ofEdgeHours); err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ type edgeLines struct {
 }
 
 // readEdges reads the lines of the edges' hours, for the ranges with some indexes.
-func readEdges(l *fsm.Ledger, account string, ranges []EntityRange, indexes []int, edges []edgeLines) error {
+func readEdges(l *fsm.Reader, account string, ranges []EntityRange, indexes []int, edges []edgeLines) error {
 	readings := map[fsm.LedgerFilter]map[string]int{}
 	for _, i := range indexes {
 		for _, s := range ExactSpans(ranges[i].From, ranges[i].To, l.Zone()) {
@@ -115,7 +115,7 @@ const linesPerReading = 100
 
 // joinReadings replaces the readings of an hour by one of all its lines, where that is less work. On the day of a
 // migration, thousands of customers' periods begin in one hour.
-func joinReadings(l *fsm.Ledger, account string, readings map[fsm.LedgerFilter]map[string]int) error {
+func joinReadings(l *fsm.Reader, account string, readings map[fsm.LedgerFilter]map[string]int) error {
 	byHour := map[fsm.LedgerFilter][]fsm.LedgerFilter{}
 	for f := range readings {
 		hour := fsm.LedgerFilter{Entity: account, From: f.From, To: f.To}
@@ -155,7 +155,7 @@ func RangeBounds(ctx context.Context, m *fsm.Machine, account, capability string
 		index[r.Entity], stored.Values[i] = i, r.Entity
 		stored.From, stored.To = min(stored.From, r.From), max(stored.To, r.To)
 	}
-	err := m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err := m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		var start, end int64 // of the bucket that is being read
 		stored.From, _ = bucket.Period(l.Zone(), stored.From)
 		return l.AddSums(stored, func(k fsm.SumKey) (fsm.SumTarget, error) {
@@ -211,7 +211,7 @@ func AmountOf(s *fsm.Sum, capability string) int64 {
 }
 
 // addHours adds the stored sums of each range's whole hours, and apart from those the sums of its edges' hours.
-func addHours(l *fsm.Ledger, ranges []EntityRange, whole, ofEdgeHours []fsm.Sum) error {
+func addHours(l *fsm.Reader, ranges []EntityRange, whole, ofEdgeHours []fsm.Sum) error {
 	zone := l.Zone()
 	droppedUntil, hasDropped := l.DroppedUntil()
 	index, entities := make(map[string]int, len(ranges)), map[Span][]string{}

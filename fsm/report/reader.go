@@ -29,7 +29,7 @@ type Reader struct {
 	m       *fsm.Machine
 	engine  Engine
 	readers chan struct{}
-	ledger  *fsm.Ledger // whose stored sums it reads, in a Pass; nil: the present ones
+	ledger  *fsm.Reader // whose stored sums it reads, in a Pass; nil: the present ones
 
 	moves     *fsm.MoveIndex
 	placement *Placement // nil: nobody asks
@@ -66,7 +66,7 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 		}
 		names := m.Names(account)
 		p.translate(names)
-		err = m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+		err = m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
 			p.selectFewEntities(m)
 			it, err := l.Sums(q.Bucket, p.dimension, from.Start, q.To)
 			if err != nil {
@@ -211,7 +211,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 		t.visit, t.isFenced = fence.within(t.visit), true
 	}
 	var archived []fsm.Segment
-	err = r.m.ReadLedger(ctx, t.account, func(l *fsm.Ledger) (err error) {
+	err = r.m.ReadLedger(ctx, t.account, func(l *fsm.Reader) (err error) {
 		t.begin(l.Zone())
 		for i := 0; i < len(t.filters) && err == nil; i++ { // each leaves the same segments to the engine
 			archived, err = r.read(l, t, &t.filters[i])
@@ -237,7 +237,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 }
 
 // read adds up the lines of one of a table's filters, except for the segments that it returns for the engine.
-func (r *Reader) read(l *fsm.Ledger, t *table, f *fsm.LedgerFilter) (archived []fsm.Segment, err error) {
+func (r *Reader) read(l *fsm.Reader, t *table, f *fsm.LedgerFilter) (archived []fsm.Segment, err error) {
 	if until, dropped := l.DroppedUntil(); dropped && f.From <= until {
 		return nil, conflict("This report cannot include calls up to %s, because they were deleted when their retention period ended. Choose a later start. For earlier dates, you can still get hourly, daily or monthly totals by team, member or tag.", message.Time(until))
 	}

@@ -21,7 +21,7 @@ import (
 // MaxStatementRows or MaxStatementBytes, and CodeConflict for a sum beyond int64, or if there is
 // neither a line nor a range.
 func DraftStatement(ctx context.Context, m *fsm.Machine, account string, q fsm.StatementQuery) (out *fsm.Statement, err error) {
-	err = m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err = m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		d := &draft{m: m, ledger: l, account: account, timezone: l.Zone()}
 		if d.LedgerPosition, err = l.Position(); err == nil {
 			out, err = d.draft(&q)
@@ -35,7 +35,7 @@ func DraftStatement(ctx context.Context, m *fsm.Machine, account string, q fsm.S
 type draft struct {
 	fsm.LedgerPosition
 	m        *fsm.Machine
-	ledger   *fsm.Ledger
+	ledger   *fsm.Reader
 	account  string
 	timezone period.Zone
 }
@@ -224,7 +224,7 @@ func (d *draft) under(y fsm.StatementLayout) func(e *fsm.Event) string {
 
 // read adds all lines that may belong to the statement: first those of its range, up to the end of
 // the statement before, then everything before the end of its range.
-func (s *StatementSum) read(ledger *fsm.Ledger) error {
+func (s *StatementSum) read(ledger *fsm.Reader) error {
 	head := &s.head
 	whole := func(x *fsm.Segment) (bool, error) { return s.addSegment(ledger, x) }
 	add := func(l *fsm.Line) error { return cmp.Or(s.Add(l), s.err()) }

@@ -138,7 +138,7 @@ func (s *StatementSum) Add(l *fsm.Line) error {
 
 // addSegment is Add for all lines of a segment, by its subtotals and its digest. It adds nothing, and returns
 // false, unless every line is in the statement's own range, all or none are late, and the subtotals can tell its row.
-func (s *StatementSum) addSegment(ledger *fsm.Ledger, x *fsm.Segment) (added bool, err error) {
+func (s *StatementSum) addSegment(ledger *fsm.Reader, x *fsm.Segment) (added bool, err error) {
 	head, f := &s.head, &x.File
 	late := x.FirstSettled >= head.To
 	if _, bySubject := head.Layout.GroupBy.Subject(); bySubject || head.Entity != "" || f.From <= s.last || f.Through > head.Through ||

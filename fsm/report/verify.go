@@ -8,7 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Books is a running node's fsm.Machine, or the fsm.Books of one that is stopped.
+// Books is a running node's fsm.Machine, or the fsm.OfflineState of one that is stopped.
 type Books interface {
 	VerifyLedger(ctx context.Context, account string, o fsm.VerifyOptions) (*fsm.LedgerVerification, error)
 }

@@ -20,31 +20,31 @@ type openAPI struct {
 	Paths map[string]map[string]struct {
 		Permission string `json:"x-permission"`
 		Responses  map[string]struct {
-			Content map[string]struct{ Schema *schema }
+			Content map[string]struct{ Schema *jsonSchema }
 		}
 	}
-	Components struct{ Schemas map[string]*schema }
+	Components struct{ Schemas map[string]*jsonSchema }
 
 	mux *http.ServeMux // finds a request's operation
 }
 
-// schema is a JSON Schema, as far as it says where null may stand.
-type schema struct {
+// jsonSchema is a JSON Schema, as far as it says where null may stand.
+type jsonSchema struct {
 	Ref                  string `json:"$ref"`
 	Type                 any    // a name, or a list of names
-	AllOf, OneOf         []*schema
+	AllOf, OneOf         []*jsonSchema
 	Required             []string
-	Items                *schema
-	Properties           map[string]*schema
-	AdditionalProperties *schema
+	Items                *jsonSchema
+	Properties           map[string]*jsonSchema
+	AdditionalProperties *jsonSchema
 }
 
 // UnmarshalJSON also takes the schemas true and false, which say nothing of null.
-func (s *schema) UnmarshalJSON(data []byte) error {
+func (s *jsonSchema) UnmarshalJSON(data []byte) error {
 	if data[0] != '{' {
 		return nil
 	}
-	type object schema
+	type object jsonSchema
 	return json.Unmarshal(data, (*object)(s))
 }
 
@@ -91,7 +91,7 @@ func StrayNulls(schema string, v any) []string {
 	return documented().Components.Schemas[schema].strayNulls(v, schema)
 }
 
-func (s *schema) strayNulls(v any, at string) (found []string) {
+func (s *jsonSchema) strayNulls(v any, at string) (found []string) {
 	if s == nil {
 		return nil
 	}

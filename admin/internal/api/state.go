@@ -69,7 +69,7 @@ const CountWait = 3 * time.Second
 // countNewBudgets gives the budgets from a number on their earlier usage, so that a write's response and its preview have it.
 func (a *API) countNewBudgets(ctx context.Context, from uint64) {
 	var uncounted []fsm.ApplyDefaults
-	a.machine.View(func(v *fsm.View) { uncounted = v.Uncounted(from, fsm.CountDue) })
+	a.machine.View(func(v *fsm.View) { uncounted = v.Uncounted(from, fsm.BackfillDue) })
 	for _, c := range uncounted {
 		a.Backfill(ctx, c)
 	}

@@ -14,7 +14,7 @@ import (
 // addLastUses gives keys the time of their latest calls.
 func (h *Handlers) addLastUses(ctx context.Context, account string, keys []client.Key) error {
 	knowsAll := false
-	err := h.Machine().ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err := h.Machine().ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		knowsAll = l.KnowsAllLastCalls()
 		for i := range keys {
 			at, err := l.LastCallOfKey(keys[i].ID)

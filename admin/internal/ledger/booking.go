@@ -98,7 +98,7 @@ func teamOn(zone period.Zone, m *people.Member, date string) string {
 
 // closedWarnings says so if days have a finalized statement.
 func (h *Handlers) closedWarnings(ctx context.Context, account string, days fsm.Days) (warnings []string, err error) {
-	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		first, _ := days.Noons(l.Zone())
 		_, latest, err := l.Billing()
 		if latest != nil && first < latest.To {

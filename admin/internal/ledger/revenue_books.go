@@ -221,7 +221,7 @@ func (b *revenueBooks) readFeatures(ctx context.Context) error {
 		return nil
 	}
 	names := b.Machine().Names(b.Account)
-	return b.Machine().ReadLedger(ctx, b.Account, func(l *fsm.Ledger) error {
+	return b.Machine().ReadLedger(ctx, b.Account, func(l *fsm.Reader) error {
 		if until, dropped := l.DroppedUntil(); dropped && until >= b.from {
 			return api.Conflict("Revenue for %s can no longer be grouped this way, because some of that month's call records are past their retention period and were deleted. Group by customer, plan or grant instead.", message.Month(b.month))
 		}

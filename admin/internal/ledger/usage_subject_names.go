@@ -42,7 +42,7 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 	thisMonth, _ := fsm.BucketMonth.Period(zone, api.Now())
 	lastMonth, _ := fsm.BucketMonth.Period(zone, thisMonth-1)
 	names := []string{}
-	err = h.Machine().ReadLedger(ctx, in.Account, func(l *fsm.Ledger) error {
+	err = h.Machine().ReadLedger(ctx, in.Account, func(l *fsm.Reader) error {
 		for _, month := range []int64{lastMonth, thisMonth} {
 			found, err := subjectNames(l, month)
 			if err != nil {
@@ -71,7 +71,7 @@ func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose fsm
 }
 
 // subjectNames reads one sum of each subject of a month, and leaps over its other values.
-func subjectNames(l *fsm.Ledger, month int64) (names []string, err error) {
+func subjectNames(l *fsm.Reader, month int64) (names []string, err error) {
 	const afterColon = ";"
 	it, err := l.Sums(fsm.BucketMonth, fsm.SumBySubject, month, month+1)
 	if err != nil {

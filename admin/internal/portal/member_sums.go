@@ -90,7 +90,7 @@ func (h *Handlers) eachLastCall(ctx context.Context, account string, places []st
 	}
 	names := h.Machine().Names(account)
 	named := func(stored string, at int64) { visit(modelname.Fold(names.Name(fsm.SubjectMember, stored)), at) }
-	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Reader) error {
 		complete = l.KnowsAllLastCalls()
 		for _, place := range places {
 			if err := l.LastCallsOfMembers(place, named); err != nil {

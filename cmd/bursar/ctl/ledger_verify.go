@@ -107,7 +107,7 @@ func (c *LedgerVerifyCmd) VerifyDir(ctx context.Context, v *Verification, log *s
 		return message.New("%w\nStop the node first, or leave out --data-dir to verify the running node.", err)
 	}
 	defer lock.Close()
-	books, err := fsm.OpenBooks(filepath.Join(c.DataDir, node.StateDir), fsm.Options{Logger: log})
+	books, err := fsm.OpenOffline(filepath.Join(c.DataDir, node.StateDir), fsm.Options{Logger: log})
 	if err != nil {
 		return err
 	}

@@ -88,28 +88,28 @@ func (t *tenant) write(method, path string, body any) int {
 	return t.serve(t.nodes[adminNode].Load().control(), request, nil).Code
 }
 
-// schema is the part of a JSON schema from which a body is made.
-type schema struct {
+// bodySchema is the part of a JSON schema from which a body is made.
+type bodySchema struct {
 	Ref        string `json:"$ref"`
 	Type       any
 	Enum       []any
 	Required   []string
-	Properties map[string]*schema
-	Items      *schema
+	Properties map[string]*bodySchema
+	Items      *bodySchema
 }
 
 // apiDocument is the part of the control plane's OpenAPI document that describes requests.
 type apiDocument struct {
 	Paths map[string]map[string]struct {
 		RequestBody struct {
-			Content map[string]struct{ Schema *schema }
+			Content map[string]struct{ Schema *bodySchema }
 		}
 	}
-	Components struct{ Schemas map[string]*schema }
+	Components struct{ Schemas map[string]*bodySchema }
 }
 
 // example returns a value with what a schema requires, and with those of its fields for which aims has a value.
-func (d *apiDocument) example(s *schema, aims object) any {
+func (d *apiDocument) example(s *bodySchema, aims object) any {
 	switch {
 	case s == nil:
 		return nil
@@ -121,7 +121,7 @@ func (d *apiDocument) example(s *schema, aims object) any {
 		return []any{d.example(s.Items, aims)}
 	case s.Properties == nil:
 		if nullable, ok := s.Type.([]any); ok {
-			s = &schema{Type: nullable[0]}
+			s = &bodySchema{Type: nullable[0]}
 		}
 		return map[any]any{"integer": 1, "boolean": false, "string": "x"}[s.Type]
 	}

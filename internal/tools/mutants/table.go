@@ -899,7 +899,7 @@ var coreBugs = []bug{
 		name:   "tail: who reads the store does not commit it",
 		breaks: "a line that was acknowledged is not in the ledger that is read",
 		file:   "fsm/machine.go",
-		old:    "if !m.tail.empty() {\n\t\tm.mu.RUnlock()",
+		old:    "if !m.writeBuffer.empty() {\n\t\tm.mu.RUnlock()",
 		new:    "if false {\n\t\tm.mu.RUnlock()",
 		test:   "TestReadersSeeWhatTheStoreDoesNotHaveYet",
 	},

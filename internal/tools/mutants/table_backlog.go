@@ -30,7 +30,7 @@ var backlogBugs = []bug{
 		name:   "backlog: a range is deleted across a buffer that stays",
 		breaks: "a restart loses the present hour's sums",
 		file:   "fsm/ledger_rollup_buffer.go",
-		old:    "\t\t\tc.deleteRows(t.batch, finished...)\n\t\t\tfinished = nil\n",
+		old:    "\t\t\tc.deleteRows(w.Batch, finished...)\n\t\t\tfinished = nil\n",
 		new:    "",
 		test:   "TestABacklogsSumsWaitOnlyWhileMoreOfTheirHourComes",
 	},

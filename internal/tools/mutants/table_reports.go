@@ -47,7 +47,7 @@ var reportBugs = []bug{
 		name:   "customers: how far a buffer is folded is not stored",
 		breaks: "a restart counts an hour's usage twice",
 		file:   "fsm/ledger_rollup_buffer.go",
-		old:    "\t\t\tc.writeHead(t.batch, b)\n",
+		old:    "\t\t\tc.writeHead(w.Batch, b)\n",
 		new:    "",
 		test:   "TestSumsAreTheSameWhereverTheyAreBuffered",
 	},
