@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAWriteHasOneActionWhetherItIsDoneOrRefused(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
-	auditor := p.Token(fsm.RoleAuditor, "acme")
+	auditor := p.Token(schema.RoleAuditor, "acme")
 	member := "/members/" + p.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).JSON["id"].(string)
 	for _, w := range []struct{ method, path, body string }{
 		{"PUT", "/entities", `{"entities":[{"id":"x","type":"team"}]}`},

@@ -10,7 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // contract lists the calls of the contract that this package serves.
@@ -436,12 +436,12 @@ func TestDocumentStatesTheBoundsThatAreEnforced(t *testing.T) {
 	t.Parallel()
 	schemas := admintest.FetchDocument(t)["components"].(map[string]any)["schemas"].(map[string]any)
 	list := schemas["Entities"].(map[string]any)["properties"].(map[string]any)["entities"].(map[string]any)
-	if list["minItems"] != 1.0 || list["maxItems"] != float64(fsm.MaxBulk) {
-		t.Errorf("entities: minItems %v, maxItems %v, want 1 and %d", list["minItems"], list["maxItems"], fsm.MaxBulk)
+	if list["minItems"] != 1.0 || list["maxItems"] != float64(schema.MaxBulk) {
+		t.Errorf("entities: minItems %v, maxItems %v, want 1 and %d", list["minItems"], list["maxItems"], schema.MaxBulk)
 	}
 	limit := schemas["Assignment"].(map[string]any)["properties"].(map[string]any)["limit"].(map[string]any)
-	if limit["minimum"] != 0.0 || limit["maximum"] != float64(fsm.MaxAmount) {
-		t.Errorf("limit: minimum %v, maximum %v, want 0 and %d", limit["minimum"], limit["maximum"], fsm.MaxAmount)
+	if limit["minimum"] != 0.0 || limit["maximum"] != float64(schema.MaxAmount) {
+		t.Errorf("limit: minimum %v, maximum %v, want 0 and %d", limit["minimum"], limit["maximum"], schema.MaxAmount)
 	}
 	if _, ok := schemas["Cadence"].(map[string]any)["oneOf"]; !ok {
 		t.Error("Cadence does not say that it may be a string")

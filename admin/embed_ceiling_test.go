@@ -15,7 +15,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -63,7 +65,7 @@ func newVendor(t *testing.T) *vendor {
 	for id, each := range map[string]string{"seats": `"type":"seat"`, "keys": `"type":"key"`, "users": `"subject":"end_user","under":"globex"`} {
 		w.put("/defaults/"+id, `{`+each+`,"budgets":[`+monthly(seatCeiling, "")+`]}`)
 	}
-	firstCall := fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "globex", Subject: "end_user:zebra"}}, Called: true}
+	firstCall := fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "globex", Subject: "end_user:zebra"}}, Called: true}
 	counted, err := w.Machine.WithHistory(t.Context(), firstCall)
 	if err != nil {
 		t.Fatal(err)
@@ -78,10 +80,10 @@ func newVendor(t *testing.T) *vendor {
 func (w *vendor) put(path, body string) { w.T.Helper(); w.Must("PUT", vendorPath+path, body) }
 
 // budget returns a spender's oldest budget of credits, as its next call would meet it.
-func (w *vendor) budget(entity, subject string) (a *fsm.Assignment) {
+func (w *vendor) budget(entity, subject string) (a *schema.Assignment) {
 	w.Machine.View(func(v *fsm.View) {
-		all := v.BudgetsOf("acme", fsm.Spender{Entity: entity, Subject: subject})
-		a = all[slices.IndexFunc(all, func(a *fsm.Assignment) bool { return a.Capability == "credits" })]
+		all := v.BudgetsOf("acme", schema.Spender{Entity: entity, Subject: subject})
+		a = all[slices.IndexFunc(all, func(a *schema.Assignment) bool { return a.Capability == "credits" })]
 	})
 	return a
 }
@@ -109,14 +111,14 @@ func (w *vendor) terms() (all []string) {
 			for e := v.Entity("acme", id); e != nil; e = v.Entity("acme", e.Parent) {
 				for _, a := range v.Assignments("acme", e.ID) {
 					if a.Capability == "credits" && slices.Contains(soldTo, e.ID) && !a.OfView && a.Default == "" {
-						credits := cmp.Or(v.Budget(a, 0).Credits, new(fsm.Credits))
-						renews := slices.ContainsFunc(credits.Grants, func(g fsm.CreditGrant) bool { return g.WillRenew() })
+						credits := cmp.Or(v.Budget(a, 0).Credits, new(credit.Credits))
+						renews := slices.ContainsFunc(credits.Grants, func(g credit.CreditGrant) bool { return g.WillRenew() })
 						all = append(all, fmt.Sprintln(id, a.ID, v.LimitOf(a), a.Leased(), credits.Net, renews))
 					}
 				}
 			}
 		}
-		for _, sp := range []fsm.Spender{{Entity: "ann"}, {Entity: w.key}, {Entity: "globex", Subject: "end_user:zebra"}} {
+		for _, sp := range []schema.Spender{{Entity: "ann"}, {Entity: w.key}, {Entity: "globex", Subject: "end_user:zebra"}} {
 			a := v.BudgetsOf("acme", sp)[0] // another id would have forgotten its usage
 			all = append(all, fmt.Sprintln(sp, a.ID, a.Leased() && v.LimitOf(a) <= seatCeiling && a.CarryMax == 0))
 		}
@@ -156,9 +158,9 @@ func (w *vendor) attempts(entity, subject string) (all []admintest.Operation) {
 }
 
 // operationsOn returns every operation of the API for one spender, and the attempts on it.
-func (w *vendor) operationsOn(t *testing.T, sp fsm.Spender) []admintest.Operation {
+func (w *vendor) operationsOn(t *testing.T, sp schema.Spender) []admintest.Operation {
 	budget, until := w.budget(sp.Entity, sp.Subject), time.Now().Add(time.Hour).Format(time.RFC3339)
-	asked := w.Call(w.Token(fsm.RoleAdmin, "acme"), "POST", vendorPath+"/requests", `{"assignment":"`+budget.ID+`","amount":900,"until":"`+until+`"}`)
+	asked := w.Call(w.Token(schema.RoleAdmin, "acme"), "POST", vendorPath+"/requests", `{"assignment":"`+budget.ID+`","amount":900,"until":"`+until+`"}`)
 	maps.Copy(w.Victims, map[string]string{
 		"entities": sp.Entity, "assignments": budget.ID, "keys": w.key, "requests": fmt.Sprint(asked.JSON["id"]),
 		"policies": cmp.Or(budget.Policy, "pro"), "defaults": cmp.Or(budget.Default, "keys"),
@@ -180,9 +182,9 @@ func (w *vendor) operationsOn(t *testing.T, sp fsm.Spender) []admintest.Operatio
 // Every operation of the OpenAPI document is sent for each thing that was sold, in a random order, by views at each depth.
 func TestNoViewGetsPastWhatTheVendorSet(t *testing.T) {
 	t.Parallel()
-	spenders := []fsm.Spender{{Entity: "globex", Subject: "end_user:zebra"}}
+	spenders := []schema.Spender{{Entity: "globex", Subject: "end_user:zebra"}}
 	for _, id := range []string{"ann", "globex", "lab", "sold", "empty", "planned", "bound"} {
-		spenders = append(spenders, fsm.Spender{Entity: id})
+		spenders = append(spenders, schema.Spender{Entity: id})
 	}
 	butLedger := slices.DeleteFunc(slices.Clone(people.Permissions), func(p people.Permission) bool { return p == "ledger:read" })
 	for i, sp := range spenders {
@@ -278,9 +280,9 @@ func TestAViewPreparesNoBudgetForCreditsToCome(t *testing.T) {
 func TestDefaultsAreCountedForEachEntity(t *testing.T) {
 	t.Parallel()
 	w := newVendor(t)
-	for i := range fsm.MaxDefaults {
-		budgets := []fsm.Assignment{{Capability: "credits", Limit: 1, Cadence: fsm.Cadence{Every: fsm.EveryDay}}}
-		w.Apply(fsm.PutDefault{Default: fsm.Default{Account: "acme", ID: fmt.Sprint("d", i), Under: "rival", Subject: fmt.Sprint("s", i), Budgets: budgets}})
+	for i := range schema.MaxDefaults {
+		budgets := []schema.Assignment{{Capability: "credits", Limit: 1, Cadence: schema.Cadence{Every: schema.EveryDay}}}
+		w.Apply(fsm.PutDefault{Default: schema.Default{Account: "acme", ID: fmt.Sprint("d", i), Under: "rival", Subject: fmt.Sprint("s", i), Budgets: budgets}})
 	}
 	body := `{"type":"user","budgets":[` + monthly(5, "") + `]}`
 	w.want(409, w.view("rival", "assignment:write"), "PUT", "/defaults/more", body)
@@ -349,7 +351,7 @@ func TestALaterDefaultOfTheVendorEndsAViewsAllocation(t *testing.T) {
 	w.put("/defaults/later", `{"type":"user","under":"globex","budgets":[`+monthly(30, "")+`]}`)
 	a, pool := w.budget("bot", ""), w.budget("sales", "")
 	w.Machine.View(func(v *fsm.View) {
-		if a.Limit != 30 || a.Mode != fsm.Cap || v.Rest(a) != nil || v.Rest(pool).Limit != 900 {
+		if a.Limit != 30 || a.Mode != schema.Cap || v.Rest(a) != nil || v.Rest(pool).Limit != 900 {
 			t.Errorf("the budget is %+v, and its pool has the rest %+v", a, v.Rest(pool))
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/signin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/verify"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -92,7 +93,7 @@ func SpendMetrics(m *fsm.Machine, log *slog.Logger) prometheus.Collector {
 }
 
 // Verification converts the result of a ledger's verification for the wire.
-func Verification(v *fsm.LedgerVerification) client.LedgerVerification { return ledger.Verification(v) }
+func Verification(v *verify.Report) client.LedgerVerification { return ledger.Verification(v) }
 
 // ErrStopping is what Config.Ready returns while a node lets its calls end.
 var ErrStopping = ops.ErrStopping

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const maxBodyBytes = 4 << 20
@@ -218,7 +218,7 @@ func TestAnEmptyParameterCountsAsLeftOut(t *testing.T) {
 func TestWhoHasNoTokenIsToldNothing(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
-	service := p.Token(fsm.RoleService, "")
+	service := p.Token(schema.RoleService, "")
 	for _, c := range []struct {
 		method, path string
 		open         bool // needs no token

@@ -14,7 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A field that lacks its tag escapes a rule without any sign. These tests find such fields.
@@ -72,7 +72,7 @@ func TestAFieldThatAReleaseLacksSurvivesItsPuts(t *testing.T) {
 	types, compared := requestTypes(), 0
 	for _, release := range regexp.MustCompile(`(?m)^\| ([\d.]+) \| (\w+) \| (\d+) \|`).FindAllStringSubmatch(string(upgrading), -1) {
 		version, _ := strconv.Atoi(release[3])
-		if version < int(fsm.OldestServingVersion) { // only the last release has a record
+		if version < int(schema.OldestServingVersion) { // only the last release has a record
 			continue
 		}
 		released := releasedRequests(t, release[2])

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Every operation of the OpenAPI document is called for what belongs to a project, by those who have nothing
@@ -32,7 +33,7 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	everything, _ := json.Marshal(people.Permissions)
 	callers := map[string]string{
 		"another account's owner":       w.TokenOf("globex", w.NewMember("globex", people.Grant{Role: people.Owner, Entity: "globex"})),
-		"another account's token":       w.Token(fsm.RoleAdmin, "globex"),
+		"another account's token":       w.Token(schema.RoleAdmin, "globex"),
 		"another project's admin":       w.TokenOf("acme", admin),
 		"another org's admin":           w.Holding(people.OrgAdmin, "sales"),
 		"an ordinary member":            w.Holding(people.Ordinary, "search"),
@@ -84,7 +85,7 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 // and what the cluster was asked to do besides.
 func changes(w *admintest.Walk) []string {
 	w.T.Helper()
-	items, _, err := w.Machine.ListAudit(fsm.AuditFilter{Outcome: fsm.OutcomeOK}, 0, 1)
+	items, _, err := w.Machine.ListAudit(fsm.AuditFilter{Outcome: schema.OutcomeOK}, 0, 1)
 	if err != nil || len(items) != 1 {
 		w.T.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Following next to the end gives every item once, whatever the page size.
@@ -19,7 +20,7 @@ func TestPagingNeitherSkipsNorRepeats(t *testing.T) {
 	var entities, assignments []string
 	for i := range 23 {
 		p.Apply(fsm.PutAccount{ID: fmt.Sprintf("acc%02d", i)})
-		p.Token(fsm.RoleService, "acme")
+		p.Token(schema.RoleService, "acme")
 		entities = append(entities, fmt.Sprintf(`{"id":"u%02d","type":"user","parent":"team-a"}`, i))
 		assignments = append(assignments, fmt.Sprintf(`{"entity":"u%02d","capability":"tokens","limit":%d,"cadence":"day"}`, i, i%3))
 	}

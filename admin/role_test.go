@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // roleCase is one route with the status each kind of token is answered. The
@@ -338,16 +339,16 @@ var roleMatrix = []roleCase{
 
 // target replaces the {x} of a path by something made for this call.
 func target(p *admintest.Plane, path string) string {
-	token := func(role fsm.Role, account string) string {
+	token := func(role schema.Role, account string) string {
 		_, digest := api.NewToken()
 		id := "tok_" + ulid.Make().String()
-		p.Apply(fsm.PutToken{Token: fsm.Token{ID: id, Name: "target", Role: role, Account: account, Digest: digest}})
+		p.Apply(fsm.PutToken{Token: schema.Token{ID: id, Name: "target", Role: role, Account: account, Digest: digest}})
 		return id
 	}
 	switch {
 	case strings.Contains(path, "{default}"):
 		p.Must("PUT", "/v1/accounts/acme/defaults/users", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`)
-		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "end_user:a"}}, Called: true})
+		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "acme", Subject: "end_user:a"}}, Called: true})
 		return strings.ReplaceAll(path, "{default}", "users")
 	case strings.Contains(path, "{grant}/end"):
 		id := p.CreditBudget("carol")
@@ -373,7 +374,7 @@ func target(p *admintest.Plane, path string) string {
 	case strings.Contains(path, "{request}"):
 		r := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"carol","capability":"requests","limit":5,"cadence":"day"}]}`)
 		budget := r.JSON["assignments"].([]any)[0].(map[string]any)["id"].(string)
-		asked := p.Call(p.Token(fsm.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/requests", `{"amount":1,"assignment":"`+budget+`"}`)
+		asked := p.Call(p.Token(schema.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/requests", `{"amount":1,"assignment":"`+budget+`"}`)
 		return strings.ReplaceAll(path, "{request}", asked.JSON["id"].(string))
 	case strings.Contains(path, "{policy}"):
 		id := "p" + ulid.Make().String()
@@ -407,11 +408,11 @@ func target(p *admintest.Plane, path string) string {
 	case strings.HasSuffix(path, "/scim"):
 		p.Must("PUT", path, `{}`)
 	case strings.Contains(path, "{root-token}"):
-		return strings.ReplaceAll(path, "{root-token}", token(fsm.RoleRoot, ""))
+		return strings.ReplaceAll(path, "{root-token}", token(schema.RoleRoot, ""))
 	case strings.Contains(path, "{admin-token}"):
-		return strings.ReplaceAll(path, "{admin-token}", token(fsm.RoleAdmin, ""))
+		return strings.ReplaceAll(path, "{admin-token}", token(schema.RoleAdmin, ""))
 	case strings.Contains(path, "{acme-token}"):
-		return strings.ReplaceAll(path, "{acme-token}", token(fsm.RoleService, "acme"))
+		return strings.ReplaceAll(path, "{acme-token}", token(schema.RoleService, "acme"))
 	}
 	return path
 }
@@ -426,8 +427,8 @@ func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
 	p.Used("evt-2", "2026-01-15T00:00:00Z", "gpt", 1)
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bob","capability":"usd","limit":5,"cadence":"year"}]}`)
 	secrets := []string{
-		p.Token(fsm.RoleService, ""), p.Token(fsm.RoleAuditor, ""), p.Token(fsm.RoleAdmin, ""), p.Root,
-		p.Token(fsm.RoleService, "acme"), p.Token(fsm.RoleAuditor, "acme"), p.Token(fsm.RoleAdmin, "acme"), p.Token(fsm.RoleAdmin, "globex"),
+		p.Token(schema.RoleService, ""), p.Token(schema.RoleAuditor, ""), p.Token(schema.RoleAdmin, ""), p.Root,
+		p.Token(schema.RoleService, "acme"), p.Token(schema.RoleAuditor, "acme"), p.Token(schema.RoleAdmin, "acme"), p.Token(schema.RoleAdmin, "globex"),
 	}
 	names := []string{"service", "auditor", "admin", "root", "acme's service", "acme's auditor", "acme's admin", "globex's admin"}
 	codes := map[int]string{401: "unauthorized", 403: "forbidden", 404: "not_found"}

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The audit trail takes so many refused writes at once, and then one after each pause.
@@ -50,8 +51,8 @@ func TestExpiredTokenIsRefused(t *testing.T) {
 	for lasts := 200 * time.Millisecond; ; lasts *= 2 {
 		secret, digest := api.NewToken()
 		soon := time.Now().Add(lasts).Truncate(time.Millisecond)
-		token := fsm.Token{ID: fmt.Sprint("tok_", lasts.Milliseconds()), Name: "brief", Role: fsm.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}
-		_, err := p.Cluster.Propose(t.Context(), fsm.Actor{Type: "node", ID: "n1"}, fsm.PutToken{Token: token})
+		token := schema.Token{ID: fmt.Sprint("tok_", lasts.Milliseconds()), Name: "brief", Role: schema.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}
+		_, err := p.Cluster.Propose(t.Context(), schema.Actor{Type: "node", ID: "n1"}, fsm.PutToken{Token: token})
 		r := p.Call(secret, "GET", "/v1/accounts", "")
 		if !time.Now().Before(soon) {
 			continue
@@ -92,7 +93,7 @@ func TestTokenRevokedDuringTheBarrierIsRefused(t *testing.T) {
 	p := admintest.NewPlane(t)
 	for _, method := range []string{"GET", "PUT"} {
 		secret, digest := api.NewToken()
-		p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_" + method, Name: "cut off", Role: fsm.RoleAdmin, Digest: digest}})
+		p.Apply(fsm.PutToken{Token: schema.Token{ID: "tok_" + method, Name: "cut off", Role: schema.RoleAdmin, Digest: digest}})
 		arrived, revoked := make(chan struct{}), make(chan struct{})
 		p.Cluster.SetBarrier(func() { close(arrived); <-revoked })
 		status := make(chan int)
@@ -128,7 +129,7 @@ func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
 	t.Parallel()
 	p, began := admintest.NewPlane(t), time.Now()
 	p.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
-	auditor, other := p.Token(fsm.RoleAuditor, "acme"), p.Token(fsm.RoleAdmin, "globex")
+	auditor, other := p.Token(schema.RoleAuditor, "acme"), p.Token(schema.RoleAdmin, "globex")
 	p.CallWith(auditor, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"x","type":"team"}]}`, map[string]string{"User-Agent": "terraform/" + strings.Repeat("1", 300)})
 	p.Call(other, "POST", "/v1/accounts/acme/freeze", "")
 	p.Call(other, "DELETE", "/v1/accounts/globex/keys/key_none", "") // a slip
@@ -145,7 +146,7 @@ func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
 	if got := r.Items("reason")[1]; got != "forbidden: An access token with the role auditor cannot change anything. Use a token with the role admin." {
 		t.Errorf("reason %q", got)
 	}
-	if agent := r.Items("agent")[1]; len(agent) != fsm.MaxAgentBytes || !strings.HasPrefix(agent, "terraform/") {
+	if agent := r.Items("agent")[1]; len(agent) != schema.MaxAgentBytes || !strings.HasPrefix(agent, "terraform/") {
 		t.Errorf("agent %q", agent)
 	}
 	for range 2 * maxRefusedAtOnce { // the trail cannot be filled

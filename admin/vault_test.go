@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -19,12 +20,12 @@ type behind struct {
 	keyset fsm.Body
 }
 
-func (b behind) Propose(context.Context, fsm.Actor, fsm.Body) (uint64, error) {
-	return 0, &fsm.Error{Code: fsm.CodeConflict}
+func (b behind) Propose(context.Context, schema.Actor, fsm.Body) (uint64, error) {
+	return 0, &schema.Error{Code: schema.CodeConflict}
 }
 
 func (b behind) Barrier(context.Context) (uint64, error) {
-	return b.Apply(fsm.Actor{Type: "node", ID: "n2"}, b.keyset)
+	return b.Apply(schema.Actor{Type: "node", ID: "n2"}, b.keyset)
 }
 
 func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
@@ -49,7 +50,7 @@ func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
 	a := api.New(api.Config{
 		Cluster: behind{p.Cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, Machine: p.Machine, Vault: api.NewVault(p.Machine, master),
 	})
-	secret, err := a.Seal(api.AsActor(t.Context(), fsm.Actor{}), "sk-1", "acme", "field")
+	secret, err := a.Seal(api.AsActor(t.Context(), schema.Actor{}), "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +72,7 @@ func TestARestoredClusterReadsItsSecrets(t *testing.T) {
 	}
 	p := admintest.NewPlane(t)
 	a := api.New(api.Config{Cluster: p.Cluster, Machine: p.Machine, Vault: api.NewVault(p.Machine, master)})
-	ctx := api.AsActor(t.Context(), fsm.Actor{})
+	ctx := api.AsActor(t.Context(), schema.Actor{})
 	secret, err := a.Seal(ctx, "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -55,7 +56,7 @@ func (s *sealer) sealRows() error {
 			return err
 		}
 		err := s.proposeDuty(s.ctx, *a.built)
-		if a.built, files = nil, files+1; errors.Is(err, fsm.ErrConflict) { // a late event has changed a sum
+		if a.built, files = nil, files+1; errors.Is(err, schema.ErrConflict) { // a late event has changed a sum
 			a.series = a.series[1:]
 		} else if err != nil {
 			return err
@@ -106,7 +107,7 @@ func (s *sealer) breakDown(x fsm.LedgerExtent) error {
 		}
 		return *due, nil
 	})
-	if errors.Is(err, fsm.ErrConflict) { // an earlier leader's piece has come first
+	if errors.Is(err, schema.ErrConflict) { // an earlier leader's piece has come first
 		return nil
 	}
 	return err

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -21,7 +21,7 @@ const (
 )
 
 // check does the comparison and the reading that are due.
-func (a *archiver) check(listed []fsm.Segment) {
+func (a *archiver) check(listed []schema.Segment) {
 	if len(listed) == 0 && len(a.n.deletions(isPurged)) == 0 {
 		return
 	}
@@ -39,7 +39,7 @@ func (a *archiver) check(listed []fsm.Segment) {
 }
 
 // compare looks for each marked segment, and its index, in a listing of the whole archive.
-func (a *archiver) compare(listed []fsm.Segment) error {
+func (a *archiver) compare(listed []schema.Segment) error {
 	wanted, mark := map[string]int64{}, a.n.archiveMark()
 	for i := range listed {
 		if f := &listed[i].File; listed[i].Archive == mark {
@@ -89,7 +89,7 @@ func (a *archiver) eachFile(found func(name string, bytes int64)) error {
 
 // scrub adds the next segments to the backlog, which has them read, and repaired if need be. The clock chooses which,
 // so that a new leader goes on with the next.
-func (a *archiver) scrub(listed []fsm.Segment) {
+func (a *archiver) scrub(listed []schema.Segment) {
 	every := min(archiveScrubEvery, a.n.cfg.Sealing.After)
 	if len(listed) == 0 || time.Since(a.scrubbed) < every {
 		return

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -42,7 +43,7 @@ const (
 // archiveOwner is what a marker says.
 type archiveOwner struct {
 	cluster string
-	lineage fsm.Lineage
+	lineage schema.Lineage
 }
 
 // ledgerFileForm matches a segment, an index or a file of rows, also one that is set aside or partly written.
@@ -80,7 +81,7 @@ func (n *Node) clusterID() string {
 	return settings.ClusterID
 }
 
-// archiveMark returns what fsm.Segment.Archive is for a segment in this node's archive, or "" without an archive.
+// archiveMark returns what schema.Segment.Archive is for a segment in this node's archive, or "" without an archive.
 func (n *Node) archiveMark() string {
 	if n.cfg.Sealing.Archive == nil {
 		return ""
@@ -88,7 +89,9 @@ func (n *Node) archiveMark() string {
 	return fsm.ArchiveMark(n.cfg.Sealing.Archive.Location(""), n.clusterID())
 }
 
-func (n *Node) archived(x *fsm.Segment) bool { return x.Archive != "" && x.Archive == n.archiveMark() }
+func (n *Node) archived(x *schema.Segment) bool {
+	return x.Archive != "" && x.Archive == n.archiveMark()
+}
 
 func (a *archiver) probe() error {
 	if time.Since(a.probed) < a.n.cfg.Sealing.probeEvery() {
@@ -157,7 +160,7 @@ func readArchiveMarker(ctx context.Context, a Archive) (owner archiveOwner, mark
 	}
 	head, cluster, _ := strings.Cut(text, markerCluster)
 	_, lineage, _ := strings.Cut(head, markerLineage)
-	return archiveOwner{strings.TrimSpace(cluster), fsm.Lineage(lineage)}, err == nil, err
+	return archiveOwner{strings.TrimSpace(cluster), schema.Lineage(lineage)}, err == nil, err
 }
 
 func writeText(ctx context.Context, a Archive, name, text string) error {
@@ -209,7 +212,7 @@ func (a *archiver) mayAdopt() error {
 	case foreign > 0:
 		return fmt.Errorf("%s has %d segments that are not in this cluster's ledger, such as %s. Move away the files that `bursar ledger segments` does not list, or give --archive a location of its own",
 			a.archive.Location(""), foreign, example)
-	case known == 0 && slices.ContainsFunc(segments, func(s fsm.Segment) bool { return a.n.archived(&s) }):
+	case known == 0 && slices.ContainsFunc(segments, func(s schema.Segment) bool { return a.n.archived(&s) }):
 		return fmt.Errorf("%s has none of the files that were archived there. Mount the archive, or give --archive a new location if the archive is lost", a.archive.Location(""))
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -17,7 +18,7 @@ type boots struct {
 	since time.Time // the election, or a little later
 
 	mu sync.Mutex
-	m  map[fsm.NodeNum]*boot
+	m  map[lease.NodeNum]*boot
 }
 
 type boot struct {
@@ -28,10 +29,10 @@ type boot struct {
 }
 
 func newBoots(since time.Time) *boots {
-	return &boots{since: since, m: make(map[fsm.NodeNum]*boot)}
+	return &boots{since: since, m: make(map[lease.NodeNum]*boot)}
 }
 
-func (s *boots) get(num fsm.NodeNum) *boot {
+func (s *boots) get(num lease.NodeNum) *boot {
 	x := s.m[num]
 	if x == nil {
 		x = &boot{}
@@ -42,7 +43,7 @@ func (s *boots) get(num fsm.NodeNum) *boot {
 
 // accepts reports whether a caller is the process that this leader has accepted for a node. A new leader takes over the
 // one at the recorded address. Any other has to join.
-func (l *leadership) accepts(num fsm.NodeNum, from peer.Caller) bool {
+func (l *leadership) accepts(num lease.NodeNum, from peer.Caller) bool {
 	m := l.n.nodes.Load().node(num)
 	s := l.boots
 	s.mu.Lock()
@@ -55,7 +56,7 @@ func (l *leadership) accepts(num fsm.NodeNum, from peer.Caller) bool {
 }
 
 // touch notes that a node was heard.
-func (s *boots) touch(num fsm.NodeNum, applied uint64, now time.Time) {
+func (s *boots) touch(num lease.NodeNum, applied uint64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.get(num)
@@ -63,14 +64,14 @@ func (s *boots) touch(num fsm.NodeNum, applied uint64, now time.Time) {
 }
 
 // expect notes that a new node is about to get a number. Its silence counts from now.
-func (s *boots) expect(num fsm.NodeNum, now time.Time) {
+func (s *boots) expect(num lease.NodeNum, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.get(num).joined = now
 }
 
 // begin makes run the process of a node.
-func (s *boots) begin(num fsm.NodeNum, run string) {
+func (s *boots) begin(num lease.NodeNum, run string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if x := s.get(num); x.run != run {
@@ -79,7 +80,7 @@ func (s *boots) begin(num fsm.NodeNum, run string) {
 }
 
 // silence returns how long this leader has not heard the node.
-func (s *boots) silence(num fsm.NodeNum, now time.Time) time.Duration {
+func (s *boots) silence(num lease.NodeNum, now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.m[num]
@@ -93,7 +94,7 @@ func (s *boots) silence(num fsm.NodeNum, now time.Time) time.Duration {
 }
 
 // applied returns the index that the node is known to have applied.
-func (s *boots) applied(num fsm.NodeNum) uint64 {
+func (s *boots) applied(num lease.NodeNum) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if x := s.m[num]; x != nil {
@@ -103,7 +104,7 @@ func (s *boots) applied(num fsm.NodeNum) uint64 {
 }
 
 // reached notes the applied index that the node has answered with.
-func (s *boots) reached(num fsm.NodeNum, applied uint64) {
+func (s *boots) reached(num lease.NodeNum, applied uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.get(num)
@@ -111,14 +112,14 @@ func (s *boots) reached(num fsm.NodeNum, applied uint64) {
 }
 
 // end notes that the node will decide nothing any more, so no write waits for it.
-func (s *boots) end(num fsm.NodeNum) { s.reached(num, math.MaxUint64) }
+func (s *boots) end(num lease.NodeNum) { s.reached(num, math.MaxUint64) }
 
 // nodeContact is the leader's latest contact with one node, as the leader reports it to the other nodes.
 type nodeContact struct {
-	Node      fsm.NodeNum `msgpack:"n"`
-	Applied   uint64      `msgpack:"a"`
-	SilenceMS int64       `msgpack:"s"` // -1: it was never heard
-	at        time.Time   // when the receiver got it
+	Node      lease.NodeNum `msgpack:"n"`
+	Applied   uint64        `msgpack:"a"`
+	SilenceMS int64         `msgpack:"s"` // -1: it was never heard
+	at        time.Time     // when the receiver got it
 }
 
 func (s *boots) all(now time.Time) []nodeContact {
@@ -166,7 +167,7 @@ func (l *leadership) watchBoots() {
 }
 
 // deathOf returns the command that declares a node dead. After an outage of the whole cluster, that is long after its last call.
-func (l *leadership) deathOf(num fsm.NodeNum) fsm.DeadNode {
+func (l *leadership) deathOf(num lease.NodeNum) fsm.DeadNode {
 	death := fsm.DeadNode{Node: num}
 	now := time.Now()
 	if heard := now.Add(-l.boots.silence(num, now)); heard.After(l.boots.since) {

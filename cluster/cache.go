@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -49,7 +49,7 @@ func (n *Node) reserveCache(ctx context.Context, f *segment.File) (done func(fet
 
 // trimCache counts this node's files, and evicts while they take too much disk. listed has the newest first. It reports
 // whether it has run out of time.
-func (r *repairer) trimCache(listed []fsm.Segment) (left bool) {
+func (r *repairer) trimCache(listed []schema.Segment) (left bool) {
 	// A long reader takes one row group after the other, so a round spares the latest fetches.
 	spare, began := r.cfg.Sealing.poll(), time.Now()
 	order, keptBytes := r.evictionOrder(listed)
@@ -97,7 +97,7 @@ func (n *Node) shrinkCache(ctx context.Context, end time.Time, spare time.Durati
 
 // evictionOrder returns the files that this node may try to evict, and the size of its others. Marked files come
 // first. The archive may have the unmarked ones too, as after a restore.
-func (r *repairer) evictionOrder(listed []fsm.Segment) (order []*segment.File, keptBytes int64) {
+func (r *repairer) evictionOrder(listed []schema.Segment) (order []*segment.File, keptBytes int64) {
 	files, mark := r.machine.SegmentFiles(), r.archiveMark()
 	var marked, unmarked []*segment.File
 	lastUse := map[*segment.File]uint64{}
@@ -143,7 +143,7 @@ func (n *Node) evict(ctx context.Context, f *segment.File) (evicted bool, err er
 
 // trimIndexes keeps the newest indexes in up to half of the cache, and returns them, the oldest first. Reports read indexes
 // far more often than lines. An index is no copy that counts: its segment contains it.
-func (r *repairer) trimIndexes(listed []fsm.Segment) (kept []*segment.File) {
+func (r *repairer) trimIndexes(listed []schema.Segment) (kept []*segment.File) {
 	files, bytes := r.machine.SegmentFiles(), int64(0)
 	for i := range listed {
 		switch index := listed[i].File.Index(); {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -56,7 +56,8 @@ func TestNoSegmentIsWrittenOffWhileTheArchiveIsNotMounted(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		m, marker := r.leader().machine, shared.file(archiveMarker)
 		shared.files.Clear()
-		if err := m.ConfirmLost(r.within(time.Minute), f); !errors.Is(err, fsm.ErrConflict) || !strings.Contains(err.Error(), segment.ErrArchiveAbsent.Error()) {
+		if err := m.ConfirmLost(r.within(time.Minute), f); !errors.Is(err, schema.ErrConflict) ||
+			!strings.Contains(err.Error(), segment.ErrArchiveAbsent.Error()) {
 			t.Errorf("with an empty mount point: %v", err)
 		}
 		shared.files.Store(archiveMarker, marker)

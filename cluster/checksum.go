@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // checksumTimeout bounds one comparison.
@@ -95,7 +95,8 @@ func (n *Node) checksumAt(ctx context.Context, index uint64) (*checksum, error) 
 // and fails.
 func (n *Node) judged(c *checksum) error {
 	if sum, ok := n.machine.ChecksumAt(c.Index); ok && sum != c.Sum {
-		n.fail(fsm.Damaged(fmt.Errorf("this replica differs from the others at index %d (%016x, they have %016x): its state is damaged", c.Index, sum, c.Sum)))
+		n.fail(store.Damaged(fmt.Errorf("this replica differs from the others at index %d (%016x, they have %016x): its state is damaged", c.Index,
+			sum, c.Sum)))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const twoDays = 48 * time.Hour
@@ -83,7 +84,7 @@ func TestALeaderWhoseClockJumpsStampsNothingAndHandsOver(t *testing.T) {
 		if err := wrong.node.CheckClock(time.Now()); !errors.Is(err, ErrClockWrong) || !strings.Contains(err.Error(), "48h0m0s ahead of") {
 			t.Errorf("its clock: %v", err)
 		}
-		if err := r.leader().node.TransferLeadership(r.within(5*time.Second), wrong.name); !errors.Is(err, fsm.ErrConflict) {
+		if err := r.leader().node.TransferLeadership(r.within(5*time.Second), wrong.name); !errors.Is(err, schema.ErrConflict) {
 			t.Errorf("a transfer to it: %v, want a conflict", err)
 		}
 		ahead[wrong.name].Store(0)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestThreeNodesFormOneClusterAndEveryNodeAcceptsWrites(t *testing.T) {
@@ -24,7 +26,7 @@ func TestThreeNodesFormOneClusterAndEveryNodeAcceptsWrites(t *testing.T) {
 			}
 		}
 		id := r.peers["n1"].node.Status().ClusterID
-		nums := map[fsm.NodeNum]bool{}
+		nums := map[lease.NodeNum]bool{}
 		for _, p := range r.peers {
 			s := p.node.Status()
 			nums[s.Num] = true
@@ -46,8 +48,8 @@ func TestRejectionCrossesTheNetwork(t *testing.T) {
 		r.startAll()
 		for _, name := range r.names() {
 			_, err := r.peers[name].node.Propose(r.within(5*time.Second), tester, fsm.FreezeAccount{ID: "nobody"})
-			var rejection *fsm.Error
-			if !errors.As(err, &rejection) || !errors.Is(err, fsm.ErrNotFound) {
+			var rejection *schema.Error
+			if !errors.As(err, &rejection) || !errors.Is(err, schema.ErrNotFound) {
 				t.Errorf("through %s: %v, want a not_found rejection", name, err)
 			}
 		}

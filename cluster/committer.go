@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -16,7 +16,7 @@ const commitEvery = 5 * time.Second
 // watchFailure ends the node when the state's store fails. A goroutine that uses the store would
 // learn of it, too, but may hang in it first, while it holds the state's lock.
 func (n *Node) watchFailure() {
-	if err := n.machine.AwaitFailure(n.ctx); n.ctx.Err() == nil && !errors.Is(err, fsm.ErrClosed) {
+	if err := n.machine.AwaitFailure(n.ctx); n.ctx.Err() == nil && !errors.Is(err, store.ErrClosed) {
 		n.fail(err)
 	}
 }
@@ -27,7 +27,7 @@ func (n *Node) watchStore() {
 		select {
 		case <-pause.Tick(commitEvery):
 			if err := n.machine.Commit(); err != nil {
-				if !errors.Is(err, fsm.ErrClosed) {
+				if !errors.Is(err, store.ErrClosed) {
 					n.fail(err)
 				}
 				return

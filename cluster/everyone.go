@@ -9,7 +9,8 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -72,7 +73,7 @@ func (l *leadership) awaitEveryone(ctx context.Context, index uint64) error {
 }
 
 // awaitMember waits for one node. applied is false if it was left behind because of its silence.
-func (l *leadership) awaitMember(ctx context.Context, m *fsm.Node, index uint64) (applied bool, err error) {
+func (l *leadership) awaitMember(ctx context.Context, m *schema.Node, index uint64) (applied bool, err error) {
 	bound := l.staleAfter()
 	for {
 		if l.boots.applied(m.Num) >= index {
@@ -97,7 +98,7 @@ func (l *leadership) awaitMember(ctx context.Context, m *fsm.Node, index uint64)
 }
 
 // askMember asks a node once, for no longer than the node can matter.
-func (l *leadership) askMember(ctx context.Context, m *fsm.Node, index uint64, bound time.Duration) bool {
+func (l *leadership) askMember(ctx context.Context, m *schema.Node, index uint64, bound time.Duration) bool {
 	if m.RemovedAt != 0 && l.n.nodes.Load().named(m.Name) != nil {
 		return false // the node that has taken its name would answer
 	}
@@ -136,14 +137,14 @@ func (n *Node) awaitIndex(ctx context.Context, index uint64) (*indexAnswer, erro
 
 // idle reports whether a node has no boot. Before it decides anything, it applies a BootNode that
 // comes after everything committed by now.
-func (l *leadership) idle(num fsm.NodeNum) bool {
+func (l *leadership) idle(num lease.NodeNum) bool {
 	m := l.n.nodes.Load().node(num)
 	return m != nil && (m.Drained || m.Boot == 0)
 }
 
 // forgotten reports whether a node was removed so long ago that its staleness bound has passed. It
 // decides nothing any more, whether it knows of its removal or not.
-func (l *leadership) forgotten(m *fsm.Node) bool {
+func (l *leadership) forgotten(m *schema.Node) bool {
 	if m.RemovedAt == 0 {
 		return false
 	}
@@ -154,7 +155,7 @@ func (l *leadership) forgotten(m *fsm.Node) bool {
 // staleAfter returns the silence after which a node is known not to decide.
 func (l *leadership) staleAfter() time.Duration {
 	t := l.n.nodes.Load()
-	bound := fsm.DefaultMaxStaleness
+	bound := schema.DefaultMaxStaleness
 	if t.configured {
 		bound = time.Duration(t.settings.MaxStalenessMS) * time.Millisecond
 	}

@@ -13,10 +13,11 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // bound is the staleness bound with the leader lease, as the rig configures them.
-const bound = fsm.DefaultMaxStaleness + defaultHeartbeatTimeout
+const bound = schema.DefaultMaxStaleness + defaultHeartbeatTimeout
 
 func TestWriteWaitsForPartitionedNodeUntilItIsStale(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
@@ -27,13 +28,13 @@ func TestWriteWaitsForPartitionedNodeUntilItIsStale(t *testing.T) {
 		r.leader().mustPut("acme", "x")
 		took := time.Since(began)
 		// A node that heard a leader at the moment of the cut decides for the staleness bound from then on.
-		if took < fsm.DefaultMaxStaleness {
-			t.Errorf("the write was answered after %v while the partitioned node was fresh for %v", took, fsm.DefaultMaxStaleness)
+		if took < schema.DefaultMaxStaleness {
+			t.Errorf("the write was answered after %v while the partitioned node was fresh for %v", took, schema.DefaultMaxStaleness)
 		}
 		if took > bound+time.Second {
 			t.Errorf("the write was answered after %v, want at most %v and a little", took, bound)
 		}
-		if fresh := time.Since(cut.node.HeardLeader()); fresh < fsm.DefaultMaxStaleness {
+		if fresh := time.Since(cut.node.HeardLeader()); fresh < schema.DefaultMaxStaleness {
 			t.Errorf("the write was answered while the partitioned node, by its own clock, heard its leader %v ago", fresh)
 		}
 		// From then on it is not waited for.
@@ -90,10 +91,10 @@ func TestNewLeaderCountsSilenceFromItsElection(t *testing.T) {
 		r.isolate(cut)
 		old.crash()
 		asked.mustPut("acme", "x")
-		if took := time.Since(began); took < fsm.DefaultMaxStaleness {
+		if took := time.Since(began); took < schema.DefaultMaxStaleness {
 			t.Errorf("the new leader answered after %v, while the node cut off could be fresh", took)
 		}
-		if fresh := time.Since(cut.node.HeardLeader()); fresh < fsm.DefaultMaxStaleness {
+		if fresh := time.Since(cut.node.HeardLeader()); fresh < schema.DefaultMaxStaleness {
 			t.Errorf("answered while the node cut off had heard a leader %v ago", fresh)
 		}
 	})
@@ -136,7 +137,7 @@ func TestNodeIsLeftBehindOnlyByALeaderThatStillLeads(t *testing.T) {
 		for _, lost := range []error{nil, raft.ErrLeadershipLost} {
 			n := &Node{cfg: Config{Name: "n1"}.withDefaults(), dir: newDirectory()}
 			n.cfg.Logger, n.log = testLogger(), testLogger()
-			n.nodes.Store(&nodeTable{nodes: []fsm.Node{{Num: 1, Name: "n1", Boot: 1}, {Num: 2, Name: "n2", Boot: 1}}})
+			n.nodes.Store(&nodeTable{nodes: []schema.Node{{Num: 1, Name: "n1", Boot: 1}, {Num: 2, Name: "n2", Boot: 1}}})
 			n.rpc = peer.NewClient(laneOf, func(context.Context, peer.Purpose, peer.Target) (net.Conn, peer.Welcome, error) {
 				return nil, peer.Welcome{}, errors.New("gone")
 			})

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
@@ -106,7 +106,7 @@ func (w *historyWorld) awaitLeader() (p *machine) {
 	return p
 }
 
-func (w *historyWorld) listed() []fsm.Segment { return w.awaitLeader().segments() }
+func (w *historyWorld) listed() []schema.Segment { return w.awaitLeader().segments() }
 
 func (w *historyWorld) anyFile() *segment.File {
 	all := w.listed()
@@ -123,7 +123,7 @@ func (w *historyWorld) soundCopies(f *segment.File) (onNodes int, inArchive bool
 	return onNodes, w.archive != nil && sha256.Sum256(w.archive.file(f.Name())) == f.Hash
 }
 
-func (w *historyWorld) withoutCopy(listed []fsm.Segment) (names []string) {
+func (w *historyWorld) withoutCopy(listed []schema.Segment) (names []string) {
 	for i := range listed {
 		if onNodes, inArchive := w.soundCopies(&listed[i].File); onNodes == 0 && !inArchive {
 			names = append(names, listed[i].File.Name())
@@ -237,7 +237,7 @@ func (w *historyWorld) replaceDisk() {
 	case err == nil:
 		w.discard(p)
 		w.addNode().start()
-	case !errors.Is(err, fsm.ErrConflict):
+	case !errors.Is(err, schema.ErrConflict):
 		w.t.Fatal(err)
 	case stopped:
 		p.start()
@@ -369,7 +369,7 @@ func (w *historyWorld) judge() {
 	// No reader helps: the nodes must find every fault, and repair it, by themselves.
 	w.eventually(3*time.Minute, "every segment that has a sound copy is on a majority, or in the archive", func() bool {
 		time.Sleep(time.Second)
-		return !slices.ContainsFunc(listed, func(s fsm.Segment) bool {
+		return !slices.ContainsFunc(listed, func(s schema.Segment) bool {
 			onNodes, inArchive := w.soundCopies(&s.File)
 			return onNodes < 2 && !inArchive && !w.excused[s.File.Name()]
 		})

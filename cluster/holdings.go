@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -214,7 +214,7 @@ func (n *Node) rehash() {
 }
 
 // archiveCopy returns what this node knows of a segment's copy in the archive.
-func (n *Node) archiveCopy(s *fsm.Segment, mark string) copies.Archived {
+func (n *Node) archiveCopy(s *schema.Segment, mark string) copies.Archived {
 	switch {
 	case mark == "", s.Archive == "", n.segments.holdings.isRefuted(&s.File):
 		return copies.NotArchived

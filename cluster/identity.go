@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -39,9 +39,9 @@ type identityFields struct {
 	YieldedTo string `json:"yielded_to,omitempty"`
 
 	// The rest tells nodes with one name apart; see membership_reused_name.go.
-	Number fsm.NodeNum            `json:"number,omitempty"`
-	Joined logPosition            `json:"joined,omitzero"`  // if a removed node had this one's name
-	Reused map[string]fsm.NodeNum `json:"reused,omitempty"` // the latest number of each reused name; replaced, never changed
+	Number lease.NodeNum            `json:"number,omitempty"`
+	Joined logPosition              `json:"joined,omitzero"`  // if a removed node had this one's name
+	Reused map[string]lease.NodeNum `json:"reused,omitempty"` // the latest number of each reused name; replaced, never changed
 }
 
 // openIdentity reads the data directory's identity, or gives it one. It refuses the directory of

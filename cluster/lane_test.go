@@ -10,12 +10,13 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // stuckIngest answers everything but ingests, which wait until it is released.
 type stuckIngest struct{ release chan struct{} }
 
-func (s stuckIngest) Handle(ctx context.Context, _ fsm.NodeNum, m enforcer.Method, _ []byte) ([]byte, error) {
+func (s stuckIngest) Handle(ctx context.Context, _ lease.NodeNum, m enforcer.Method, _ []byte) ([]byte, error) {
 	if m == enforcer.MethodIngest {
 		select {
 		case <-s.release:

@@ -10,6 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The parts of a node depend on one another in a circle. The enforcer is opened before the cluster
@@ -52,7 +54,7 @@ type LatePeers struct{ node atomic.Pointer[Node] }
 func (p *LatePeers) Bind(n *Node) { p.node.Store(n) }
 
 // Reconcile implements enforcer.Peers.
-func (p *LatePeers) Reconcile(ctx context.Context, part *fsm.Part) (*enforcer.ReconcileReply, error) {
+func (p *LatePeers) Reconcile(ctx context.Context, part *schema.Part) (*enforcer.ReconcileReply, error) {
 	if n := p.node.Load(); n != nil {
 		return n.Reconcile(ctx, part)
 	}
@@ -60,7 +62,7 @@ func (p *LatePeers) Reconcile(ctx context.Context, part *fsm.Part) (*enforcer.Re
 }
 
 // Call implements enforcer.Peers.
-func (p *LatePeers) Call(ctx context.Context, to fsm.NodeNum, method enforcer.Method, req, reply any) error {
+func (p *LatePeers) Call(ctx context.Context, to lease.NodeNum, method enforcer.Method, req, reply any) error {
 	if n := p.node.Load(); n != nil {
 		return n.Call(ctx, to, method, req, reply)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // transcript records what an observer is told.
@@ -26,7 +27,9 @@ func (o *transcript) Applied(c *fsm.Changes) {
 func applyInits(t *testing.T, m *fsm.Machine, first, last uint64) {
 	t.Helper()
 	for index := first; index <= last; index++ {
-		data, err := fsm.Encode(&fsm.Command{ID: "cmd", At: 1, Body: fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 1000, Version: fsm.LatestVersion}})
+		data, err := fsm.Encode(&fsm.Command{
+			ID: "cmd", At: 1, Body: fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 1000, Version: schema.LatestVersion},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +77,7 @@ func TestLateObserverMissesNothing(t *testing.T) {
 
 func TestPeersBeforeTheClusterAreOutOfReach(t *testing.T) {
 	var p LatePeers
-	if _, err := p.Reconcile(t.Context(), &fsm.Part{}); !errors.Is(err, enforcer.ErrNoLeader) {
+	if _, err := p.Reconcile(t.Context(), &schema.Part{}); !errors.Is(err, enforcer.ErrNoLeader) {
 		t.Errorf("Reconcile: %v", err)
 	}
 	if err := p.Call(t.Context(), 1, enforcer.MethodRelease, nil, nil); !errors.Is(err, enforcer.ErrUnreachable) {

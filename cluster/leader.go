@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -194,7 +195,7 @@ func (l *leadership) initialize() error {
 	if err != nil {
 		return err
 	}
-	init := fsm.Init{ClusterID: id, Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()}
+	init := fsm.Init{ClusterID: id, Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds()}
 	// A founder that does not answer now has met this node before, so its program is not too old.
 	init.Version = max(l.n.commonVersion(l.ctx, l.n.members(), true), l.n.oldestPeer())
 	_, err = l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: init})
@@ -230,6 +231,8 @@ func (l *leadership) admit(ctx context.Context, name, addr string) error {
 }
 
 // actor is the actor of commands that the cluster itself proposes.
-func (n *Node) actor() fsm.Actor { return fsm.Actor{Type: "node", ID: n.cfg.Name, Name: n.cfg.Name} }
+func (n *Node) actor() schema.Actor {
+	return schema.Actor{Type: "node", ID: n.cfg.Name, Name: n.cfg.Name}
+}
 
 func newCommandID() string { return ulid.Make().String() }

@@ -10,10 +10,11 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/logtail"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // CheckDir reads the log entries after applied in the data directory of a stopped node, without
-// changing it. Its error wraps fsm.ErrFormat. Other trouble is left to Open, which can say more.
+// changing it. Its error wraps schema.ErrFormat. Other trouble is left to Open, which can say more.
 func CheckDir(dataDir string, applied uint64) error {
 	path := filepath.Join(dataDir, raftDir, boltFile)
 	s, err := readBolt(path)
@@ -27,7 +28,7 @@ func CheckDir(dataDir string, applied uint64) error {
 			return true, fsm.CheckEntry(entryOf(l))
 		})
 	}
-	if errors.Is(err, fsm.ErrFormat) {
+	if errors.Is(err, schema.ErrFormat) {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Entries are few and large: raft alone would keep all of them. The smaller number would all fit behind a snapshot, but
@@ -19,9 +20,9 @@ func TestTheLogIsTrimmedByBytes(t *testing.T) {
 			}
 			r.startAll()
 			for i := range entries {
-				var items []fsm.EntityType
+				var items []schema.EntityType
 				for j := range 10 {
-					items = append(items, fsm.EntityType{ID: fmt.Sprintf("t%d-%d", i%20, j), Name: strings.Repeat("x", 100)})
+					items = append(items, schema.EntityType{ID: fmt.Sprintf("t%d-%d", i%20, j), Name: strings.Repeat("x", 100)})
 				}
 				if _, err := r.leader().node.ProposeQuick(r.within(5*time.Second), tester, fsm.PutEntityTypes{Items: items}); err != nil {
 					t.Fatal(err)

@@ -11,7 +11,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -30,25 +31,25 @@ const (
 
 // introduction is what nodes tell each other before they belong to one cluster.
 type introduction struct {
-	Name       string      `msgpack:"n"`
-	Run        string      `msgpack:"r"`
-	Addr       string      `msgpack:"a"`
-	Cluster    string      `msgpack:"c,omitempty"`
-	Fresh      bool        `msgpack:"f,omitempty"` // it has no raft state
-	Expect     int         `msgpack:"e"`           // BootstrapExpect
-	Sees       []string    `msgpack:"s,omitempty"` // from a fresh node: the fresh nodes that it found, itself included, ascending
-	Promised   string      `msgpack:"p,omitempty"` // from a fresh node: see identityFields
-	Leader     string      `msgpack:"l,omitempty"`
-	LeaderAddr string      `msgpack:"d,omitempty"`
-	Version    fsm.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: that of release 0.2.0
-	Wall       int64       `msgpack:"w,omitempty"` // its clock, in Unix milliseconds; 0: an older program
-	WrongClock bool        `msgpack:"x,omitempty"`
-	Number     fsm.NodeNum `msgpack:"u,omitempty"` // as in peer.Hello
+	Name       string         `msgpack:"n"`
+	Run        string         `msgpack:"r"`
+	Addr       string         `msgpack:"a"`
+	Cluster    string         `msgpack:"c,omitempty"`
+	Fresh      bool           `msgpack:"f,omitempty"` // it has no raft state
+	Expect     int            `msgpack:"e"`           // BootstrapExpect
+	Sees       []string       `msgpack:"s,omitempty"` // from a fresh node: the fresh nodes that it found, itself included, ascending
+	Promised   string         `msgpack:"p,omitempty"` // from a fresh node: see identityFields
+	Leader     string         `msgpack:"l,omitempty"`
+	LeaderAddr string         `msgpack:"d,omitempty"`
+	Version    schema.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: that of release 0.2.0
+	Wall       int64          `msgpack:"w,omitempty"` // its clock, in Unix milliseconds; 0: an older program
+	WrongClock bool           `msgpack:"x,omitempty"`
+	Number     lease.NodeNum  `msgpack:"u,omitempty"` // as in peer.Hello
 
 	Write time.Duration `msgpack:"k,omitempty"` // how long its durable writes take; 0: unknown
 	// Removed is the number of the node that has asked, if that was removed. No leader talks to it any more.
-	Removed   fsm.NodeNum `msgpack:"g,omitempty"`
-	NameTaken bool        `msgpack:"t,omitempty"` // with Removed: a new node has its name
+	Removed   lease.NodeNum `msgpack:"g,omitempty"`
+	NameTaken bool          `msgpack:"t,omitempty"` // with Removed: a new node has its name
 
 	AskerBoot uint64 `msgpack:"b,omitempty"` // the latest boot of the node that has asked
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -70,7 +70,7 @@ func (l *leadership) historyStays(ctx context.Context, r *removeRequest) (lost i
 	}
 	s := l.n.takeSurvey(ctx, listed, true)
 	l.n.rehashArchive(ctx, s, r.Name)
-	var loses, weakens []*fsm.Segment
+	var loses, weakens []*schema.Segment
 	for i := range s.segments {
 		switch s.census.AfterRemoval(r.Name, s.segments[i]) {
 		case copies.Loses:
@@ -91,9 +91,11 @@ func (l *leadership) historyStays(ctx context.Context, r *removeRequest) (lost i
 	numbers := map[string]int64{"segments_lost": int64(len(loses)), "segments_short": int64(len(loses) + len(weakens))}
 	const wait = "Keep the node running until the metric bursar_ledger_segments_missing is 0 on the other nodes, then retry."
 	if len(loses) == 0 {
-		return 0, fsm.Refusal(fsm.CodeConflict, "Without the node %q, too few voting nodes have a verified copy of %s. %s", r.Name, countSegments(weakens), wait).WithNumbers(numbers)
+		return 0, schema.Refusal(schema.CodeConflict, "Without the node %q, too few voting nodes have a verified copy of %s. %s", r.Name,
+			countSegments(weakens), wait).WithNumbers(numbers)
 	}
-	return 0, fsm.Refusal(fsm.CodeConflict, "Without the node %q, no verified copy is left of %s, with %s. %s If its disk is gone, remove it with --accept-loss (accept_loss=true).",
+	return 0, schema.Refusal(schema.CodeConflict,
+		"Without the node %q, no verified copy is left of %s, with %s. %s If its disk is gone, remove it with --accept-loss (accept_loss=true).",
 		r.Name, countSegments(loses), describeSegments(loses), wait).WithNumbers(numbers)
 }
 
@@ -111,7 +113,7 @@ func (n *Node) rehashArchive(ctx context.Context, s *survey, leaving string) {
 	}
 }
 
-func countSegments(all []*fsm.Segment) string {
+func countSegments(all []*schema.Segment) string {
 	if len(all) == 1 {
 		return "1 ledger segment"
 	}
@@ -119,11 +121,11 @@ func countSegments(all []*fsm.Segment) string {
 }
 
 // describeSegments says what segments have, such as: lines 1 to 5000 of account "acme" (2026-11-01 to 2026-11-30).
-func describeSegments(all []*fsm.Segment) string {
-	slices.SortFunc(all, func(a, b *fsm.Segment) int {
+func describeSegments(all []*schema.Segment) string {
+	slices.SortFunc(all, func(a, b *schema.Segment) int {
 		return cmp.Or(cmp.Compare(a.File.Account, b.File.Account), cmp.Compare(a.File.From, b.File.From))
 	})
-	var ranges []fsm.Segment
+	var ranges []schema.Segment
 	for _, s := range all {
 		if n := len(ranges); n > 0 && ranges[n-1].File.Account == s.File.Account && ranges[n-1].File.Through+1 == s.File.From {
 			last := &ranges[n-1]

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -93,7 +94,7 @@ func (r *sealingRig) sealArchived(lines int) *segment.File {
 	r.t.Helper()
 	r.record(lines)
 	r.awaitSealed()
-	var last fsm.Segment
+	var last schema.Segment
 	r.eventually(time.Minute, "the segment is archived", func() bool {
 		all := r.leader().segments()
 		last = all[len(all)-1]
@@ -127,7 +128,7 @@ func TestAStoppedNodeWithTheLastSoundCopyIsRemovedOnlyByAnOverride(t *testing.T)
 		leader.flipBit(f)
 		other.flipBit(f)
 		err := other.node.Remove(r.within(20*time.Second), tester, last.name)
-		if !errors.Is(err, fsm.ErrConflict) || !strings.Contains(err.Error(), `lines 1 to 200 of account "acme" (2000-01-01 to 2000-01-01)`) {
+		if !errors.Is(err, schema.ErrConflict) || !strings.Contains(err.Error(), `lines 1 to 200 of account "acme" (2000-01-01 to 2000-01-01)`) {
 			t.Fatalf("the removal of the last sound copy: %v", err)
 		}
 		r.awaitCopies(1, 1)

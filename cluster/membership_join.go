@@ -10,7 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // joinTimeout bounds one request to join.
@@ -18,18 +19,18 @@ const joinTimeout = 5 * time.Second
 
 // joinRequest asks the leader to accept this node, new or restarted, at its present address.
 type joinRequest struct {
-	Addr    string      `msgpack:"a"`
-	Cluster string      `msgpack:"c,omitempty"`
-	Fresh   bool        `msgpack:"f,omitempty"`
-	Version fsm.Version `msgpack:"v,omitempty"` // as in introduction
-	Number  fsm.NodeNum `msgpack:"u,omitempty"` // as in peer.Hello
-	Boots   []uint64    `msgpack:"b,omitempty"` // of all nodes, as its replica has them
+	Addr    string         `msgpack:"a"`
+	Cluster string         `msgpack:"c,omitempty"`
+	Fresh   bool           `msgpack:"f,omitempty"`
+	Version schema.Version `msgpack:"v,omitempty"` // as in introduction
+	Number  lease.NodeNum  `msgpack:"u,omitempty"` // as in peer.Hello
+	Boots   []uint64       `msgpack:"b,omitempty"` // of all nodes, as its replica has them
 }
 
 type joinAnswer struct {
-	Cluster string      `msgpack:"c"`
-	Number  fsm.NodeNum `msgpack:"u,omitempty"` // 0: the leader's program tells none
-	Joined  logPosition `msgpack:"j"`           // for a fresh node with the name of a removed one: its join point
+	Cluster string        `msgpack:"c"`
+	Number  lease.NodeNum `msgpack:"u,omitempty"` // 0: the leader's program tells none
+	Joined  logPosition   `msgpack:"j"`           // for a fresh node with the name of a removed one: its join point
 }
 
 // askToJoin asks once. A refusal is final: the node fails with its reason.
@@ -124,7 +125,7 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 		}
 	}
 	if m == nil {
-		l.boots.expect(fsm.NodeNum(len(t.nodes)+1), time.Now())
+		l.boots.expect(lease.NodeNum(len(t.nodes)+1), time.Now())
 	}
 	if m == nil || m.Addr != r.Addr {
 		n.log.Info("a node joins or has moved", "peer", from.Name, "addr", r.Addr)
@@ -151,7 +152,7 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 }
 
 // joinable returns why a node cannot belong to the cluster, or nil.
-func joinable(t *nodeTable, m *fsm.Node, name string, r *joinRequest) error {
+func joinable(t *nodeTable, m *schema.Node, name string, r *joinRequest) error {
 	switch {
 	case r.Cluster != "" && r.Cluster != t.settings.ClusterID:
 		return fmt.Errorf("the data directory of %q belongs to cluster %s, but it tried to join cluster %s: point --join at its own cluster, or start with an empty --data-dir", name, r.Cluster, t.settings.ClusterID)

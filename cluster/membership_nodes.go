@@ -5,13 +5,15 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // nodeTable has the nodes of the cluster, copied from the local replica. A published table never
 // changes, so hot paths read it without a lock.
 type nodeTable struct {
-	nodes      []fsm.Node // ascending by number, removed ones included
-	settings   fsm.Settings
+	nodes      []schema.Node // ascending by number, removed ones included
+	settings   schema.Settings
 	configured bool // settings is valid
 }
 
@@ -32,7 +34,7 @@ func (t *nodeTable) equal(o *nodeTable) bool {
 }
 
 // named returns the node with a name, or nil if there is none or it was removed.
-func (t *nodeTable) named(name string) *fsm.Node {
+func (t *nodeTable) named(name string) *schema.Node {
 	for i := range t.nodes {
 		if n := &t.nodes[i]; n.Name == name && n.RemovedAt == 0 {
 			return n
@@ -52,7 +54,7 @@ func (t *nodeTable) at(addr string) string {
 }
 
 // node returns the node with a number, removed or not, or nil.
-func (t *nodeTable) node(num fsm.NodeNum) *fsm.Node {
+func (t *nodeTable) node(num lease.NodeNum) *schema.Node {
 	for i := range t.nodes {
 		if t.nodes[i].Num == num {
 			return &t.nodes[i]
@@ -63,11 +65,11 @@ func (t *nodeTable) node(num fsm.NodeNum) *fsm.Node {
 
 // wasRemoved reports whether the node with a name was removed and has not returned.
 func (t *nodeTable) wasRemoved(name string) bool {
-	return t.named(name) == nil && slices.ContainsFunc(t.nodes, func(n fsm.Node) bool { return n.Name == name })
+	return t.named(name) == nil && slices.ContainsFunc(t.nodes, func(n schema.Node) bool { return n.Name == name })
 }
 
 // caller returns the number of a calling node, or why its requests are refused.
-func (t *nodeTable) caller(from peer.Caller) (fsm.NodeNum, error) {
+func (t *nodeTable) caller(from peer.Caller) (lease.NodeNum, error) {
 	if n := t.named(from.Name); n != nil {
 		return n.Num, nil
 	}
@@ -80,7 +82,7 @@ func (t *nodeTable) caller(from peer.Caller) (fsm.NodeNum, error) {
 }
 
 // num returns the number of the node with a name, or 0.
-func (t *nodeTable) num(name string) fsm.NodeNum {
+func (t *nodeTable) num(name string) lease.NodeNum {
 	if n := t.named(name); n != nil {
 		return n.Num
 	}
@@ -99,7 +101,7 @@ func (n *Node) refreshNodes() {
 	}
 	for i := range now.nodes {
 		if m := &now.nodes[i]; m.RemovedAt == 0 && m.Name != n.cfg.Name {
-			var before *fsm.Node
+			var before *schema.Node
 			if old != nil {
 				before = old.node(m.Num)
 			}

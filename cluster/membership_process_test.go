@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // copyOf adds a machine with a copy of p's disk, at another address.
@@ -98,7 +98,7 @@ func TestANodeFromAClusterOfCopiesIsRefusedAndEndsNobody(t *testing.T) {
 		r.startAll()
 		originals, gone := []*machine{r.leader(), r.followers()[0]}, r.followers()[1]
 		gone.crash()
-		request := &joinRequest{Addr: "copy:7000", Version: fsm.LatestVersion, Number: 1, Boots: []uint64{2, 2, 2}}
+		request := &joinRequest{Addr: "copy:7000", Version: schema.LatestVersion, Number: 1, Boots: []uint64{2, 2, 2}}
 		_, err := originals[0].node.joinRequested(r.within(time.Minute), peer.Caller{Name: gone.name, Run: "later", Addr: request.Addr}, request)
 		if !errors.Is(err, peer.ErrRefused) || !strings.Contains(err.Error(), "a copy of this cluster") {
 			t.Errorf("its join: %v", err)

@@ -11,7 +11,9 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -25,14 +27,14 @@ const (
 
 // Remove removes a node from the cluster; see fsm.RemoveNode. A leader that removes itself hands
 // leadership over first. A running node loses its vote at once, and is removed when it has stopped, which may be after
-// Remove has returned; see RemovalAsked. To remove a node again is no error. The error is an *fsm.Error if the
+// Remove has returned; see RemovalAsked. To remove a node again is no error. The error is an *schema.Error if the
 // state forbids the removal, if the nodes that are left would be no majority, or if they lack sealed history.
-func (n *Node) Remove(ctx context.Context, actor fsm.Actor, name string) error {
+func (n *Node) Remove(ctx context.Context, actor schema.Actor, name string) error {
 	return n.requestRemoval(ctx, &removeRequest{Actor: actor, Name: name})
 }
 
 // RemoveAcceptingLoss is Remove, even if the node may have the last copies of segments.
-func (n *Node) RemoveAcceptingLoss(ctx context.Context, actor fsm.Actor, name string) error {
+func (n *Node) RemoveAcceptingLoss(ctx context.Context, actor schema.Actor, name string) error {
 	return n.requestRemoval(ctx, &removeRequest{Actor: actor, Name: name, AcceptLoss: true})
 }
 
@@ -49,7 +51,7 @@ func (n *Node) requestRemoval(ctx context.Context, r *removeRequest) error {
 }
 
 // awaitRemoval waits until this replica shows a node as removed, for stopWait at most.
-func (n *Node) awaitRemoval(ctx context.Context, num fsm.NodeNum) {
+func (n *Node) awaitRemoval(ctx context.Context, num lease.NodeNum) {
 	ctx, cancel := context.WithTimeout(ctx, stopWait)
 	defer cancel()
 	for {
@@ -114,7 +116,7 @@ func (l *leadership) remove(ctx context.Context, r *removeRequest) error {
 		return nil
 	}
 	if t.named(name) == nil {
-		return fsm.Refusal(fsm.CodeNotFound, "The cluster has no node named %q.", name)
+		return schema.Refusal(schema.CodeNotFound, "The cluster has no node named %q.", name)
 	}
 	if name == l.n.cfg.Name {
 		if err := l.removable(name); err != nil {
@@ -177,10 +179,10 @@ func (l *leadership) takeOut(ctx context.Context, r *removeRequest) error {
 }
 
 // isRunning reports whether a node may have calls and leases that it can still give back.
-func isRunning(m *fsm.Node) bool { return m.Boot > 0 && !m.Dead && !m.Drained }
+func isRunning(m *schema.Node) bool { return m.Boot > 0 && !m.Dead && !m.Drained }
 
 // removeIfStopped ends the removal of a running node. Its guards were checked when it lost its vote.
-func (l *leadership) removeIfStopped(m *fsm.Node) {
+func (l *leadership) removeIfStopped(m *schema.Node) {
 	if isRunning(m) || l.lockMembership(l.ctx) != nil {
 		return
 	}
@@ -191,7 +193,7 @@ func (l *leadership) removeIfStopped(m *fsm.Node) {
 }
 
 // commitRemoval commits the removal of a node that has no vote. The caller holds the membership lock.
-func (l *leadership) commitRemoval(ctx context.Context, actor fsm.Actor, command fsm.RemoveNode) error {
+func (l *leadership) commitRemoval(ctx context.Context, actor schema.Actor, command fsm.RemoveNode) error {
 	name := command.Name
 	num := l.n.nodes.Load().num(name)
 	index, err := l.commit(ctx, &fsm.Command{ID: newCommandID(), Actor: actor, Body: command})
@@ -209,7 +211,7 @@ func (l *leadership) commitRemoval(ctx context.Context, actor fsm.Actor, command
 
 // tellRemoved waits until a removed node has read of its removal. After that no write waits for the
 // node.
-func (l *leadership) tellRemoved(ctx context.Context, name string, num fsm.NodeNum, index uint64) {
+func (l *leadership) tellRemoved(ctx context.Context, name string, num lease.NodeNum, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, tellRemoved)
 	defer cancel()
 	err := l.n.rpc.Call(ctx, l.n.target(name), methodWaitApplied, indexRequest{index}, nil)
@@ -238,6 +240,6 @@ func (l *leadership) removable(name string) error {
 	if alive > voters/2 {
 		return nil
 	}
-	return fsm.Refusal(fsm.CodeConflict, "Without the node %q, only %d of %d voting nodes would be live, which is not a majority. Start the nodes that are down, or add a node first.", name, alive, voters).
+	return schema.Refusal(schema.CodeConflict, "Without the node %q, only %d of %d voting nodes would be live, which is not a majority. Start the nodes that are down, or add a node first.", name, alive, voters).
 		WithNumbers(map[string]int64{"voters": int64(voters), "alive": int64(alive)})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // With Config.ReplaceAfter, a new node takes the place of one that has been dead for that long.
@@ -38,7 +39,7 @@ type replacing struct {
 func (l *leadership) replaces() bool { return l.n.cfg.ReplaceAfter > 0 }
 
 // isLost reports whether a member has been dead for long enough to be replaced.
-func (l *leadership) isLost(m *fsm.Node) bool {
+func (l *leadership) isLost(m *schema.Node) bool {
 	now := time.Now()
 	silence := l.boots.silence(m.Num, now)
 	if !m.Dead || m.RemovedAt != 0 || m.Removing || silence < l.n.cfg.DeadAfter || m.Name == l.n.cfg.Name {
@@ -52,20 +53,20 @@ func (l *leadership) isLost(m *fsm.Node) bool {
 }
 
 // awaitPlace answers a node that has a member's name and no state. It asks again until that member is replaced.
-func (l *leadership) awaitPlace(m *fsm.Node) error {
+func (l *leadership) awaitPlace(m *schema.Node) error {
 	l.replacing.namesakes.Store(m.Num, time.Now())
 	return fmt.Errorf("node %q is in this cluster, and its data directory is empty: it takes the old node's place once the old node has been down for %v", m.Name, l.n.cfg.ReplaceAfter)
 }
 
 // hasNamesake reports whether a new node waits for the place of a member, under its name.
-func (l *leadership) hasNamesake(m *fsm.Node) bool {
+func (l *leadership) hasNamesake(m *schema.Node) bool {
 	asked, _ := l.replacing.namesakes.Load(m.Num)
 	at, ok := asked.(time.Time)
 	return ok && time.Since(at) < namesakeWaits
 }
 
 // mayHaveToReplace reports whether a node without a vote waits for one because another node does not answer.
-func (l *leadership) mayHaveToReplace(m *fsm.Node) bool {
+func (l *leadership) mayHaveToReplace(m *schema.Node) bool {
 	if !l.replaces() || m.Replaces != 0 {
 		return false
 	}
@@ -118,7 +119,7 @@ func (l *leadership) isBack(name string) bool {
 // nextReplacement returns the names of a lost node and of its replacement, or nothing.
 func (l *leadership) nextReplacement() (lost, successor string) {
 	t, voters := l.n.nodes.Load(), l.n.voters()
-	var candidates []*fsm.Node
+	var candidates []*schema.Node
 	dead := 0
 	for i := range t.nodes {
 		m := &t.nodes[i]
@@ -142,13 +143,13 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 		}
 	}
 	// Voters go first, and of them the one that has been dead longest.
-	rank := func(m *fsm.Node) int64 {
+	rank := func(m *schema.Node) int64 {
 		if slices.Contains(voters, m.Name) {
 			return m.DeadAt
 		}
-		return fsm.Forever
+		return schema.Forever
 	}
-	first := slices.MinFunc(candidates, func(a, b *fsm.Node) int { return cmp.Compare(rank(a), rank(b)) })
+	first := slices.MinFunc(candidates, func(a, b *schema.Node) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, s := range l.n.configuration().Servers {
 		m := t.named(string(s.ID))
 		isSpare := s.Suffrage == raft.Nonvoter && m != nil && !l.isDead(m) && !m.Removing && m.Replaces == 0

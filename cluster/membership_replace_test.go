@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const replaceAfter = 15 * time.Second
@@ -38,7 +39,7 @@ func (r *rig) wantVoters(when string, want int) {
 	}
 }
 
-func (r *rig) removals() []fsm.AuditEntry {
+func (r *rig) removals() []schema.AuditEntry {
 	entries, _, err := r.leader().machine.ListAudit(fsm.AuditFilter{Action: "node.remove"}, 0, 10)
 	if err != nil {
 		r.t.Fatal(err)
@@ -200,7 +201,7 @@ func TestARemovedNodesLeasesAreFreedOnlyWithTheSetting(t *testing.T) {
 				t.Fatal(err)
 			}
 			freed := func() bool { return r.leader().node.nodes.Load().node(num).Freed }
-			if time.Sleep(fsm.MaxLocalTTL + fsm.DefaultMaxStaleness); freed() {
+			if time.Sleep(schema.MaxLocalTTL + schema.DefaultMaxStaleness); freed() {
 				t.Error("freed while a reservation may be live")
 			}
 			if time.Sleep(10 * time.Second); freed() != (after > 0) {
@@ -352,11 +353,11 @@ func TestANewNodeMayHaveTheLostOnesAddress(t *testing.T) {
 func TestANodeThatIsLostDuringAnUpgradeIsReplaced(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		old := r.peers["n3"]
-		old.config.Tuning.Version = fsm.OldestServingVersion
+		old.config.Tuning.Version = schema.OldestServingVersion
 		r.startReplacing()
 		old.crash()
 		r.startNew("n4")
-		r.eventually(2*replaceAfter, "the upgrade goes on", func() bool { return r.leader() != nil && r.leader().machine.Version() == fsm.LatestVersion })
+		r.eventually(2*replaceAfter, "the upgrade goes on", func() bool { return r.leader() != nil && r.leader().machine.Version() == schema.LatestVersion })
 		r.settle(3)
 		r.wantVoters("afterwards", 3)
 	})
@@ -387,7 +388,7 @@ func TestALossIsDatedByTheNodesLastContactAlsoAfterAnOutage(t *testing.T) {
 func TestANewNodeReplacesOneThatWasLostInAStopOfAllNodes(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		for _, p := range r.peers {
-			p.config.Tuning.Version = fsm.OldestServingVersion - 1
+			p.config.Tuning.Version = schema.OldestServingVersion - 1
 		}
 		r.startReplacing()
 		for _, p := range r.peers {
@@ -404,7 +405,7 @@ func TestANewNodeReplacesOneThatWasLostInAStopOfAllNodes(t *testing.T) {
 			}
 		}
 		r.startNew("n4")
-		r.eventually(2*replaceAfter, "the upgrade goes on", func() bool { return r.leader() != nil && r.leader().machine.Version() == fsm.LatestVersion })
+		r.eventually(2*replaceAfter, "the upgrade goes on", func() bool { return r.leader() != nil && r.leader().machine.Version() == schema.LatestVersion })
 		r.settle(3)
 		r.wantVoters("afterwards", 3)
 	})

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: raft knows a server by its name, and a new node may take the name of a removed one. If either
@@ -119,13 +121,13 @@ func (l joinedLog) StoreLogs(entries []*raft.Log) error {
 }
 
 // reused reports whether a removed node had the name of m.
-func (t *nodeTable) reused(m *fsm.Node) bool {
-	return slices.ContainsFunc(t.nodes, func(o fsm.Node) bool { return o.Name == m.Name && o.Num < m.Num })
+func (t *nodeTable) reused(m *schema.Node) bool {
+	return slices.ContainsFunc(t.nodes, func(o schema.Node) bool { return o.Name == m.Name && o.Num < m.Num })
 }
 
 // number returns this node's number, or 0 if it knows none yet. A node that is catching up finds the number of
 // a removed node under its name, so the leader's word comes first.
-func (n *Node) number() fsm.NodeNum {
+func (n *Node) number() lease.NodeNum {
 	if num := n.identity.get().Number; num != 0 {
 		return num
 	}
@@ -134,7 +136,7 @@ func (n *Node) number() fsm.NodeNum {
 
 // NumberOnDisk returns the number of a node that is about to start, or 0 if it must wait until it is Admitted. A power cut
 // can take a replacement's replica back to where the replaced node had its name.
-func NumberOnDisk(fs vfs.FS, dir, name string, replica *fsm.Machine) (num fsm.NodeNum, _ error) {
+func NumberOnDisk(fs vfs.FS, dir, name string, replica *fsm.Machine) (num lease.NodeNum, _ error) {
 	replica.View(func(v *fsm.View) {
 		for _, node := range v.Nodes() {
 			if node.Name == name && node.RemovedAt == 0 {
@@ -168,7 +170,7 @@ func (n *Node) recordNumbers(t *nodeTable) error {
 		}
 		for i := range t.nodes {
 			if m := &t.nodes[i]; m.Num > v.Reused[m.Name] && t.reused(m) {
-				reused := map[string]fsm.NodeNum{}
+				reused := map[string]lease.NodeNum{}
 				maps.Copy(reused, v.Reused)
 				reused[m.Name], v.Reused = m.Num, reused
 			}
@@ -181,7 +183,7 @@ func (n *Node) recordNumbers(t *nodeTable) error {
 }
 
 // checkCurrent returns an error if a later node has taken the name of the node with a number.
-func (n *Node) checkCurrent(name string, number fsm.NodeNum) error {
+func (n *Node) checkCurrent(name string, number lease.NodeNum) error {
 	if later := n.identity.get().Reused[name]; number < later {
 		return fmt.Errorf("this is the removed node %q, whose name node %d has taken: stop it", name, later)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (r *rig) mustRemove(p *machine) {
@@ -211,8 +213,8 @@ func TestAReplacementNeverStartsWithTheNumberOfTheReplacedNode(t *testing.T) {
 }
 
 func TestAReplicaThatIsBehindDoesNotTellASuccessorThatItWasRemoved(t *testing.T) {
-	behind := &nodeTable{nodes: []fsm.Node{{Num: 1, Name: "n1"}, {Num: 2, Name: "n2", RemovedAt: 1}}}
-	for number, want := range map[fsm.NodeNum]error{0: peer.ErrRemoved, 2: peer.ErrRemoved, 4: peer.ErrUnknownNode} {
+	behind := &nodeTable{nodes: []schema.Node{{Num: 1, Name: "n1"}, {Num: 2, Name: "n2", RemovedAt: 1}}}
+	for number, want := range map[lease.NodeNum]error{0: peer.ErrRemoved, 2: peer.ErrRemoved, 4: peer.ErrUnknownNode} {
 		if _, err := behind.caller(peer.Caller{Name: "n2", Number: number}); !errors.Is(err, want) {
 			t.Errorf("n2 with the number %d gets %v, want %v", number, err, want)
 		}

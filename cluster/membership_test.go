@@ -13,7 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -82,7 +82,7 @@ func TestRemovedNodeStopsAndMayJoinAnewOnlyWithAnEmptyDirectory(t *testing.T) {
 		if err := r.leader().node.Remove(r.within(10*time.Second), tester, gone.name); err != nil {
 			t.Errorf("removing it again: %v", err)
 		}
-		if err := r.leader().node.Remove(r.within(10*time.Second), tester, "nobody"); !errors.Is(err, fsm.ErrNotFound) {
+		if err := r.leader().node.Remove(r.within(10*time.Second), tester, "nobody"); !errors.Is(err, schema.ErrNotFound) {
 			t.Errorf("removing an unknown node: %v", err)
 		}
 
@@ -135,7 +135,7 @@ func TestRemovalThatWouldLoseTheMajorityIsRefused(t *testing.T) {
 		followers[0].crash()
 		time.Sleep(2 * time.Second)
 		err := r.leader().node.Remove(r.within(5*time.Second), tester, followers[1].name)
-		if !errors.Is(err, fsm.ErrConflict) {
+		if !errors.Is(err, schema.ErrConflict) {
 			t.Errorf("removing one of two live voters of three: %v, want a conflict", err)
 		}
 		if err := r.leader().node.Remove(r.within(5*time.Second), tester, followers[0].name); err != nil {

@@ -17,6 +17,8 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 type echoed struct {
@@ -27,7 +29,7 @@ type echoed struct {
 // echo answers a ReleaseRequest with what was asked, and by whom.
 type echo struct{ delay time.Duration }
 
-func (e echo) Handle(ctx context.Context, from fsm.NodeNum, m enforcer.Method, body []byte) ([]byte, error) {
+func (e echo) Handle(ctx context.Context, from lease.NodeNum, m enforcer.Method, body []byte) ([]byte, error) {
 	var req enforcer.ReleaseRequest
 	if err := msgpack.Unmarshal(body, &req); err != nil {
 		return nil, err
@@ -68,13 +70,13 @@ func TestCallReachesTheEnforcerOfTheNodeAndTellsWhoAsks(t *testing.T) {
 }
 
 // leased makes an account with a hard budget and returns the budget's key.
-func (r *rig) leased(limit int64) fsm.BudgetKey {
+func (r *rig) leased(limit int64) lease.BudgetKey {
 	r.t.Helper()
 	l := r.leader()
 	l.mustPut("acme", "Acme")
-	put := fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_00000000000000000000000001", Account: "acme", Entity: "acme", Capability: fsm.CapRequests,
-		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Limit: limit, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	put := fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_00000000000000000000000001", Account: "acme", Entity: "acme", Capability: schema.CapRequests,
+		Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Limit: limit, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}}
 	if _, err := l.node.Propose(r.within(30*time.Second), tester, put); err != nil {
 		r.t.Fatal(err)
@@ -83,10 +85,10 @@ func (r *rig) leased(limit int64) fsm.BudgetKey {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return fsm.BudgetKey{Assignment: a.Num}
+	return lease.BudgetKey{Assignment: a.Num}
 }
 
-func (p *machine) boot() (fsm.NodeNum, uint64) {
+func (p *machine) boot() (lease.NodeNum, uint64) {
 	s := p.node.Status()
 	return s.Num, p.node.nodes.Load().node(s.Num).Boot
 }
@@ -105,7 +107,9 @@ func TestReconcileCommitsAndAnswersWithGrantsFromAnyNode(t *testing.T) {
 			num, boot := p.boot()
 			for range 10 {
 				wg.Go(func() {
-					reply, err := p.node.Reconcile(r.within(5*time.Second), &fsm.Part{Node: num, Boot: boot, Asks: []fsm.Ask{{Budget: key, NeedMin: 5, NeedSum: 5}}})
+					reply, err := p.node.Reconcile(r.within(5*time.Second), &schema.Part{
+						Node: num, Boot: boot, Asks: []schema.Ask{{Budget: key, NeedMin: 5, NeedSum: 5}},
+					})
 					if err != nil {
 						t.Errorf("%s: %v", name, err)
 						return
@@ -150,7 +154,7 @@ func TestTheLeaderNamesWhatIsCommittedNotWhatItHasApplied(t *testing.T) {
 			t.Fatalf("the leader has applied %d, a follower %d", applied, answered)
 		}
 		num, boot := follower.boot()
-		reply, err := follower.node.Reconcile(r.within(time.Second), &fsm.Part{Node: num, Boot: boot})
+		reply, err := follower.node.Reconcile(r.within(time.Second), &schema.Part{Node: num, Boot: boot})
 		if err != nil || reply.Commit < answered {
 			t.Errorf("a heartbeat: %+v, %v, want a commit index of %d", reply, err, answered)
 		}
@@ -174,7 +178,7 @@ func TestTheLeaderSaysHowOldItsProofIs(t *testing.T) {
 		alone := leader.node.cfg.leaderLease() / 4
 		time.Sleep(alone)
 		num, boot := leader.boot()
-		if reply, err := leader.node.Reconcile(r.within(time.Second), &fsm.Part{Node: num, Boot: boot}); err != nil || reply.Age < alone {
+		if reply, err := leader.node.Reconcile(r.within(time.Second), &schema.Part{Node: num, Boot: boot}); err != nil || reply.Age < alone {
 			t.Errorf("alone for %v: %+v, %v", alone, reply, err)
 		}
 		r.net.HealAll()
@@ -208,7 +212,7 @@ func TestPartInAnotherNodesNameIsRefused(t *testing.T) {
 		r.startAll()
 		for _, p := range r.peers {
 			num, _ := p.boot()
-			_, err := p.node.Reconcile(r.within(time.Second), &fsm.Part{Node: num%3 + 1, Boot: 1})
+			_, err := p.node.Reconcile(r.within(time.Second), &schema.Part{Node: num%3 + 1, Boot: 1})
 			if !errors.Is(err, enforcer.ErrNoLeader) {
 				t.Errorf("%s spoke for another node: %v", p.name, err)
 			}

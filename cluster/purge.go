@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -26,8 +28,8 @@ func (l *leadership) watchPurges() {
 	for failing := false; pause.ForTick(l.ctx, purgePoll); {
 		now := l.n.cfg.Wall(time.Now())
 		var err error
-		for _, d := range l.n.deletions(func(d *fsm.Deletion) bool {
-			return d.Stage == fsm.DeletionPurging || d.Stage == fsm.DeletionScheduled && d.PurgeAt <= now
+		for _, d := range l.n.deletions(func(d *schema.Deletion) bool {
+			return d.Stage == schema.DeletionPurging || d.Stage == schema.DeletionScheduled && d.PurgeAt <= now
 		}) {
 			err = cmp.Or(err, l.purge(d.Account))
 		}
@@ -38,7 +40,7 @@ func (l *leadership) watchPurges() {
 	}
 }
 
-func (n *Node) deletions(match func(*fsm.Deletion) bool) (all []*fsm.Deletion) {
+func (n *Node) deletions(match func(*schema.Deletion) bool) (all []*schema.Deletion) {
 	n.machine.View(func(v *fsm.View) { all = v.Deletions(match) })
 	return all
 }
@@ -47,13 +49,13 @@ func (l *leadership) purge(account string) error {
 	for {
 		began := time.Now()
 		switch err := l.proposeDuty(l.ctx, fsm.PurgeAccount{ID: account}); {
-		case errors.Is(err, fsm.ErrConflict): // it was restored meanwhile
+		case errors.Is(err, schema.ErrConflict): // it was restored meanwhile
 			return nil
 		case err != nil:
 			return err
 		}
-		var d *fsm.Deletion
-		if l.n.machine.View(func(v *fsm.View) { d = v.Deletion(account) }); d.Stage == fsm.DeletionPurged {
+		var d *schema.Deletion
+		if l.n.machine.View(func(v *fsm.View) { d = v.Deletion(account) }); d.Stage == schema.DeletionPurged {
 			l.n.log.Info("a deleted account was purged", "account", account)
 			return nil
 		}
@@ -68,7 +70,7 @@ func (a *archiver) clearPurged() {
 	if a.archive == nil || time.Now().Before(a.clearAfter) {
 		return
 	}
-	for _, d := range a.n.deletions(func(d *fsm.Deletion) bool { return d.Stage == fsm.DeletionPurged && !d.ArchiveCleared }) {
+	for _, d := range a.n.deletions(func(d *schema.Deletion) bool { return d.Stage == schema.DeletionPurged && !d.ArchiveCleared }) {
 		err := a.clear(d.Account)
 		if err == nil {
 			err = a.proposeDuty(a.ctx, fsm.MarkArchiveCleared{ID: d.Account})
@@ -113,7 +115,7 @@ func (a *archiver) newReturnedFiles() (r *returnedFiles, err error) {
 	return r, err
 }
 
-func isPurged(d *fsm.Deletion) bool { return d.Stage == fsm.DeletionPurged }
+func isPurged(d *schema.Deletion) bool { return d.Stage == schema.DeletionPurged }
 
 // note looks at a file of the archive.
 func (r *returnedFiles) note(name string) {
@@ -155,7 +157,7 @@ func (n *Node) unlistedRows() (func(name, base string) bool, error) {
 	}
 	listed := map[string]bool{}
 	for after := uint64(0); ; {
-		page, next, err := n.machine.ListSegments(segment.Rows, after, fsm.MaxPage)
+		page, next, err := n.machine.ListSegments(segment.Rows, after, ledger.MaxPage)
 		if err != nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -73,7 +74,7 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	floor.at.Index, floor.at.Term = m.Applied()
 	end, err := checkLog(stores, snapshots.local.Load(), floor.at.Index)
 	if err != nil {
-		return nil, fsm.Damaged(err)
+		return nil, store.Damaged(err)
 	}
 	if end.before(floor.at) {
 		c.Logger.Warn("the state is ahead of raft's log, so this node cannot lead until a leader has sent it the entries", "state", floor.at.Index, "log", end.Index)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What raft warns of is in order in a moment, or never: a cluster that has lost something must not be silent about it.
@@ -47,7 +47,7 @@ func TestWhatRaftWarnsOfIsInOrderInItsTimeOnly(t *testing.T) {
 		if c.when&heard != 0 {
 			n.leaderContact.Store(&now)
 		}
-		n.nodes.Store(&nodeTable{nodes: []fsm.Node{{Num: 1, Name: "n1"}, {Num: 2, Name: "n2", Drained: c.when&leaving != 0}}})
+		n.nodes.Store(&nodeTable{nodes: []schema.Node{{Num: 1, Name: "n1"}, {Num: 2, Name: "n2", Drained: c.when&leaving != 0}}})
 		n.closing.Store(c.when&closing != 0)
 		if got := n.inOrder(c.msg, []any{"peer", raft.Server{ID: "n2"}}); got != c.want {
 			t.Errorf("%s, when %04b: in order %v, want %v", c.msg, c.when, got, c.want)

@@ -10,7 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // rates is the leader's half of the rate limits. It lives in memory for one term; nothing of it is
@@ -20,8 +20,8 @@ type rates struct {
 	began  time.Time
 	leader *rate.Leader
 
-	witness    fsm.NodeNum // the node that kept copies last
-	turnedAway time.Time   // when a report was last refused, because leadership was being handed over
+	witness    lease.NodeNum // the node that kept copies last
+	turnedAway time.Time     // when a report was last refused, because leadership was being handed over
 }
 
 // witnessPatience is how much longer than a round trip a node may take to keep copies, before the leader asks
@@ -54,7 +54,7 @@ func (n *Node) Rates(ctx context.Context, r *rate.Report) (*rate.Answer, error) 
 
 // answerRates answers a node's report. The leader first proves that it still leads, as for a
 // heartbeat. Otherwise the node would use tokens of a deposed leader beside those of its successor.
-func (l *leadership) answerRates(ctx context.Context, from fsm.NodeNum, r *rate.Report) (*rate.Answer, error) {
+func (l *leadership) answerRates(ctx context.Context, from lease.NodeNum, r *rate.Report) (*rate.Answer, error) {
 	if err := l.wait(ctx); err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (l *leadership) answerRates(ctx context.Context, from fsm.NodeNum, r *rate.
 	if _, err := l.verifier.within(ctx, l.n.cfg.leaderLease()); err != nil {
 		return nil, err
 	}
-	var live []fsm.NodeNum
+	var live []lease.NodeNum
 	for _, m := range l.n.nodes.Load().nodes {
 		if m.RemovedAt == 0 && !m.Dead && !m.Drained {
 			live = append(live, m.Num)
@@ -94,18 +94,18 @@ func (l *leadership) answerRates(ctx context.Context, from fsm.NodeNum, r *rate.
 
 // witness has another node keep copies of buckets before this node uses what they have granted it.
 // Until then only this process knows of the grants, and it may end. Only ctx ends the wait for a node.
-func (l *leadership) witness(ctx context.Context, self fsm.NodeNum, live []fsm.NodeNum, copies []rate.Copy) error {
+func (l *leadership) witness(ctx context.Context, self lease.NodeNum, live []lease.NodeNum, copies []rate.Copy) error {
 	l.rates.mu.Lock()
 	last := l.rates.witness
 	l.rates.mu.Unlock()
-	others := slices.DeleteFunc(live, func(num fsm.NodeNum) bool { return num == self })
+	others := slices.DeleteFunc(live, func(num lease.NodeNum) bool { return num == self })
 	if i := slices.Index(others, last); i > 0 {
 		others[0], others[i] = others[i], others[0]
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
-		num fsm.NodeNum
+		num lease.NodeNum
 		err error
 	}
 	results := make(chan result, len(others))
@@ -113,7 +113,7 @@ func (l *leadership) witness(ctx context.Context, self fsm.NodeNum, live []fsm.N
 	for asked, failed := 0, 0; failed < len(others); {
 		var askNext <-chan time.Time
 		if asked < len(others) {
-			go func(num fsm.NodeNum) {
+			go func(num lease.NodeNum) {
 				results <- result{num, l.n.Call(ctx, num, enforcer.MethodKeepRates, &enforcer.KeepRatesRequest{Copies: copies}, &enforcer.Empty{})}
 			}(others[asked])
 			asked++

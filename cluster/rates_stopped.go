@@ -7,6 +7,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // returnWindow returns how long a node may take to report the permits of ended calls, once it can report again. A node
@@ -35,13 +37,13 @@ func (l *leadership) stops(ctx context.Context, r *rate.Report) ([]rate.Stop, er
 }
 
 // isAway reports whether a node is stopping, has stopped, or has just come back.
-func (l *leadership) isAway(m fsm.Node) bool {
+func (l *leadership) isAway(m schema.Node) bool {
 	isBack := m.PermitsInRows && l.n.cfg.Wall(time.Now())-m.AdmittedAt < l.n.returnWindow().Milliseconds()
 	return m.Leaving || m.Drained || isBack
 }
 
 // permitsOf returns what counts the permits in a node's rows. It reads them once, and only if it is called.
-func (l *leadership) permitsOf(node fsm.NodeNum) func(rate.Key) int64 {
+func (l *leadership) permitsOf(node lease.NodeNum) func(rate.Key) int64 {
 	var held map[rate.Key]int64
 	return func(key rate.Key) int64 {
 		if held != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestANodeThatIsBackHasLongerToReportFromAfar(t *testing.T) {
@@ -20,7 +20,7 @@ func TestANodeThatIsBackHasLongerToReportFromAfar(t *testing.T) {
 	} {
 		n := &Node{cfg: Config{Wall: func(time.Time) int64 { return c.backFor.Milliseconds() }}}
 		n.farthest.Store(int64(c.roundTrip))
-		if got := (&leadership{n: n}).isAway(fsm.Node{PermitsInRows: true}); got != c.mayStillReport {
+		if got := (&leadership{n: n}).isAway(schema.Node{PermitsInRows: true}); got != c.mayStillReport {
 			t.Errorf("back for %v at a round trip of %v: %v", c.backFor, c.roundTrip, got)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // ask has a node take one token, as an enforcer does, and reports whether the cluster had it.
@@ -48,7 +48,7 @@ func (p *machine) ask(half *rate.Node, pool *rate.Pool) bool {
 // keeper answers what a leader's node asks of another: to keep copies.
 type keeper struct{ kept atomic.Int64 }
 
-func (k *keeper) Handle(_ context.Context, _ fsm.NodeNum, m enforcer.Method, body []byte) ([]byte, error) {
+func (k *keeper) Handle(_ context.Context, _ lease.NodeNum, m enforcer.Method, body []byte) ([]byte, error) {
 	var req enforcer.KeepRatesRequest
 	if err := msgpack.Unmarshal(body, &req); err != nil || m != enforcer.MethodKeepRates {
 		return nil, fmt.Errorf("method %d: %w", m, err)
@@ -89,7 +89,7 @@ func TestOneBucketForAllNodesAndNothingInTheLog(t *testing.T) {
 		if after := r.leader().node.Status().Applied; after != before {
 			t.Errorf("the log grew by %d entries", after-before)
 		}
-		if _, err := r.peers["n1"].node.Rates(r.within(time.Second), &rate.Report{Node: fsm.NodeNum(99)}); err == nil {
+		if _, err := r.peers["n1"].node.Rates(r.within(time.Second), &rate.Report{Node: lease.NodeNum(99)}); err == nil {
 			t.Error("a report of another node was answered")
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -119,9 +119,9 @@ func (r *repairer) stepEnd() time.Time { return time.Now().Add(r.cfg.Sealing.pol
 func (r *repairer) inTime(end time.Time) bool { return r.ctx.Err() == nil && time.Now().Before(end) }
 
 // hashFiles hashes the files that were not hashed yet, or not for long. It reports whether some are left.
-func (r *repairer) hashFiles(listed []fsm.Segment) (left bool) {
+func (r *repairer) hashFiles(listed []schema.Segment) (left bool) {
 	files, holdings, every := r.machine.SegmentFiles(), r.segments.holdings, r.cfg.Sealing.checkEvery()
-	var due []*fsm.Segment
+	var due []*schema.Segment
 	for i := range listed {
 		f := &listed[i].File
 		hashed, faulty := holdings.local(f)
@@ -146,7 +146,7 @@ func (r *repairer) hashFiles(listed []fsm.Segment) (left bool) {
 }
 
 // recheckArchive reads the marker now and then, and the files that were missing or damaged, which the leader repairs.
-func (r *repairer) recheckArchive(listed []fsm.Segment) {
+func (r *repairer) recheckArchive(listed []schema.Segment) {
 	if r.segments.foreignArchive.Load() || time.Since(r.confirmed) >= r.cfg.Sealing.probeEvery() {
 		if !r.confirmArchive(r.ctx) {
 			return
@@ -193,7 +193,7 @@ func (r *repairer) reportLack(s *survey, fetchFailure error) {
 	if fetchFailure != nil {
 		r.log.Error("this node lacks ledger segments", "error", fetchFailure)
 	}
-	var unavailable []*fsm.Segment
+	var unavailable []*schema.Segment
 	for i := range s.segments {
 		if s.census.State(s.segments[i]) == copies.Unavailable {
 			unavailable = append(unavailable, &s.listed[i])

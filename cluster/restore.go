@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -21,10 +22,10 @@ type Restored struct {
 	Index         uint64    // of the backup
 	DoubtUntil    time.Time // when the leases of the former nodes are freed; zero: they are free already
 
-	Version          fsm.Version // of the backup
-	Lineage          fsm.Lineage
-	Deletions        []*fsm.Deletion // of accounts that are not purged yet
-	PausedRetentions []string        // accounts
+	Version          schema.Version // of the backup
+	Lineage          schema.Lineage
+	Deletions        []*schema.Deletion // of accounts that are not purged yet
+	PausedRetentions []string           // accounts
 	HoldsPeriods     bool
 	DiscardedSecrets []fsm.SecretName
 }
@@ -68,7 +69,7 @@ func RestoreState(c Config, m *fsm.Machine, o RestoreOptions) (*Restored, error)
 	out.Index, _ = m.Applied()
 	for _, body := range []fsm.Body{
 		fsm.Restore{ClusterID: cluster, Node: c.Name, InDoubt: o.InDoubt},
-		fsm.Upgrade{To: fsm.LatestVersion}, // as the only node would at its start
+		fsm.Upgrade{To: schema.LatestVersion}, // as the only node would at its start
 		fsm.GuardRestore{From: out.From, Index: out.Index, Drill: o.Drill, DiscardSecrets: o.DiscardSecrets},
 	} {
 		if err := applyNext(m, c.Name, body); err != nil {
@@ -96,7 +97,7 @@ func (r *Restored) read(v *fsm.View) {
 	}
 	r.HoldsPeriods = v.PeriodsHeldUntil(time.Now().UnixMilli()) != 0
 	r.Lineage, r.PausedRetentions, r.DiscardedSecrets = s.Lineage, v.PausedRetentions(), v.DiscardedSecrets()
-	r.Deletions = v.Deletions(func(d *fsm.Deletion) bool { return d.Stage != fsm.DeletionPurged })
+	r.Deletions = v.Deletions(func(d *schema.Deletion) bool { return d.Stage != schema.DeletionPurged })
 }
 
 // beginLog makes raft's directory, for a log that begins behind what m has applied. raft continues

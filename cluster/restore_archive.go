@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // A restore puts the history straight into the new cluster's archive, so no disk has to hold it. The cluster may run
@@ -76,7 +77,7 @@ func AdoptArchive(ctx context.Context, a Archive, m *fsm.Machine, made *Restored
 
 // MayFillArchive returns why the segments of a backup do not belong into an archive, or nil. They belong into that of the
 // backup's cluster, and into that of a cluster which was restored from this backup or a later one.
-func MayFillArchive(ctx context.Context, a Archive, b *fsm.BackupInfo) error {
+func MayFillArchive(ctx context.Context, a Archive, b *store.BackupInfo) error {
 	owner, marked, err := readArchiveMarker(ctx, a)
 	if err != nil || !marked || owner.cluster == b.Origin.Cluster {
 		return err

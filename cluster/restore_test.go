@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // backup returns a backup taken through p.
@@ -49,9 +51,9 @@ func (p *machine) restoreWith(backup []byte, o RestoreOptions, a Archive, how Ad
 	return made, err
 }
 
-func (r *rig) infoOf(backup []byte) *fsm.BackupInfo {
+func (r *rig) infoOf(backup []byte) *store.BackupInfo {
 	r.t.Helper()
-	info, err := fsm.CheckBackup(bytes.NewReader(backup))
+	info, err := store.CheckBackup(bytes.NewReader(backup))
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -63,7 +65,7 @@ func (p *machine) emptyDisk() {
 	p.fs, p.stores = vfs.NewCrashableMem(), &memStores{InmemStore: raft.NewInmemStore()}
 }
 
-func (p *machine) settings() (s fsm.Settings) {
+func (p *machine) settings() (s schema.Settings) {
 	p.machine.View(func(v *fsm.View) { s, _ = v.Settings() })
 	return s
 }
@@ -136,8 +138,8 @@ func TestRestoreRefusesADamagedBackupAndADirectoryInUse(t *testing.T) {
 			t.Errorf("into a directory that is in use: %v", err)
 		}
 		p.emptyDisk()
-		if _, err := p.restore(backup[:len(backup)-1]); !errors.Is(err, fsm.ErrSnapshot) {
-			t.Errorf("a backup that lacks its last byte: %v, want %v", err, fsm.ErrSnapshot)
+		if _, err := p.restore(backup[:len(backup)-1]); !errors.Is(err, store.ErrSnapshot) {
+			t.Errorf("a backup that lacks its last byte: %v, want %v", err, store.ErrSnapshot)
 		}
 		p.emptyDisk()
 		p.start() // so that the rig may stop it

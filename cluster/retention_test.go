@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Nobody asks for it: the leader finds what is due, and every node drops the same lines.
@@ -27,14 +28,14 @@ func TestLeaderDropsLinesThatAreDue(t *testing.T) {
 			}
 		}
 		propose(fsm.PutAccount{ID: "acme", Name: "Acme"})
-		propose(fsm.SetRetention{Account: "acme", Retention: fsm.Retention{Days: fsm.MinRetentionDays}})
-		var events []fsm.Event
+		propose(fsm.SetRetention{Account: "acme", Retention: schema.Retention{Days: schema.MinRetentionDays}})
+		var events []schema.Event
 		for i := range 100 {
-			events = append(events, fsm.Event{Account: "acme", ID: fmt.Sprint("evt-", i), Node: 1, At: time.Now().UnixMilli(), Chain: []string{"acme"},
-				Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}})
+			events = append(events, schema.Event{Account: "acme", ID: fmt.Sprint("evt-", i), Node: 1, At: time.Now().UnixMilli(), Chain: []string{"acme"},
+				Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}})
 		}
 		r.eventually(10*time.Second, "the events are settled", func() bool {
-			_, err := p.node.Reconcile(r.within(5*time.Second), &fsm.Part{Node: 1, Boot: 1, Events: events})
+			_, err := p.node.Reconcile(r.within(5*time.Second), &schema.Part{Node: 1, Boot: 1, Events: events})
 			return err == nil
 		})
 

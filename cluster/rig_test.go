@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 )
 
@@ -188,7 +189,7 @@ func (p *machine) beat(ctx context.Context, n *Node) {
 	var drained <-chan time.Time
 	for asked := n.RemovalAsked(); ; {
 		once, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-		_, err := n.Reconcile(once, &fsm.Part{Node: num, Boot: boot})
+		_, err := n.Reconcile(once, &schema.Part{Node: num, Boot: boot})
 		if err == nil && n.nodes.Load().node(num).Dead {
 			n.ProposeQuick(once, n.actor(), fsm.RecoverNode{Node: num, Boot: boot})
 		}
@@ -380,7 +381,7 @@ func (r *rig) within(d time.Duration) context.Context {
 	return ctx
 }
 
-var tester = fsm.Actor{Type: "token", ID: "tok_test", Name: "test"}
+var tester = schema.Actor{Type: "token", ID: "tok_test", Name: "test"}
 
 // put proposes an account with a name through p, waiting for everyone.
 func (p *machine) put(ctx context.Context, account, name string) (uint64, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -54,7 +55,7 @@ func Salvage(disks []*Disk, scratch *fsm.Machine, o SalvageOptions, w io.Writer)
 		return nil, err
 	}
 	out.Dir = cmp.Or(from, disks[0]).Dir
-	var events []fsm.Event
+	var events []schema.Event
 	drop := func(e fsm.Entry) { events = append(events, out.drop(scratch, e)...) }
 	if err := out.replay(scratch, disks, cmp.Or(o.Before, math.MaxUint64), drop); err != nil {
 		return nil, err
@@ -97,9 +98,9 @@ func Salvage(disks []*Disk, scratch *fsm.Machine, o SalvageOptions, w io.Writer)
 
 // settleSalvaged settles one event. For an old one it does what a leader and the event's node would: it searches
 // the segments, and sends the event again.
-func settleSalvaged(m *fsm.Machine, event []fsm.Event) error {
+func settleSalvaged(m *fsm.Machine, event []schema.Event) error {
 	for {
-		if err := applyNext(m, "", fsm.Reconcile{Parts: []fsm.Part{{Node: event[0].Node, Events: event}}}); err != nil {
+		if err := applyNext(m, "", fsm.Reconcile{Parts: []schema.Part{{Node: event[0].Node, Events: event}}}); err != nil {
 			return err
 		}
 		due, err := m.NextRecalls(context.Background())
@@ -183,7 +184,7 @@ func (s *Salvaged) replay(m *fsm.Machine, disks []*Disk, before uint64, drop fun
 // applyNext applies a command after everything that m has applied, as if name had proposed it now.
 func applyNext(m *fsm.Machine, name string, body fsm.Body) error {
 	data, err := fsm.Encode(&fsm.Command{
-		ID: newCommandID(), At: time.Now().UnixMilli(), Actor: fsm.Actor{Type: "node", ID: name, Name: name}, Body: body,
+		ID: newCommandID(), At: time.Now().UnixMilli(), Actor: schema.Actor{Type: "node", ID: name, Name: name}, Body: body,
 		Version: m.Version(),
 	})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/logtail"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // Disk is a stopped node's data directory, as far as it can be read. It is for one goroutine at a time.
@@ -35,8 +36,8 @@ func HasLog(dir string) bool {
 
 // Tolerate notes a failure that is damage, and returns any other.
 func (d *Disk) Tolerate(err error) error {
-	var damage *fsm.DamageError
-	if !errors.As(fsm.Damaged(err), &damage) {
+	var damage *store.DamageError
+	if !errors.As(store.Damaged(err), &damage) {
 		return err
 	}
 	d.Damage = append(d.Damage, damage.Cause)

@@ -1,16 +1,19 @@
 package cluster
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // SalvageOptions say what a salvaged backup has besides a node's state and log, and what it leaves out.
 type SalvageOptions struct {
-	Events     []fsm.Event // that nodes have recorded and not seen settled
-	Before     uint64      // the first log entry that is not applied; 0: all are
-	DropEvents []string    // as account/ID
+	Events     []schema.Event // that nodes have recorded and not seen settled
+	Before     uint64         // the first log entry that is not applied; 0: all are
+	DropEvents []string       // as account/ID
 }
 
 // drop notes an entry that is not applied. It returns the entry's events, whose calls have been made all the same.
-func (s *Salvaged) drop(m *fsm.Machine, e fsm.Entry) (events []fsm.Event) {
+func (s *Salvaged) drop(m *fsm.Machine, e fsm.Entry) (events []schema.Event) {
 	if len(e.Data) == 0 {
 		return nil
 	}

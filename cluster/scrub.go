@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/logtail"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -46,7 +47,7 @@ type ScrubStep struct {
 // scrub is one pass over the node's files.
 type scrub struct {
 	*Node
-	num     fsm.NodeNum
+	num     lease.NodeNum
 	through uint64        // the request that it answers
 	work    time.Duration // that its steps have taken
 
@@ -85,7 +86,7 @@ func (n *Node) readScrubs() (scrubs fsm.Scrubs) {
 }
 
 // notePendingScrub keeps the time of the oldest request that this node has not answered. The state has only the latest.
-func (n *Node) notePendingScrub(scrubs fsm.Scrubs, num fsm.NodeNum) {
+func (n *Node) notePendingScrub(scrubs fsm.Scrubs, num lease.NodeNum) {
 	if !scrubs.Pending(num) {
 		n.scrubs.pendingSince.Store(0)
 		return

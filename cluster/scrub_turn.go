@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -85,7 +85,7 @@ func (s *scrub) isNext(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-func (s *scrub) comesAfter(name string, num fsm.NodeNum) bool {
+func (s *scrub) comesAfter(name string, num lease.NodeNum) bool {
 	switch s.leader() {
 	case s.cfg.Name:
 		return true

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // The hazard: bbolt has no checksums. If a disk changed a bit in an entry, this replica would apply
@@ -69,10 +69,10 @@ func (s sealed) GetLog(index uint64, l *raft.Log) error {
 		if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 			return err
 		}
-		return fsm.Damaged(fmt.Errorf("entry %d of raft's log cannot be read (%w): %w", index, err, ErrDamaged))
+		return store.Damaged(fmt.Errorf("entry %d of raft's log cannot be read (%w): %w", index, err, ErrDamaged))
 	}
 	if l.Index != index || len(l.Extensions) > 0 && !bytes.Equal(l.Extensions, entrySum(l)) {
-		return fsm.Damaged(fmt.Errorf("entry %d of raft's log: %w", index, ErrDamaged))
+		return store.Damaged(fmt.Errorf("entry %d of raft's log: %w", index, ErrDamaged))
 	}
 	l.Extensions = nil
 	return nil
@@ -92,7 +92,7 @@ func (s sealed) Get(key []byte) ([]byte, error) {
 		return v, err
 	}
 	if len(v) < sealHead || v[1] != sealVersion || binary.BigEndian.Uint32(v[2:]) != valueSum(key, v[sealHead:]) {
-		return nil, fsm.Damaged(fmt.Errorf("%q beside raft's log: %w", key, ErrDamaged))
+		return nil, store.Damaged(fmt.Errorf("%q beside raft's log: %w", key, ErrDamaged))
 	}
 	return v[sealHead:], nil
 }
@@ -113,7 +113,7 @@ func (s sealed) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(v) != 8 {
-		return 0, fsm.Damaged(fmt.Errorf("%q beside raft's log: %w", key, ErrDamaged))
+		return 0, store.Damaged(fmt.Errorf("%q beside raft's log: %w", key, ErrDamaged))
 	}
 	return binary.BigEndian.Uint64(v), nil
 }
@@ -138,7 +138,7 @@ func unsealJSON(path string, b []byte, v any) error {
 		err = ErrDamaged
 	}
 	if err != nil {
-		return fsm.Damaged(fmt.Errorf("%s is damaged: %w", path, err))
+		return store.Damaged(fmt.Errorf("%s is damaged: %w", path, err))
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -52,7 +54,7 @@ const (
 	// segmentsPerTurn lets other accounts have their turn while one has a long backlog.
 	segmentsPerTurn = 16
 	// backlogLines are sealed whatever their age, so that the state of a busy account stays small.
-	backlogLines  = 4 * fsm.MaxSegmentLines
+	backlogLines  = 4 * ledger.MaxSegmentLines
 	replicateWait = time.Minute
 	// evictionRest leaves the log to calls between two evictions.
 	evictionRest = 10 * time.Millisecond
@@ -66,13 +68,13 @@ type sealingFailures struct{ sealing, archive error }
 // sealer is the sealing of one term.
 type sealer struct {
 	*leadership
-	built    map[string]*fsm.Segment // by account: written, and not known to be listed
+	built    map[string]*schema.Segment // by account: written, and not known to be listed
 	archiver archiver
 	aging    aging
 }
 
 func (l *leadership) watchSealing() {
-	s := &sealer{leadership: l, built: map[string]*fsm.Segment{}, archiver: newArchiver(l)}
+	s := &sealer{leadership: l, built: map[string]*schema.Segment{}, archiver: newArchiver(l)}
 	tick := time.NewTicker(l.n.cfg.Sealing.poll())
 	defer tick.Stop()
 	for {
@@ -143,11 +145,11 @@ func (s *sealer) due(x fsm.LedgerExtent) (due, late bool, err error) {
 // within one poll of their age, or within one segment of the backlog.
 func (s *Sealing) due(lines uint64, settled, now int64) (due, late bool) {
 	age := s.After
-	if age >= DefaultSealAfter && lines < fsm.QuietLines { // a shorter setting is for trying it out
-		age = max(age, time.Duration(fsm.SegmentSpan(lines))*time.Millisecond)
+	if age >= DefaultSealAfter && lines < ledger.QuietLines { // a shorter setting is for trying it out
+		age = max(age, time.Duration(ledger.SegmentSpan(lines))*time.Millisecond)
 	}
 	due = lines >= backlogLines || fsm.HasAge(settled, now, age.Milliseconds())
-	late = lines >= backlogLines+fsm.MaxSegmentLines || fsm.HasAge(settled, now, (age+2*s.poll()).Milliseconds())
+	late = lines >= backlogLines+ledger.MaxSegmentLines || fsm.HasAge(settled, now, (age+2*s.poll()).Milliseconds())
 	return due, late
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -21,7 +21,7 @@ func TestSealingRestsUnlessItIsBehind(t *testing.T) {
 			{1, s.After + s.poll(), true, true},
 			{1, s.After + 3*s.poll(), true, false},
 			{backlogLines, time.Second, true, true},
-			{backlogLines + fsm.MaxSegmentLines, time.Second, true, false},
+			{backlogLines + ledger.MaxSegmentLines, time.Second, true, false},
 		} {
 			due, late := s.due(c.lines, now.Add(-c.oldest).UnixMilli(), now.UnixMilli())
 			ctx := paceUnless(t.Context(), late)

@@ -18,7 +18,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -91,11 +93,11 @@ func startSealing(r *rig, edit func(p *machine)) *sealingRig {
 }
 
 func (r *sealingRig) record(n int) {
-	var events []fsm.Event
+	var events []schema.Event
 	for range n {
 		r.events++
-		events = append(events, fsm.Event{Account: "acme", ID: fmt.Sprint("evt-", r.events), Node: 1, At: time.Now().UnixMilli(), Chain: []string{"acme"},
-			Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}})
+		events = append(events, schema.Event{Account: "acme", ID: fmt.Sprint("evt-", r.events), Node: 1, At: time.Now().UnixMilli(), Chain: []string{"acme"},
+			Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}})
 	}
 	r.eventually(30*time.Second, "the events are settled", func() bool {
 		p := r.leader()
@@ -103,13 +105,13 @@ func (r *sealingRig) record(n int) {
 			return false
 		}
 		me := p.node.nodes.Load().named(p.name)
-		_, err := p.node.Reconcile(r.within(5*time.Second), &fsm.Part{Node: me.Num, Boot: me.Boot, Events: events})
+		_, err := p.node.Reconcile(r.within(5*time.Second), &schema.Part{Node: me.Num, Boot: me.Boot, Events: events})
 		return err == nil
 	})
 }
 
-func (p *machine) segments() []fsm.Segment {
-	list, _, _ := p.machine.ListSegments("acme", 0, fsm.MaxPage)
+func (p *machine) segments() []schema.Segment {
+	list, _, _ := p.machine.ListSegments("acme", 0, ledger.MaxPage)
 	return list
 }
 
@@ -229,7 +231,7 @@ func TestANewNodeServesSealedLinesAndTheLastCopiesAreNotRemoved(t *testing.T) {
 		if second.installs.Load() != 1 || second.copies() != 0 || len(first.node.voters()) != 1 {
 			t.Fatalf("the new node has installed %d snapshots and has %d segments; the voters are %v", second.installs.Load(), second.copies(), first.node.voters())
 		}
-		if err := second.node.Remove(r.within(10*time.Second), tester, first.name); !errors.Is(err, fsm.ErrConflict) {
+		if err := second.node.Remove(r.within(10*time.Second), tester, first.name); !errors.Is(err, schema.ErrConflict) {
 			t.Fatalf("the only node with the history is removed: %v", err)
 		}
 		full.Store(false)
@@ -239,7 +241,7 @@ func TestANewNodeServesSealedLinesAndTheLastCopiesAreNotRemoved(t *testing.T) {
 		if err := second.fs.Remove(path); err != nil {
 			t.Fatalf("the new voter lacks the history: %v", err)
 		}
-		void := fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: "c", Event: "evt-1", Kind: fsm.KindVoid}}}
+		void := fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: "c", Event: "evt-1", Kind: schema.KindVoid}}}
 		if _, err := second.node.Propose(r.within(10*time.Second), tester, void); err != nil {
 			t.Fatal(err)
 		}
@@ -275,13 +277,13 @@ func TestSealingWaitsForTheArchiveAndOnlyArchivedCopiesAreDeleted(t *testing.T) 
 
 		apart.close()
 		shared.down.Store(true)
-		_, _, err := cached.machine.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, 1)
+		_, _, err := cached.machine.ListLedger(context.Background(), "acme", ledger.Filter{OldestFirst: true}, 0, 1)
 		if _, named := errors.AsType[*segment.UnavailableError](err); !named {
 			t.Errorf("a page while no copy can be had: %v", err)
 		}
 		shared.down.Store(false)
 		r.wantWhole(cached, r.events)
-		time.Sleep(2 * fsm.DefaultMaxStaleness) // until no write waits for the stopped node
+		time.Sleep(2 * schema.DefaultMaxStaleness) // until no write waits for the stopped node
 		backup := cached.backup()
 		fresh := r.add("n4", 0, nil)
 		if _, err := fresh.restore(backup); err != nil {

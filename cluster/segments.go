@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -117,7 +118,7 @@ func (n *Node) readSegment(r *readSegmentRequest) ([]byte, error) {
 }
 
 // listSegments returns all segments that are not written off, the newest first, and deletes the files of others.
-func (n *Node) listSegments() (all []fsm.Segment, err error) {
+func (n *Node) listSegments() (all []schema.Segment, err error) {
 	if err := n.machine.DeletePurgedSegments(); err != nil {
 		return nil, err
 	}
@@ -131,7 +132,7 @@ func (n *Node) listSegments() (all []fsm.Segment, err error) {
 		}
 		all = append(all, listed...)
 	}
-	slices.SortStableFunc(all, func(a, b fsm.Segment) int { return cmp.Compare(b.LastSettled, a.LastSettled) })
+	slices.SortStableFunc(all, func(a, b schema.Segment) int { return cmp.Compare(b.LastSettled, a.LastSettled) })
 	return all, nil
 }
 
@@ -142,7 +143,7 @@ func (n *Node) ledgers() (all []fsm.LedgerExtent) {
 }
 
 // listedNow returns a file's present entry in the list, or nil if it has none or is written off.
-func (n *Node) listedNow(f *segment.File) *fsm.Segment {
+func (n *Node) listedNow(f *segment.File) *schema.Segment {
 	page, _, err := n.machine.ListSegments(f.Account, f.Through-1, 1)
 	if err != nil || len(page) == 0 || page[0].File != *f || page[0].WrittenOff {
 		return nil

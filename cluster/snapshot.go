@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -83,11 +84,12 @@ func openSnapshots(fs vfs.FS, dir string, m *fsm.Machine, logs raft.LogStore, lo
 		return nil, err
 	}
 	if err := s.installReceived(); err != nil {
-		return nil, fsm.Damaged(err)
+		return nil, store.Damaged(err)
 	}
 	local = s.local.Load()
 	if applied, _ := m.Applied(); local != nil && applied < local.Index {
-		return nil, fsm.Damaged(fmt.Errorf("the state holds entries up to %d, but the log begins after %d: the state directory is damaged or of another time", applied, local.Index))
+		return nil, store.Damaged(fmt.Errorf("the state holds entries up to %d, but the log begins after %d: the state directory is damaged or of another time",
+			applied, local.Index))
 	}
 	return s, nil
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // The hazard: a log that was cut short, or put back to an earlier copy, ends before the node's state does. As leader, the
@@ -26,7 +26,8 @@ type appliedFloor struct {
 
 // fail ends the node, whose log ends at an index, and returns why.
 func (f appliedFloor) fail(last uint64) error {
-	err := fsm.Damaged(fmt.Errorf("the state holds entries up to %d, but raft's log ends at %d, so this node cannot lead or elect a leader", f.at.Index, last))
+	err := store.Damaged(fmt.Errorf("the state holds entries up to %d, but raft's log ends at %d, so this node cannot lead or elect a leader",
+		f.at.Index, last))
 	f.failed(err)
 	return err
 }

@@ -6,20 +6,21 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Status describes the cluster as this node sees it, for GET /v1/cluster and metrics.
 type Status struct {
 	ClusterID string
 	Name      string
-	Num       fsm.NodeNum
+	Num       lease.NodeNum
 	Leader    string // name; empty: none known
 	State     string // "leader", "follower", "candidate", "shutdown"
 	Term      uint64
 	Commit    uint64
 	Applied   uint64
-	Version   fsm.Version
+	Version   schema.Version
 	Nodes     []NodeStatus
 	Segments  SegmentStatus
 
@@ -30,7 +31,7 @@ type Status struct {
 // NodeStatus is one node of Status.
 type NodeStatus struct {
 	Name      string
-	Num       fsm.NodeNum
+	Num       lease.NodeNum
 	Addr      string
 	Voter     bool
 	Leader    bool
@@ -38,9 +39,9 @@ type NodeStatus struct {
 	Drained   bool
 	Removing  bool // it is stopping, and is removed then
 	Boot      uint64
-	Applied   uint64      // as last heard; exact for this node
-	LastHeard time.Time   // zero: never
-	Version   fsm.Version // the highest that its program has; 0: unknown
+	Applied   uint64         // as last heard; exact for this node
+	LastHeard time.Time      // zero: never
+	Version   schema.Version // the highest that its program has; 0: unknown
 
 	// Silent: no leader can declare it dead, and it does not answer this node.
 	Silent bool
@@ -122,7 +123,7 @@ func (n *Node) addOwnView(x *NodeStatus, hasLeader bool, now time.Time) {
 	x.Silent = now.Sub(last) > silentAfter
 }
 
-func (n *Node) nodeContacts() map[fsm.NodeNum]nodeContact {
+func (n *Node) nodeContacts() map[lease.NodeNum]nodeContact {
 	var all []nodeContact
 	if l := n.lead.Load(); l != nil {
 		now := time.Now()
@@ -133,7 +134,7 @@ func (n *Node) nodeContacts() map[fsm.NodeNum]nodeContact {
 	} else if roll := n.contacts.Load(); roll != nil {
 		all = *roll
 	}
-	m := make(map[fsm.NodeNum]nodeContact, len(all))
+	m := make(map[lease.NodeNum]nodeContact, len(all))
 	for _, h := range all {
 		m[h.Node] = h
 	}

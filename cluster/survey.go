@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // surveyWait is how long a node has for one page of its inventory.
@@ -19,7 +19,7 @@ type SegmentStatus struct {
 	Segments   int    // in the list
 	Missing    int    // that the archive is not known to have, and of which this node has no verified copy
 	Unarchived int    // that the archive is not known to have; 0 without an archive
-	Mark       string // the fsm.Segment.Archive of those that it has; empty without an archive
+	Mark       string // the schema.Segment.Archive of those that it has; empty without an archive
 
 	Copies *CopyStatus // nil: unknown
 
@@ -36,7 +36,7 @@ type CopyStatus struct {
 
 // survey is the list of segments, and who had verified copies of them, at one time. It is not changed once it is published.
 type survey struct {
-	listed   []fsm.Segment    // the newest first
+	listed   []schema.Segment // the newest first
 	segments []copies.Segment // in the same order
 	census   copies.Census
 	status   CopyStatus
@@ -76,7 +76,7 @@ func (n *Node) CountSegments(ctx context.Context) error {
 	return err
 }
 
-func (n *Node) countOwn(listed []fsm.Segment) SegmentStatus {
+func (n *Node) countOwn(listed []schema.Segment) SegmentStatus {
 	status, mark := SegmentStatus{Counted: true, Segments: len(listed)}, n.archiveMark()
 	for i := range listed {
 		if n.archiveCopy(&listed[i], mark) == copies.Verified {
@@ -93,7 +93,7 @@ func (n *Node) countOwn(listed []fsm.Segment) SegmentStatus {
 }
 
 // publishOwn publishes this node's counts of a list that was read after index was applied, unless newer ones are known.
-func (n *Node) publishOwn(listed []fsm.Segment, index uint64) {
+func (n *Node) publishOwn(listed []schema.Segment, index uint64) {
 	status := n.countOwn(listed)
 	n.segments.mu.Lock()
 	defer n.segments.mu.Unlock()
@@ -103,7 +103,7 @@ func (n *Node) publishOwn(listed []fsm.Segment, index uint64) {
 }
 
 // takeSurvey asks every node for its verified copies. With rehash the nodes first read them again.
-func (n *Node) takeSurvey(ctx context.Context, listed []fsm.Segment, rehash bool) *survey {
+func (n *Node) takeSurvey(ctx context.Context, listed []schema.Segment, rehash bool) *survey {
 	began, s := time.Now(), &survey{listed: listed}
 	if len(listed) == 0 {
 		s.status.Checked = began
@@ -152,7 +152,7 @@ func (n *Node) takeSurvey(ctx context.Context, listed []fsm.Segment, rehash bool
 	if allChecked {
 		s.status.Checked = checked
 	}
-	s.judge(func(x *fsm.Segment) copies.Archived {
+	s.judge(func(x *schema.Segment) copies.Archived {
 		if refuted[idOf(&x.File)] {
 			return copies.NotArchived
 		}
@@ -162,7 +162,7 @@ func (n *Node) takeSurvey(ctx context.Context, listed []fsm.Segment, rehash bool
 }
 
 // judge fills in the segments, and counts those that are short of copies.
-func (s *survey) judge(inArchive func(*fsm.Segment) copies.Archived) {
+func (s *survey) judge(inArchive func(*schema.Segment) copies.Archived) {
 	s.status.Segments, s.segments = len(s.listed), make([]copies.Segment, len(s.listed))
 	for i := range s.listed {
 		x := &s.listed[i]
@@ -191,7 +191,7 @@ func (n *Node) isDown(name string) bool {
 }
 
 // inventoryOf returns all pages of a node's inventory as one, or nil if the node does not answer.
-func (n *Node) inventoryOf(ctx context.Context, name string, listed []fsm.Segment, rehash bool) *inventory {
+func (n *Node) inventoryOf(ctx context.Context, name string, listed []schema.Segment, rehash bool) *inventory {
 	var sound []copies.ID
 	for request := (inventoryRequest{Rehash: rehash}); ; {
 		page := &inventory{}

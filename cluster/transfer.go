@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // TransferLeadership hands leadership to a node, or to the most suitable one if to is empty.
@@ -56,7 +56,8 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 		}
 		if l.n.clockIsWrong(name) {
 			if to != "" {
-				return fsm.Refusal(fsm.CodeConflict, "The node %q cannot lead, because its clock disagrees with the other nodes. Synchronize it with NTP.", to)
+				return schema.Refusal(schema.CodeConflict,
+					"The node %q cannot lead, because its clock disagrees with the other nodes. Synchronize it with NTP.", to)
 			}
 			continue
 		}
@@ -84,7 +85,7 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 	if l.ctx.Err() != nil {
 		return ErrNotLeader
 	}
-	return fsm.Refusal(fsm.CodeConflict, "Leadership was not transferred, because no voting node that could take it is live and up to date (%d asked). Check the nodes, then retry.", asked)
+	return schema.Refusal(schema.CodeConflict, "Leadership was not transferred, because no voting node that could take it is live and up to date (%d asked). Check the nodes, then retry.", asked)
 }
 
 // GiveUpLeadership hands leadership over if this node leads and another can. A node that is about to stop calls it.
@@ -111,7 +112,7 @@ func (n *Node) anotherVoterStays() bool {
 }
 
 func noVoter(name string) error {
-	return fsm.Refusal(fsm.CodeNotFound, "There is no voting node %q, so it cannot become the leader. Choose a node that votes.", name)
+	return schema.Refusal(schema.CodeNotFound, "There is no voting node %q, so it cannot become the leader. Choose a node that votes.", name)
 }
 
 // handOver has raft give leadership to a voter, the one with the longest log if to is empty. A node
@@ -137,7 +138,7 @@ func (n *Node) handOver(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fsm.Refusal(fsm.CodeConflict, "Leadership was not transferred (%v). Check the nodes, then retry.", err)
+			return schema.Refusal(schema.CodeConflict, "Leadership was not transferred (%v). Check the nodes, then retry.", err)
 		}
 		return nil
 	case <-ctx.Done():

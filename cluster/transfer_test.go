@@ -9,7 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestATransferToANodeThatIsAwayHoldsUpNoWrite(t *testing.T) {
@@ -25,7 +25,7 @@ func TestATransferToANodeThatIsAwayHoldsUpNoWrite(t *testing.T) {
 			if _, _, err := leader.node.apply(r.within(time.Second), nil); err != nil {
 				t.Errorf("a write meanwhile: %v", err)
 			}
-			if err := <-done; !errors.Is(err, fsm.ErrConflict) {
+			if err := <-done; !errors.Is(err, schema.ErrConflict) {
 				t.Errorf("the transfer: %v, want a conflict", err)
 			}
 		}

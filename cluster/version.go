@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Invariant: every node in the cluster runs a program that has the cluster version.
@@ -35,13 +36,13 @@ type versions struct{ m sync.Map }
 func (v *versions) record(i *introduction) { v.m.Store(i.Name, i.Version) }
 
 // of returns the version of a node, or 0 if it is unknown.
-func (v *versions) of(name string) fsm.Version {
+func (v *versions) of(name string) schema.Version {
 	known, _ := v.m.Load(name)
-	version, _ := known.(fsm.Version)
+	version, _ := known.(schema.Version)
 	return version
 }
 
-func (n *Node) versionOf(name string) fsm.Version {
+func (n *Node) versionOf(name string) schema.Version {
 	if name == n.cfg.Name {
 		return n.cfg.Tuning.Version
 	}
@@ -50,10 +51,10 @@ func (n *Node) versionOf(name string) fsm.Version {
 
 // commonVersion returns the highest cluster version that all of the nodes have, or 0 if one does not
 // answer. It asks those whose version is unknown; with again, all.
-func (n *Node) commonVersion(ctx context.Context, names []string, again bool) fsm.Version {
+func (n *Node) commonVersion(ctx context.Context, names []string, again bool) schema.Version {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	has := make([]fsm.Version, len(names))
+	has := make([]schema.Version, len(names))
 	var wg sync.WaitGroup
 	for k, name := range names {
 		if has[k] = n.versionOf(name); name == n.cfg.Name || has[k] != 0 && !again {
@@ -67,7 +68,7 @@ func (n *Node) commonVersion(ctx context.Context, names []string, again bool) fs
 		})
 	}
 	wg.Wait()
-	common := fsm.LatestVersion
+	common := schema.LatestVersion
 	for _, v := range has {
 		common = min(common, v)
 	}
@@ -138,7 +139,7 @@ func (l *leadership) upgrade() {
 }
 
 // checkVersion returns why a node whose program has a version cannot be in the cluster, or nil.
-func checkVersion(name string, has, cluster fsm.Version) error {
+func checkVersion(name string, has, cluster schema.Version) error {
 	if has < cluster {
 		return fmt.Errorf("node %q runs a program with cluster version %d, and the cluster is at version %d: start the version of Bursar that the other nodes run", name, has, cluster)
 	}

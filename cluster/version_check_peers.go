@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a program marks its data directory, and the older program refuses that directory from then on. A node that
@@ -27,7 +28,7 @@ const checkPeersTimeout = 3 * time.Second
 func CheckPeers(ctx context.Context, c Config, m *fsm.Machine) error {
 	c = c.withDefaults()
 	table := readNodes(m)
-	oldest := min(fsm.OldestServingVersion, c.Tuning.Version)
+	oldest := min(schema.OldestServingVersion, c.Tuning.Version)
 	if !table.configured || m.Version() >= oldest {
 		return nil
 	}

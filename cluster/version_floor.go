@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// This program does not run beside a program below fsm.OldestServingVersion. It does open the data of such a
+// This program does not run beside a program below schema.OldestServingVersion. It does open the data of such a
 // program, and then decides no call until the version is raised. Until then it still elects a leader and changes
 // the membership, because the version cannot rise before a lost node is removed.
 
@@ -18,8 +18,8 @@ const legacyPeerProtocol = 3
 
 // oldestPeer returns the lowest cluster version that another node's program may have. Tests stand in for older
 // programs by lowering Tuning.Version, and those accept each other.
-func (n *Node) oldestPeer() fsm.Version {
-	return min(fsm.OldestServingVersion, n.cfg.Tuning.Version)
+func (n *Node) oldestPeer() schema.Version {
+	return min(schema.OldestServingVersion, n.cfg.Tuning.Version)
 }
 
 // serves reports whether the cluster's version is high enough for more than elections and changes of membership.
@@ -28,7 +28,7 @@ func (n *Node) serves() bool { return n.machine.Version() >= n.oldestPeer() }
 // checkRollingUpgrade returns an error if this node has found a running node of a release that is too old for a rolling
 // upgrade, which CheckPeers could not reach. In a cluster whose version is high enough, such a node is a stray, and is itself refused when it asks to join.
 func (n *Node) checkRollingUpgrade(found []*introduction) error {
-	if n.machine.Version() >= fsm.OldestServingVersion {
+	if n.machine.Version() >= schema.OldestServingVersion {
 		return nil
 	}
 	for _, other := range found {
@@ -77,7 +77,7 @@ func (l *leadership) awaitsUpgrade(name string) bool {
 }
 
 // isDead reports whether a member was declared dead, and does not merely await the upgrade.
-func (l *leadership) isDead(m *fsm.Node) bool {
+func (l *leadership) isDead(m *schema.Node) bool {
 	return m.Dead && m.RemovedAt == 0 && m.Name != l.n.cfg.Name && !l.awaitsUpgrade(m.Name)
 }
 

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // newForm is a command that needs the latest cluster version.
-var newForm = fsm.ModuleCommand{Since: fsm.LatestVersion}
+var newForm = fsm.ModuleCommand{Since: schema.LatestVersion}
 
 // startOld forms the cluster with the oldest programs from which a rolling upgrade is possible.
-func (r *rig) startOld() { r.startAt(fsm.OldestServingVersion) }
+func (r *rig) startOld() { r.startAt(schema.OldestServingVersion) }
 
 // upgrade restarts the node with the latest program.
 func (p *machine) upgrade() {
@@ -23,7 +24,7 @@ func (p *machine) upgrade() {
 }
 
 // staysAt checks that the running nodes are at a cluster version once they have had time to raise it.
-func (r *rig) staysAt(want fsm.Version, names ...string) {
+func (r *rig) staysAt(want schema.Version, names ...string) {
 	r.t.Helper()
 	time.Sleep(15 * time.Second)
 	for _, name := range names {
@@ -34,7 +35,7 @@ func (r *rig) staysAt(want fsm.Version, names ...string) {
 }
 
 func TestANewClusterBeginsAtTheVersionOfItsOldestProgram(t *testing.T) {
-	for _, oldest := range []fsm.Version{fsm.OldestServingVersion, fsm.LatestVersion} {
+	for _, oldest := range []schema.Version{schema.OldestServingVersion, schema.LatestVersion} {
 		inBubble(t, 3, func(r *rig) {
 			r.peers["n3"].config.Tuning.Version = oldest
 			r.startAll()
@@ -52,18 +53,18 @@ func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
 		r.peers["n1"].upgrade()
 		r.settle(3)
 		r.peers["n2"].upgrade()
-		r.staysAt(fsm.OldestServingVersion, r.names()...)
-		if _, err := r.peers["n1"].node.Propose(r.within(5*time.Second), tester, newForm); !errors.Is(err, fsm.ErrConflict) {
+		r.staysAt(schema.OldestServingVersion, r.names()...)
+		if _, err := r.peers["n1"].node.Propose(r.within(5*time.Second), tester, newForm); !errors.Is(err, schema.ErrConflict) {
 			t.Errorf("a command of the new version: %v, want a conflict", err)
 		}
 		r.peers["n3"].close() // a node that is away may come back with its old program
 		for _, name := range []string{"n1", "n2"} {
 			r.peers[name].upgrade() // they forget what it has said
 		}
-		r.staysAt(fsm.OldestServingVersion, "n1", "n2")
+		r.staysAt(schema.OldestServingVersion, "n1", "n2")
 		r.peers["n3"].config.Tuning.Version = 0
 		r.peers["n3"].start()
-		r.staysAt(fsm.LatestVersion, r.names()...)
+		r.staysAt(schema.LatestVersion, r.names()...)
 		r.sameState()
 	})
 }
@@ -87,7 +88,7 @@ func TestTheVersionRisesUnderALeaderThatMissedAnUpgrade(t *testing.T) {
 		})
 		r.settle(3)
 		r.peers["n3"].upgrade()
-		r.staysAt(fsm.LatestVersion, r.names()...)
+		r.staysAt(schema.LatestVersion, r.names()...)
 	})
 }
 
@@ -103,7 +104,7 @@ func TestRemovingTheLastOldNodeRaisesTheVersion(t *testing.T) {
 		if err := r.peers["n1"].node.Remove(r.within(30*time.Second), tester, "n3"); err != nil {
 			t.Fatal(err)
 		}
-		r.staysAt(fsm.LatestVersion, "n1", "n2")
+		r.staysAt(schema.LatestVersion, "n1", "n2")
 	})
 }
 
@@ -111,7 +112,7 @@ func TestAProgramOlderThanTheClusterCannotJoin(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()
 		p := r.add("n4", 3, []string{"n1:7000"})
-		p.config.Tuning.Version = fsm.OldestServingVersion
+		p.config.Tuning.Version = schema.OldestServingVersion
 		p.start()
 		r.eventually(10*time.Second, "the old program is refused", func() bool { return p.node.Err() != nil })
 		if err := p.node.Err(); !strings.Contains(err.Error(), "start the version of Bursar that the other nodes run") {
@@ -137,7 +138,7 @@ func TestANodeOfTheFirstReleaseIsNotTalkedTo(t *testing.T) {
 }
 
 // startAt starts all nodes with programs of a cluster version.
-func (r *rig) startAt(version fsm.Version) {
+func (r *rig) startAt(version schema.Version) {
 	for _, p := range r.peers {
 		p.config.Tuning.Version = version
 	}
@@ -145,7 +146,7 @@ func (r *rig) startAt(version fsm.Version) {
 }
 
 func TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks(t *testing.T) {
-	for _, old := range []fsm.Version{fsm.Version1, fsm.OldestServingVersion - 1} {
+	for _, old := range []schema.Version{schema.Version1, schema.OldestServingVersion - 1} {
 		inBubble(t, 3, func(r *rig) {
 			r.startAt(old)
 			p := r.peers["n1"]
@@ -158,20 +159,20 @@ func TestARollingUpgradeFromATooOldReleaseIsRefusedAndAStopOfAllNodesWorks(t *te
 			for _, p := range r.peers {
 				p.close()
 			}
-			r.startAt(fsm.LatestVersion)
-			r.staysAt(fsm.LatestVersion, r.names()...)
+			r.startAt(schema.LatestVersion)
+			r.staysAt(schema.LatestVersion, r.names()...)
 			r.sameState()
 		})
 	}
 }
 
 func TestANodeAsksItsPeersBeforeItMarksItsDirectory(t *testing.T) {
-	for version, wantRefusal := range map[fsm.Version]bool{fsm.Version1: true, fsm.OldestServingVersion - 1: true, fsm.OldestServingVersion: false} {
+	for version, wantRefusal := range map[schema.Version]bool{schema.Version1: true, schema.OldestServingVersion - 1: true, schema.OldestServingVersion: false} {
 		inBubble(t, 3, func(r *rig) {
 			r.startAt(version)
 			p := r.peers["n1"]
 			upgraded := p.config
-			upgraded.Tuning.Version = fsm.LatestVersion
+			upgraded.Tuning.Version = schema.LatestVersion
 			check := func() error { return CheckPeers(r.within(10*time.Second), upgraded, p.machine) }
 			stop := func(p *machine) { _ = p.node.Close(r.within(time.Minute)) } // its state stays open
 
@@ -195,14 +196,14 @@ func TestANodeAsksItsPeersBeforeItMarksItsDirectory(t *testing.T) {
 }
 
 func TestAClusterBelowTheFloorOnlyChangesItsMembership(t *testing.T) {
-	const old = fsm.OldestServingVersion - 1
+	const old = schema.OldestServingVersion - 1
 	inBubble(t, 3, func(r *rig) {
 		r.startAt(old)
 		for _, p := range r.peers {
 			p.close()
 		}
 		for _, name := range []string{"n1", "n2"} {
-			r.peers[name].config.Tuning.Version = fsm.LatestVersion
+			r.peers[name].config.Tuning.Version = schema.LatestVersion
 			r.peers[name].start()
 		}
 		r.staysAt(old, "n1", "n2")
@@ -211,14 +212,14 @@ func TestAClusterBelowTheFloorOnlyChangesItsMembership(t *testing.T) {
 			return err
 		}
 		for _, name := range []string{"n1", "n2"} {
-			if err := write(name); !errors.Is(err, fsm.ErrConflict) || !strings.Contains(err.Error(), "bursar cluster remove") {
+			if err := write(name); !errors.Is(err, schema.ErrConflict) || !strings.Contains(err.Error(), "bursar cluster remove") {
 				t.Errorf("a write at %s: %v, want a conflict with the way forward", name, err)
 			}
 		}
 		if err := r.peers["n1"].node.Remove(r.within(30*time.Second), tester, "n3"); err != nil {
 			t.Fatal(err)
 		}
-		r.staysAt(fsm.LatestVersion, "n1", "n2")
+		r.staysAt(schema.LatestVersion, "n1", "n2")
 		if err := write("n2"); err != nil {
 			t.Errorf("a write after the upgrade: %v", err)
 		}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Check decides a call and fills d, which must have been Reset. Errors: ErrUnavailable,
@@ -199,25 +199,25 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 
 // read looks up what a call names: its account, its capabilities and its entities.
 func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, error) {
-	ttlInRange := c.ReserveTTL >= fsm.MinReserveTTL.Milliseconds() && c.ReserveTTL <= fsm.MaxReserveTTL.Milliseconds()
+	ttlInRange := c.ReserveTTL >= schema.MinReserveTTL.Milliseconds() && c.ReserveTTL <= schema.MaxReserveTTL.Milliseconds()
 	if c.ReserveTTL != 0 && !ttlInRange {
 		return nil, &RequestError{Field: "reserve_ttl_ms", Message: fmt.Sprintf("The field reserve_ttl_ms must be from %d to %d, or 0 to reserve nothing.",
-			fsm.MinReserveTTL.Milliseconds(), fsm.MaxReserveTTL.Milliseconds())}
+			schema.MinReserveTTL.Milliseconds(), schema.MaxReserveTTL.Milliseconds())}
 	}
 	ap := e.account(cat, c.Account)
 	if ap == nil {
 		return nil, ErrAccountNotFound
 	}
 	namesNobody := len(c.Entities) == 0 && len(c.key) == 0
-	if namesNobody || len(c.Entities) > fsm.MaxCallEntities {
-		return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("A call must name 1 to %d entities.", fsm.MaxCallEntities)}
+	if namesNobody || len(c.Entities) > schema.MaxCallEntities {
+		return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("A call must name 1 to %d entities.", schema.MaxCallEntities)}
 	}
 	if err := e.readUsage(c, sc); err != nil {
 		return nil, err
 	}
 	for _, id := range c.Entities {
-		if len(id) == 0 || len(id) > fsm.MaxIDBytes {
-			return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("An entity's ID must have 1 to %d bytes.", fsm.MaxIDBytes)}
+		if len(id) == 0 || len(id) > schema.MaxIDBytes {
+			return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("An entity's ID must have 1 to %d bytes.", schema.MaxIDBytes)}
 		}
 	}
 	sc.addCaller(e, cat, ap, c)

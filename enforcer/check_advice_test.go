@@ -8,14 +8,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestOnlyABudgetForSomeModelsNamesAFallback(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_large", Entity: "team", Capability: fsm.CapInputTokens, Models: fsm.Models{"large", "medium"}, Limit: 5,
-		Cadence: fsm.Cadence{Every: fsm.EveryDay}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	n := pricedNode(t, schema.OldestServingVersion)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_large", Entity: "team", Capability: schema.CapInputTokens, Models: schema.Models{"large", "medium"}, Limit: 5,
+		Cadence: schema.Cadence{Every: schema.EveryDay}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}})
 	n.policies(map[string][]string{"trial": {"alice"}, "near": {"team"}, "far": {"acme"}},
 		access.Policy{ID: "trial", Observe: true, Fallbacks: []access.Fallback{{From: "*", To: "observed"}}},

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestCallsWithoutAnAllocationShareOnlyTheRest(t *testing.T) {
 	n := newSoloNode(t)
-	put := func(entity string, limit int64, mode fsm.Mode) {
+	put := func(entity string, limit int64, mode schema.Mode) {
 		a := lifetimeTokens(limit)[0]
 		a.ID, a.Entity, a.Mode, a.Guarantee = "asg_"+entity, entity, mode, entity == "acme"
 		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: a}}})
@@ -22,8 +23,8 @@ func TestCallsWithoutAnAllocationShareOnlyTheRest(t *testing.T) {
 			t.Errorf("%d tokens for %s: %s, want %s", tokens, entities, a.text, want)
 		}
 	}
-	put("acme", 100, fsm.Cap)
-	put("team", 60, fsm.Allocated)
+	put("acme", 100, schema.Cap)
+	put("team", 60, schema.Allocated)
 	check(`"stranger"`, 41, "exceeds_limit true")
 	check(`"stranger","alice"`, 41, "ok false")
 	n.post("/v1/ingest", `{"events":[{"id":"e","account":"acme","entities":["stranger"],"usage":{"tokens":40}}]}`)
@@ -31,14 +32,16 @@ func TestCallsWithoutAnAllocationShareOnlyTheRest(t *testing.T) {
 	check(`"stranger"`, 1, "budget_exhausted true")
 	check(`"alice"`, 60, "ok false")
 
-	call, d := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 1}}}, new(Decision)
+	call, d := &Call{
+		Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(schema.CapTokens), Amount: 1}},
+	}, new(Decision)
 	if allocs := testing.AllocsPerRun(1_000, func() { n.decides(t, call, d) }); allocs != 0 && !raceEnabled {
 		t.Errorf("%v allocations", allocs)
 	}
 
-	put("team", 60, fsm.Cap)
-	put("alice", 60, fsm.Allocated) // from the team, which has no part of the pool
+	put("team", 60, schema.Cap)
+	put("alice", 60, schema.Allocated) // from the team, which has no part of the pool
 	check(`"stranger"`, 60, "ok false")
-	put("team", 60, fsm.Allocated)
+	put("team", 60, schema.Allocated)
 	check(`"stranger"`, 1, "budget_exhausted true")
 }

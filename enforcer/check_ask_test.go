@@ -3,19 +3,21 @@ package enforcer
 import (
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAskingAnswersAsACheckDoesAndLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.assign("team", fsm.CapTokens, 100, fsm.EveryMonth, fsm.Hard)
-	n.policies(map[string][]string{"slow": {"alice"}}, access.Policy{ID: "slow", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "hour"}}})
+	n.assign("team", schema.CapTokens, 100, schema.EveryMonth, schema.Hard)
+	n.policies(map[string][]string{"slow": {"alice"}}, access.Policy{
+		ID: "slow", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 1, Every: "hour"}},
+	})
 	ask := func(tokens int64) *Decision {
 		t.Helper()
 		d, err := n.e.Ask(t.Context(), &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{
-			{Capability: []byte(fsm.CapRequests), Amount: 1}, {Capability: []byte(fsm.CapTokens), Amount: tokens},
+			{Capability: []byte(schema.CapRequests), Amount: 1}, {Capability: []byte(schema.CapTokens), Amount: tokens},
 		}})
 		if err != nil {
 			t.Fatal(err)

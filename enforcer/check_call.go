@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Call is one check, parsed from a request. It is pooled. Its byte slices point into the request
@@ -27,7 +27,7 @@ type Call struct {
 	IP         netip.Addr // unmapped; the zero Addr: none was given
 	Forwarded  []byte     // see policy.Facts
 	Member     []byte
-	Subjects   fsm.Subjects
+	Subjects   schema.Subjects
 	ReserveTTL int64 // milliseconds; 0: decide without reserving
 	Wait       int64 // how many milliseconds the decision may take where it needs another node; 0: Config.CheckWait; NoWait: none
 	Explain    bool
@@ -36,7 +36,7 @@ type Call struct {
 	Repeated   bool   // rate limits have counted the call at an earlier check
 	Standing   []byte // the name of a call that has not begun, and may never; see reservation_standing.go
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
-	Estimate   []byte // of that event, if the held amounts are a worst case; see fsm.MetadataEstimate
+	Estimate   []byte // of that event, if the held amounts are a worst case; see schema.MetadataEstimate
 
 	// OutputLimit is the most output tokens of a call that is lost if it is cut; 0: none. See check_output_limit.go.
 	OutputLimit int64
@@ -71,7 +71,7 @@ type Call struct {
 	noUsage bool // its caller has given none; see DefaultUsage
 }
 
-var defaultUsage = []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
+var defaultUsage = []Usage{{Capability: []byte(schema.CapRequests), Amount: 1}}
 
 // DefaultUsage makes a call without usage count as one request, whose cost and tokens are unknown.
 func (c *Call) DefaultUsage() {
@@ -94,7 +94,7 @@ func (c *Call) asksOnlyLists() bool {
 	return len(c.Tool) > 0 && c.ReserveTTL == 0 && !c.Explain && c.others() == 0 && len(c.Usage) == 1 && c.Usage[0].Amount == 0
 }
 
-// Conditions are what chooses a price besides the model and the tier; see fsm.Conditions.
+// Conditions are what chooses a price besides the model and the tier; see schema.Conditions.
 type Conditions struct {
 	PriceAs                      [][]byte
 	Speed, Region, Size, Quality []byte
@@ -235,7 +235,7 @@ type Remaining struct {
 
 // Row is one matching assignment as a decision saw it.
 type Row struct {
-	Assignment *fsm.Assignment
+	Assignment *schema.Assignment
 	EntityType string
 	Parent     string // of the entity; empty: it is the root
 	Limit      int64  // of the same moment as Used and Reserved; meaningless when unlimited
@@ -243,7 +243,7 @@ type Row struct {
 	Used       int64
 	Reserved   int64 // neither used nor available to spend
 	Remaining  int64 // meaningless when unlimited
-	Start, End int64 // of the period; End fsm.Forever: never resets
+	Start, End int64 // of the period; End schema.Forever: never resets
 	Allowed    bool
 	Unpriced   bool `msgpack:",omitempty"` // of a warning: this hard limit cannot count the call
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An admission counts once, by the slowest thing that it needed. A gateway's admission has several steps: it may try
@@ -81,7 +81,7 @@ func (c *Call) admitsNothing() bool {
 	if c.ReserveTTL != 0 || slices.ContainsFunc(c.Usage, func(u Usage) bool { return u.Amount != 0 }) {
 		return false
 	}
-	_, saysNoRequest := givenOf(c.Usage, fsm.CapRequests)
+	_, saysNoRequest := givenOf(c.Usage, schema.CapRequests)
 	return saysNoRequest
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -152,7 +153,7 @@ func (e *Enforcer) sendRenewals() {
 	q.senders--
 }
 
-// CreditBalance is what a refusal says of a budget with credit grants. A time is fsm.Forever if its amount is 0.
+// CreditBalance is what a refusal says of a budget with credit grants. A time is schema.Forever if its amount is 0.
 type CreditBalance struct {
 	Remaining, Overdraft int64
 	ExpiresAt, Expiring  int64
@@ -163,7 +164,7 @@ type CreditBalance struct {
 }
 
 // CreditBalanceOf returns the credits of a budget as of a time, or nil if it has had no grant.
-func CreditBalanceOf(b fsm.Budget, zones period.Rules, now int64) *CreditBalance {
+func CreditBalanceOf(b lease.Budget, zones period.Rules, now int64) *CreditBalance {
 	if b.Credits == nil {
 		return nil
 	}

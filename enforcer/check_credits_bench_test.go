@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var creditCustomers = flag.Int("credit-customers", 100_000, "how many customers the benchmarks of credits have")
@@ -18,12 +20,12 @@ var creditCustomers = flag.Int("credit-customers", 100_000, "how many customers 
 type prepaid struct{ *grove }
 
 func walletOf(entity string) fsm.AssignmentPut {
-	put := budgetOf(entity, fsm.CapRequests, fsm.EveryNever)
+	put := budgetOf(entity, schema.CapRequests, schema.EveryNever)
 	put.Assignment.Limit = 0
 	return put
 }
 
-func grantTo(entity string, terms fsm.CreditTerms) fsm.GrantCredits {
+func grantTo(entity string, terms credit.CreditTerms) fsm.GrantCredits {
 	return fsm.GrantCredits{Account: groveAccount, Assignment: walletOf(entity).Assignment.ID, Terms: terms}
 }
 
@@ -37,15 +39,15 @@ func newPrepaid(b testing.TB, n int) prepaid {
 	return g
 }
 
-func (g prepaid) grantAll(terms fsm.CreditTerms) {
+func (g prepaid) grantAll(terms credit.CreditTerms) {
 	for _, id := range g.callers {
 		g.commit(grantTo(id, terms))
 	}
 }
 
 // packs returns a pack and a trial.
-func packs() []fsm.CreditTerms {
-	return []fsm.CreditTerms{
+func packs() []credit.CreditTerms {
+	return []credit.CreditTerms{
 		{ID: "pay_3PqR8sT2uV6wX0yZ", Amount: 1 << 40, Priority: 50, ExpiresAt: time.Now().AddDate(1, 0, 0).UnixMilli(), Reason: "order 100812"},
 		{ID: "trial", Amount: 1000, Priority: 20, ExpiresAt: time.Now().AddDate(0, 0, 14).UnixMilli()},
 	}
@@ -58,8 +60,8 @@ func (g prepaid) grantPacks() {
 }
 
 // monthlyFrom returns an allowance that renews at a time.
-func monthlyFrom(at time.Time) fsm.CreditTerms {
-	return fsm.CreditTerms{ID: "plan", Amount: 1000, Priority: 10, Renews: &fsm.Cadence{Every: fsm.EveryMonth, Anchor: at.UnixMilli(), Anchored: true}}
+func monthlyFrom(at time.Time) credit.CreditTerms {
+	return credit.CreditTerms{ID: "plan", Amount: 1000, Priority: 10, Renews: &schema.Cadence{Every: schema.EveryMonth, Anchor: at.UnixMilli(), Anchored: true}}
 }
 
 func TestACheckUnderCreditsAllocatesNothing(t *testing.T) {
@@ -87,7 +89,7 @@ func BenchmarkCheckUnderCredits(b *testing.B) {
 	with, without := newPrepaid(b, 1), prepaid{newGrove(b, 1, 2)}
 	with.grantPacks()
 	with.grantAll(monthlyFrom(time.Now().Add(-time.Hour)))
-	without.limit(without.callers, []string{fsm.CapRequests})
+	without.limit(without.callers, []string{schema.CapRequests})
 	with.warm(b)
 	without.warm(b)
 	best, d := [2]time.Duration{time.Hour, time.Hour}, new(Decision)
@@ -140,16 +142,18 @@ func BenchmarkCreditsInMemory(b *testing.B) {
 // customers returns the commands that make a cluster whose customers each have a budget for credits.
 func customers(n int) []fsm.Body {
 	bodies := []fsm.Body{
-		fsm.Init{ClusterID: "bench", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion},
-		fsm.PutAccount{ID: groveAccount}, fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "user"}}},
+		fsm.Init{ClusterID: "bench", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion},
+		fsm.PutAccount{ID: groveAccount}, fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "user"}}},
 	}
-	var entities []fsm.Entity
+	var entities []schema.Entity
 	var budgets []fsm.AssignmentPut
 	for i := range n {
 		id := fmt.Sprint("c", i)
-		entities, budgets = append(entities, fsm.Entity{ID: id, Type: "user"}), append(budgets, walletOf(id))
+		entities, budgets = append(entities, schema.Entity{ID: id, Type: "user"}), append(budgets, walletOf(id))
 	}
-	inThousands(entities, func(part []fsm.Entity) { bodies = append(bodies, fsm.PutEntities{Account: groveAccount, Items: part}) })
+	inThousands(entities, func(part []schema.Entity) {
+		bodies = append(bodies, fsm.PutEntities{Account: groveAccount, Items: part})
+	})
 	inThousands(budgets, func(part []fsm.AssignmentPut) {
 		bodies = append(bodies, fsm.PutAssignments{Account: groveAccount, Items: part})
 	})

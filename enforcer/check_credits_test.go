@@ -6,47 +6,50 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // grant grants credits to the team's budget that never resets.
-func (s *sim) grant(terms fsm.CreditTerms) {
-	s.commit(fsm.GrantCredits{Account: simAccount, Assignment: "asg_team" + string(fsm.EveryNever), Terms: terms})
+func (s *sim) grant(terms credit.CreditTerms) {
+	s.commit(fsm.GrantCredits{Account: simAccount, Assignment: "asg_team" + string(schema.EveryNever), Terms: terms})
 	s.settle()
 }
 
 // withLeasedCredits runs f with a grant of which node 2 has a lease. No leader of a sim proposes Ticks.
-func withLeasedCredits(t *testing.T, terms func() fsm.CreditTerms, f func(t *testing.T, s *sim)) {
+func withLeasedCredits(t *testing.T, terms func() credit.CreditTerms, f func(t *testing.T, s *sim)) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 71)
 		defer s.close()
-		num := s.assign("team", 0, fsm.EveryNever)
+		num := s.assign("team", 0, schema.EveryNever)
 		nextMinute(time.Second)
 		s.grant(terms())
-		s.node(2).send(fsm.Part{Asks: []fsm.Ask{{Budget: fsm.BudgetKey{Assignment: num}, NeedMin: 100, NeedSum: 100}}})
+		s.node(2).send(schema.Part{Asks: []schema.Ask{{Budget: lease.BudgetKey{Assignment: num}, NeedMin: 100, NeedSum: 100}}})
 		s.settle()
-		if lease := s.node(2).now().Grantable(fsm.BudgetKey{Assignment: num}); lease < 100 {
+		if lease := s.node(2).now().Grantable(lease.BudgetKey{Assignment: num}); lease < 100 {
 			t.Fatalf("node 2 has a lease of %d\n%s", lease, s.state(num))
 		}
 		f(t, s)
 	})
 }
 
-func trial() fsm.CreditTerms {
-	return fsm.CreditTerms{ID: "trial", Amount: 10_000, ExpiresAt: time.Now().Add(59 * time.Second).UnixMilli()}
+func trial() credit.CreditTerms {
+	return credit.CreditTerms{ID: "trial", Amount: 10_000, ExpiresAt: time.Now().Add(59 * time.Second).UnixMilli()}
 }
 
-func allowance() fsm.CreditTerms {
-	return fsm.CreditTerms{ID: "plan", Amount: 10_000, Renews: &fsm.Cadence{Every: fsm.EveryMinute}}
+func allowance() credit.CreditTerms {
+	return credit.CreditTerms{ID: "plan", Amount: 10_000, Renews: &schema.Cadence{Every: schema.EveryMinute}}
 }
 
 func TestATopUpIsSpendableOnEveryNodeAtOnceAndToTheLastUnit(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 71)
 		defer s.close()
-		s.assign("team", 0, fsm.EveryNever)
+		s.assign("team", 0, schema.EveryNever)
 		for _, id := range []string{"first", "second"} {
-			s.grant(fsm.CreditTerms{ID: id, Amount: 7})
+			s.grant(credit.CreditTerms{ID: id, Amount: 7})
 			if got := s.takeAll(); got != 7 {
 				t.Errorf("%d granted of the %s pack of 7", got, id)
 			}
@@ -82,7 +85,7 @@ func TestNoCallIsRefusedBecauseARenewalIsLate(t *testing.T) {
 
 func TestWithoutALeaderDueCreditsDecideOnlyWhatIsSure(t *testing.T) {
 	for name, c := range map[string]struct {
-		terms       func() fsm.CreditTerms
+		terms       func() credit.CreditTerms
 		amount      int64
 		unavailable bool
 	}{
@@ -105,7 +108,7 @@ func TestWithoutALeaderDueCreditsDecideOnlyWhatIsSure(t *testing.T) {
 func TestCreditsThatAreAboutToExpireAreNotAmple(t *testing.T) {
 	for lasts, want := range map[time.Duration]bool{time.Hour: true, 59 * time.Second: false} {
 		g := newPrepaid(t, 1)
-		g.grantAll(fsm.CreditTerms{ID: "pack", Amount: 1 << 40, ExpiresAt: time.Now().Add(lasts).UnixMilli()})
+		g.grantAll(credit.CreditTerms{ID: "pack", Amount: 1 << 40, ExpiresAt: time.Now().Add(lasts).UnixMilli()})
 		c, d := g.call(1000, g.callers[0]), new(Decision)
 		c.OnExpiry = []byte("event")
 		if g.mustAllow(t, c, d); d.Ample != want {
@@ -116,7 +119,7 @@ func TestCreditsThatAreAboutToExpireAreNotAmple(t *testing.T) {
 
 func TestACallIsPaidByTheCreditsThatAdmittedIt(t *testing.T) {
 	onEachHome(t, func(t *testing.T, s *sim, life time.Duration, beforeEvent func()) {
-		num := s.assign("team", 0, fsm.EveryNever)
+		num := s.assign("team", 0, schema.EveryNever)
 		nextMinute(30 * time.Second)
 		s.grant(allowance())
 		id, _ := s.node(2).reserveFor(800, life)
@@ -160,18 +163,20 @@ func TestASenderCannotChooseWhenItsCallWasAdmitted(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 71)
 		defer s.close()
-		s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
-		s.assign("team", 100, fsm.EveryNever)
-		num := s.assign("other", 0, fsm.EveryNever)
+		s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: "other", Type: "team"}}})
+		s.assign("team", 100, schema.EveryNever)
+		num := s.assign("other", 0, schema.EveryNever)
 		nextMinute(30 * time.Second)
 		s.commit(fsm.GrantCredits{Account: simAccount, Assignment: "asg_othernever", Terms: allowance()})
 		s.settle()
 		reservation, before := s.node(2).mustReserve(1), time.Now().UnixMilli()
 		nextMinute(time.Second)
 		for id, named := range map[string]string{"backdated": "", "unknown": "none", "added": reservation} {
-			ev := &fsm.Event{
+			ev := &schema.Event{
 				Account: simAccount, ID: id, Entities: []string{"alice", "other"}, Reservation: named, At: before, ReceivedAt: time.Now().UnixMilli(),
-				Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}, Charges: []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: num}, Amount: 1, Admitted: before}},
+				Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}, Charges: []lease.Charge{{
+					Budget: lease.BudgetKey{Assignment: num}, Amount: 1, Admitted: before,
+				}},
 			}
 			mustDo(t, s.node(2).now().Ingest(t.Context(), []IngestItem{{Event: ev, Timed: true}}, true))
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a call charges each entity that it names, and all above them. If it named a customer beside a user who has
@@ -147,7 +148,7 @@ func (sc *scratch) recallForeign(c *Call) {
 }
 
 // markForeign notes on an event whether it has a foreign name. A node that lacked its reservation may have judged otherwise.
-func (sc *scratch) markForeign(ev *fsm.Event) {
+func (sc *scratch) markForeign(ev *schema.Event) {
 	var name string
 	if len(sc.foreignNames) > 0 {
 		name = sc.foreignNames[0]
@@ -165,7 +166,7 @@ func (sc *scratch) markForeign(ev *fsm.Event) {
 }
 
 // addExpiredCustomer begins an event's path with the customer of its reservation, if this node remembers that it has expired.
-func (sc *scratch) addExpiredCustomer(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event) {
+func (sc *scratch) addExpiredCustomer(e *Enforcer, cat *catalog, ap *accountPlans, ev *schema.Event) {
 	id, ok := namedReservation(ev)
 	if !ok {
 		return

@@ -5,16 +5,17 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // withCustomers adds the customers x and y, each with a user, and a default of 50 requests for each user.
 func (n *soloNode) withCustomers() *soloNode {
-	n.commit(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: fsm.TypeCustomer}}})
+	n.commit(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: fsm.TypeCustomer}}})
 	for _, id := range []string{"x", "y"} {
-		n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: id, Type: fsm.TypeCustomer}, {ID: id + "-ada", Type: "user", Parent: id}}})
+		n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: id, Type: fsm.TypeCustomer}, {ID: id + "-ada", Type: "user", Parent: id}}})
 	}
-	daily := fsm.Assignment{Capability: fsm.CapRequests, Limit: 50, Cadence: fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}}
-	n.commit(fsm.PutDefault{Default: fsm.Default{Account: "acme", ID: "users", Type: "user", Budgets: []fsm.Assignment{daily}}})
+	daily := schema.Assignment{Capability: schema.CapRequests, Limit: 50, Cadence: schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}}
+	n.commit(fsm.PutDefault{Default: schema.Default{Account: "acme", ID: "users", Type: "user", Budgets: []schema.Assignment{daily}}})
 	return n
 }
 

@@ -8,12 +8,13 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine,
 // a node gives out nothing from its leases for that long plus journal.MarkAhead (rule N8). Longer reservations are rows.
-const maxLocalTTL = int64(fsm.MaxLocalTTL / time.Millisecond)
+const maxLocalTTL = int64(schema.MaxLocalTTL / time.Millisecond)
 
 // decide grants a call, refuses it with a proof, or gives up in time.
 //
@@ -63,7 +64,7 @@ func (e *Enforcer) needsRow(c *Call, targets []target, now int64) bool {
 
 // outlives reports whether a reservation may still be live when a period has ended by the log's time. If that period
 // carries over, the log has to know what the reservation holds (rule N9).
-func outlives(expires, end int64) bool { return expires+fsm.MaxClockSkew.Milliseconds() >= end }
+func outlives(expires, end int64) bool { return expires+schema.MaxClockSkew.Milliseconds() >= end }
 
 // outlivesCarry reports whether holds that last until a time outlive a period that carries over.
 func (e *Enforcer) outlivesCarry(holds []hold.Placed, expires int64) (does bool) {

@@ -17,6 +17,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Sizes of the trees of the benchmarks. The large one takes minutes to build and
@@ -27,7 +28,7 @@ const (
 )
 
 // bothCaps are the capabilities of most benchmarks.
-var bothCaps = []string{fsm.CapRequests, fsm.CapTokens}
+var bothCaps = []string{schema.CapRequests, schema.CapTokens}
 
 // grove is one node with an account of its own that has as many chains as it has callers.
 type grove struct {
@@ -50,12 +51,12 @@ func newGrove(b testing.TB, callers, levels int, capabilities ...string) *grove 
 			size = (size + 9) / 10
 		}
 		ids := make([]string, size)
-		items := make([]fsm.Entity, size)
+		items := make([]schema.Entity, size)
 		for i := range ids {
 			ids[i] = fmt.Sprintf("l%d-%d", level, i)
-			items[i] = fsm.Entity{ID: ids[i], Type: "user", Parent: above[min(i/10, len(above)-1)]}
+			items[i] = schema.Entity{ID: ids[i], Type: "user", Parent: above[min(i/10, len(above)-1)]}
 		}
-		inThousands(items, func(part []fsm.Entity) { g.commit(fsm.PutEntities{Account: groveAccount, Items: part}) })
+		inThousands(items, func(part []schema.Entity) { g.commit(fsm.PutEntities{Account: groveAccount, Items: part}) })
 		g.limit(ids, capabilities)
 		above = ids
 	}
@@ -68,16 +69,16 @@ func (g *grove) limit(entities, capabilities []string) {
 	var items []fsm.AssignmentPut
 	for _, id := range entities {
 		for _, c := range capabilities {
-			items = append(items, budgetOf(id, c, fsm.EveryMonth))
+			items = append(items, budgetOf(id, c, schema.EveryMonth))
 		}
 	}
 	inThousands(items, func(part []fsm.AssignmentPut) { g.commit(fsm.PutAssignments{Account: groveAccount, Items: part}) })
 }
 
-func budgetOf(entity, capability string, every fsm.Every) fsm.AssignmentPut {
-	return fsm.AssignmentPut{Assignment: fsm.Assignment{
+func budgetOf(entity, capability string, every schema.Every) fsm.AssignmentPut {
+	return fsm.AssignmentPut{Assignment: schema.Assignment{
 		ID: "asg_" + entity + capability + string(every), Account: groveAccount, Entity: entity, Capability: capability, Limit: 1 << 50,
-		Cadence: fsm.Cadence{Every: every, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+		Cadence: schema.Cadence{Every: every, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}
 }
 
@@ -184,11 +185,13 @@ func BenchmarkDecide(b *testing.B) {
 
 // BenchmarkDecideMatching is a call that matches 1 to 8 budgets of one entity.
 func BenchmarkDecideMatching(b *testing.B) {
-	cadences := []fsm.Every{fsm.EveryNever, fsm.EveryYear, fsm.EveryQuarter, fsm.EveryMonth, fsm.EveryWeek, fsm.EveryDay, fsm.EveryHour, fsm.EveryMinute}
+	cadences := []schema.Every{
+		schema.EveryNever, schema.EveryYear, schema.EveryQuarter, schema.EveryMonth, schema.EveryWeek, schema.EveryDay, schema.EveryHour, schema.EveryMinute,
+	}
 	g := newGrove(b, 1, 2)
 	defer g.stop()
 	for n, every := range cadences {
-		g.commit(fsm.PutAssignments{Account: groveAccount, Items: []fsm.AssignmentPut{budgetOf(g.callers[0], fsm.CapRequests, every)}})
+		g.commit(fsm.PutAssignments{Account: groveAccount, Items: []fsm.AssignmentPut{budgetOf(g.callers[0], schema.CapRequests, every)}})
 		if budgets := n + 1; budgets&n == 0 { // 1, 2, 4, 8
 			for _, op := range benchOps {
 				b.Run(fmt.Sprintf("op=%s/budgets=%d", op.name, budgets), func(b *testing.B) {
@@ -323,11 +326,11 @@ func BenchmarkReserveSettle(b *testing.B) {
 }
 
 // settling is the event of a call that used half of what it had reserved.
-func settling(id, caller, reservation string) *fsm.Event {
+func settling(id, caller, reservation string) *schema.Event {
 	now := time.Now().UnixMilli()
-	return &fsm.Event{
+	return &schema.Event{
 		Account: groveAccount, ID: id, Entities: []string{caller}, Reservation: reservation, Hash: sha256.Sum256([]byte(id)),
-		Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}, {Capability: fsm.CapTokens, Amount: 50}}, At: now, ReceivedAt: now,
+		Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapTokens, Amount: 50}}, At: now, ReceivedAt: now,
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -108,14 +110,14 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	d.Code = CodeBudgetExhausted
 	if v == tooLarge {
 		d.Code = CodeExceedsLimit
-	} else if t.slot.end != fsm.Forever {
+	} else if t.slot.end != schema.Forever {
 		d.RetryAfter = max(1, t.slot.end-now)
 	}
 	row := t.row(e)
 	row.Limit, row.Used, row.Remaining, row.Allowed = p.limit, p.used, p.room, false
 	row.Reserved = max(0, saturate.Sub(saturate.Sub(p.limit, p.used), p.room))
 	if p.credits != nil {
-		row.Credits = CreditBalanceOf(fsm.Budget{Used: p.used, Credits: p.credits}, e.m.ZoneRules(), now)
+		row.Credits = CreditBalanceOf(lease.Budget{Used: p.used, Credits: p.credits}, e.m.ZoneRules(), now)
 	}
 	if row.Credits != nil && row.Credits.Renewing > 0 {
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
@@ -198,7 +200,7 @@ func (t *target) row(e *Enforcer) Row {
 
 // assignment returns the target's assignment. If it was deleted meanwhile, it returns what this
 // node still knows of it.
-func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
+func (t *target) assignment(e *Enforcer) (a *schema.Assignment) {
 	if a = t.item.shown.Load(); a != nil {
 		return a
 	}
@@ -206,7 +208,7 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 	if a == nil {
 		terms := t.item.terms
 		limit, _, _ := t.slot.Shown()
-		a = &fsm.Assignment{
+		a = &schema.Assignment{
 			Num: t.item.meter.num, Account: t.slot.account, Entity: t.level.id, Capability: terms.Capability, Scope: terms.Scope,
 			Cadence: terms.Cadence, Limit: limit, Unlimited: terms.Unlimited, Enforcement: terms.Enforcement, Mode: terms.Mode,
 			Models: terms.Models, Default: terms.Default, RestOf: terms.RestOf,
@@ -221,7 +223,7 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 // refusal of the account's help text, unless the caller is a stranger.
 func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	e.noteDerived(c, d, sc)
-	d.LimitsProviders = sc.limitsSubject(fsm.SubjectProvider)
+	d.LimitsProviders = sc.limitsSubject(schema.SubjectProvider)
 	if !d.Allowed && d.Code != CodeKeyUnknown {
 		e.m.View(func(v *fsm.View) {
 			d.Help = gateway.Of(v).Help(c.Account)
@@ -235,9 +237,9 @@ func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	}
 	d.Foreign = sc.isForeign(a.Entity)
 	// A member requests no more for an end user, a session or a child key.
-	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember
+	ofMember := a.Subject == "" || a.Spender().SubjectName() == schema.SubjectMember
 	e.m.View(func(v *fsm.View) {
-		d.Denied.HasBookings = v.HasBookings(fsm.BudgetKey{Assignment: a.Num, Start: d.Denied.Start})
+		d.Denied.HasBookings = v.HasBookings(lease.BudgetKey{Assignment: a.Num, Start: d.Denied.Start})
 		if capability := v.Capability(a.Capability); capability != nil {
 			d.Decimals = capability.Decimals
 		}
@@ -345,7 +347,7 @@ func (e *Enforcer) addReported(account string, s *storedRefusal) (ok bool) {
 		ok = true
 		x.Entities = []string{key.Entity}
 		x.Path = access.Chain(v, account, x.Key)
-		s.Owner = cmp.Or(v.CustomerOf(account, key.Entity), &fsm.Entity{ID: key.Entity}).ID
+		s.Owner = cmp.Or(v.CustomerOf(account, key.Entity), &schema.Entity{ID: key.Entity}).ID
 		s.Caller = x.Key
 	})
 	cat := e.catalog.Load()

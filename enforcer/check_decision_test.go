@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Of every refusal that a slot's numbers prove, used + reserved + requested > limit
@@ -16,16 +17,16 @@ func TestARefusalIsAProofInItsOwnNumbers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	refusals, past := 0, 0
 	for range 20_000 {
-		b := fsm.Budget{Limit: rng.Int64N(100), Used: rng.Int64N(150)}
-		for node := fsm.NodeNum(1); node <= 4; node++ {
+		b := lease.Budget{Limit: rng.Int64N(100), Used: rng.Int64N(150)}
+		for node := lease.NodeNum(1); node <= 4; node++ {
 			if rng.IntN(2) == 0 {
-				b.Leases = append(b.Leases, fsm.Lease{Node: node, Amount: 1 + rng.Int64N(60)})
+				b.Leases = append(b.Leases, lease.Lease{Node: node, Amount: 1 + rng.Int64N(60)})
 			}
 		}
 		b.TightAt, b.Held = rng.Int64N(2), rng.Int64N(2)*rng.Int64N(50)
 		s := testSlot(b)
 		item := new(planItem)
-		item.shown.Store(&fsm.Assignment{Limit: b.Limit})
+		item.shown.Store(&schema.Assignment{Limit: b.Limit})
 		sc := &scratch{targets: []target{{item: item, level: new(compiled), slot: s, amount: rng.Int64N(120)}}}
 		to := &sc.targets[0]
 		v, p := s.judgeNow(to.amount, route(rng.IntN(3)))
@@ -55,7 +56,7 @@ func TestARefusalPastALimitThatWasCut(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	n.post("/v1/ingest", events(event("e", `,"usage":{"tokens":900}`)))
-	n.assign("team", fsm.CapTokens, 100, fsm.EveryMonth, fsm.Hard)
+	n.assign("team", schema.CapTokens, 100, schema.EveryMonth, schema.Hard)
 	for body, code := range map[string]string{
 		`{"account":"acme","entities":["alice"],"usage":{"tokens":1},"explain":true}`:                         "budget_exhausted",
 		`{"account":"acme","entities":["alice"],"usage":{"tokens":100},"reserve_ttl_ms":1000,"explain":true}`: "budget_exhausted",

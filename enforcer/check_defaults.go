@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file keeps INV5 of package fsm: no call of a spender that is behind its defaults is decided.
@@ -104,15 +105,15 @@ func outdatedUnless(err error) error {
 // lackingDefaults collects events whose spenders are behind.
 type lackingDefaults struct {
 	items    []*IngestItem
-	spenders map[string][]fsm.Spender // by account
+	spenders map[string][]schema.Spender // by account
 }
 
-func (l *lackingDefaults) add(it *IngestItem, behind []fsm.Spender) {
+func (l *lackingDefaults) add(it *IngestItem, behind []schema.Spender) {
 	if len(behind) == 0 {
 		return
 	}
 	if l.spenders == nil {
-		l.spenders = map[string][]fsm.Spender{}
+		l.spenders = map[string][]schema.Spender{}
 	}
 	l.items, l.spenders[it.Event.Account] = append(l.items, it), append(l.spenders[it.Event.Account], behind...)
 }
@@ -134,12 +135,12 @@ func (e *Enforcer) resolveAgain(ctx context.Context, l *lackingDefaults) {
 }
 
 // errBehind says that an early event cannot be charged before its spenders have their defaults.
-type errBehind map[string][]fsm.Spender // by account
+type errBehind map[string][]schema.Spender // by account
 
 func (errBehind) Error() string { return "default budgets are still to be set up" }
 
 // awaitDefaultsOf is awaitDefaults for events. It reports whether all their spenders were seen to.
-func (e *Enforcer) awaitDefaultsOf(ctx context.Context, spenders map[string][]fsm.Spender) bool {
+func (e *Enforcer) awaitDefaultsOf(ctx context.Context, spenders map[string][]schema.Spender) bool {
 	var batches []*spenderBatch
 	for _, account := range slices.Sorted(maps.Keys(spenders)) {
 		batches = append(batches, e.applyDefaults(account, spenders[account])...)
@@ -168,7 +169,7 @@ const (
 
 // spenderBatch is one ApplyDefaults.
 type spenderBatch struct {
-	spenders []fsm.Spender
+	spenders []schema.Spender
 	done     chan struct{}
 	err      error // set before done is closed; wraps ErrUnavailable
 }
@@ -176,7 +177,7 @@ type spenderBatch struct {
 // spenderQueue has the spenders of one account that wait for their defaults.
 type spenderQueue struct {
 	queued  []*spenderBatch
-	batchOf map[fsm.Spender]*spenderBatch // queued or in flight
+	batchOf map[schema.Spender]*spenderBatch // queued or in flight
 	senders int
 }
 
@@ -187,13 +188,13 @@ type spenderQueues struct {
 }
 
 // applyDefaults has ApplyDefaults proposed for spenders, and returns the batches that they are in.
-func (e *Enforcer) applyDefaults(account string, spenders []fsm.Spender) (batches []*spenderBatch) {
+func (e *Enforcer) applyDefaults(account string, spenders []schema.Spender) (batches []*spenderBatch) {
 	qs := &e.spenders
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	q := qs.accounts[account]
 	if q == nil {
-		q = &spenderQueue{batchOf: map[fsm.Spender]*spenderBatch{}}
+		q = &spenderQueue{batchOf: map[schema.Spender]*spenderBatch{}}
 		qs.accounts[account] = q
 	}
 	for _, sp := range spenders {
@@ -208,7 +209,7 @@ func (e *Enforcer) applyDefaults(account string, spenders []fsm.Spender) (batche
 	return batches
 }
 
-func (q *spenderQueue) add(sp fsm.Spender) *spenderBatch {
+func (q *spenderQueue) add(sp schema.Spender) *spenderBatch {
 	if b := q.batchOf[sp]; b != nil {
 		return b
 	}

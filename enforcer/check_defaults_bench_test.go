@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func groveDefault(kind, subject string, limit int64) fsm.PutDefault {
 	put := defaultOf(kind, subject, limit)
-	put.Default.Account, put.Default.Budgets[0].Cadence.Every = groveAccount, fsm.EveryMonth
+	put.Default.Account, put.Default.Budgets[0].Cadence.Every = groveAccount, schema.EveryMonth
 	return put
 }
 
@@ -29,8 +31,8 @@ func TestACheckWithAKnownSubjectAllocatesNothing(t *testing.T) {
 		t.Skip("the race detector allocates")
 	}
 	g := newGrove(t, 10, 3, bothCaps...)
-	some := groveDefault("", fsm.SubjectMember, 1<<40)
-	some.Default.Budgets[0].Models = fsm.Models{"claude-opus-*", "gpt-4o"}
+	some := groveDefault("", schema.SubjectMember, 1<<40)
+	some.Default.Budgets[0].Models = schema.Models{"claude-opus-*", "gpt-4o"}
 	g.commit(some)
 	g.commit(groveDefault("", "end_user", 1<<40))
 	for _, model := range []string{"gpt-4o-2024-08-06", "gpt-4o-mini"} {
@@ -118,8 +120,8 @@ func BenchmarkIdleSubjects(b *testing.B) {
 				b.Fatal(out, err)
 			}
 		}
-		commit(fsm.Init{ClusterID: "bench", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
-		for n := range fsm.NodeNum(3) {
+		commit(fsm.Init{ClusterID: "bench", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
+		for n := range lease.NodeNum(3) {
 			commit(fsm.AdmitNode{Name: fmt.Sprint("n", n), Addr: "x"})
 			commit(fsm.BootNode{Node: n + 1, Boot: 1})
 		}
@@ -133,16 +135,16 @@ func BenchmarkIdleSubjects(b *testing.B) {
 			if first == warm {
 				before = heap()
 			}
-			var spenders []fsm.Spender
-			var events []fsm.Event
+			var spenders []schema.Spender
+			var events []schema.Event
 			for i := first; i < first+250; i++ {
-				spenders = append(spenders, fsm.Spender{Entity: groveAccount, Subject: fmt.Sprintf("end_user:user-%07d", i)})
-				events = append(events, fsm.Event{Account: groveAccount, ID: fmt.Sprintf("evt-%07d", i), At: now, Charges: []fsm.Charge{
-					{Budget: fsm.BudgetKey{Assignment: uint64(i + 1), Start: start}, Amount: 1, Drawn: 1, On: 1},
+				spenders = append(spenders, schema.Spender{Entity: groveAccount, Subject: fmt.Sprintf("end_user:user-%07d", i)})
+				events = append(events, schema.Event{Account: groveAccount, ID: fmt.Sprintf("evt-%07d", i), At: now, Charges: []lease.Charge{
+					{Budget: lease.BudgetKey{Assignment: uint64(i + 1), Start: start}, Amount: 1, Drawn: 1, On: 1},
 				}})
 			}
 			commit(fsm.ApplyDefaults{Account: groveAccount, Spenders: spenders, Called: true})
-			commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+			commit(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: events}}})
 		}
 		mustDo(b, m.Commit())
 		b.ReportMetric(float64(heap()-before)/1e6, "MB")

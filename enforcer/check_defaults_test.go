@@ -10,20 +10,25 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func defaultOf(kind, subject string, limit int64) fsm.PutDefault {
-	return fsm.PutDefault{Default: fsm.Default{Account: simAccount, ID: kind + subject, Type: kind, Subject: subject, Budgets: []fsm.Assignment{
-		{Capability: fsm.CapRequests, Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Limit: limit},
+	return fsm.PutDefault{Default: schema.Default{Account: simAccount, ID: kind + subject, Type: kind, Subject: subject, Budgets: []schema.Assignment{
+		{Capability: schema.CapRequests, Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Limit: limit},
 	}}}
 }
 
-func endUser(value string) fsm.Subjects { return fsm.Subjects("end_user:" + value + "\n") }
+func endUser(value string) schema.Subjects { return schema.Subjects("end_user:" + value + "\n") }
 
 // checkAs reserves one request for alice, changed by edit.
 func (nd *simNode) checkAs(edit func(c *Call)) (*Decision, error) {
-	c, d := &Call{Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: 600_000, Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}}, new(Decision)
+	c, d := &Call{
+		Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: 600_000,
+		Usage: []Usage{{Capability: []byte(schema.CapRequests), Amount: 1}},
+	}, new(Decision)
 	edit(c)
 	return d, nd.now().Check(context.Background(), c, d)
 }
@@ -32,7 +37,7 @@ func (nd *simNode) checkUser(value string) (*Decision, error) {
 	return nd.checkAs(func(c *Call) { c.Subjects = endUser(value) })
 }
 
-func (s *sim) usedBy(sp fsm.Spender) (used []int64) {
+func (s *sim) usedBy(sp schema.Spender) (used []int64) {
 	s.settle()
 	s.node(1).m.View(func(v *fsm.View) {
 		for _, a := range v.BudgetsOf(simAccount, sp) {
@@ -60,7 +65,7 @@ func TestConcurrentFirstCallsShareOneBudget(t *testing.T) {
 		for i := range 64 * len(allowed) {
 			calls.Go(func() {
 				user := i % len(allowed)
-				d, err := s.node(fsm.NodeNum(1 + i%3)).checkUser(fmt.Sprint(user))
+				d, err := s.node(lease.NodeNum(1 + i%3)).checkUser(fmt.Sprint(user))
 				switch {
 				case err != nil:
 					t.Error(err)
@@ -85,12 +90,12 @@ func TestAFirstCallTakesOneEntry(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		s.commit(defaultOf("", "end_user", 1000))
-		s.commit(defaultOf("", fsm.SubjectMember, 1000))
+		s.commit(defaultOf("", schema.SubjectMember, 1000))
 		s.commit(defaultOf("user", "", 1000))
 		s.settle()
 		for i, want := range []int{1, 0, 0} {
 			before := s.entries()
-			d, err := s.node(fsm.NodeNum(3 - i)).checkAs(func(c *Call) {
+			d, err := s.node(lease.NodeNum(3 - i)).checkAs(func(c *Call) {
 				c.Subjects, c.Member, c.ReserveTTL, c.Explain = endUser("u"), []byte([]string{"ada@x", "Ada@X", "ADA@X"}[i]), 0, true
 			})
 			if err != nil || !d.Allowed || len(d.Chain) != 3 || s.entries()-before != want {
@@ -115,7 +120,7 @@ func TestACutOfADefaultCountsBeforeTheSlotsShowIt(t *testing.T) {
 		s.commit(defaultOf("user", "", 0))
 		s.settle()
 		n.set(&n.slow, true)
-		s.commit(fsm.ApplyDefaults{Account: simAccount, Spenders: []fsm.Spender{{Entity: "alice"}}})
+		s.commit(fsm.ApplyDefaults{Account: simAccount, Spenders: []schema.Spender{{Entity: "alice"}}})
 		time.Sleep(100 * time.Millisecond)
 		n.set(&n.slow, false)
 		if d, err := n.check(1, 0); err != nil || d.Allowed {
@@ -188,7 +193,7 @@ func TestANewValuePastMaxIsRefusedWithoutAnEntry(t *testing.T) {
 		flood := func(from int) {
 			for i := range 300 {
 				calls.Go(func() {
-					d, err := s.node(fsm.NodeNum(1 + i%3)).checkAs(func(c *Call) { c.Subjects, c.ReserveTTL = endUser(fmt.Sprint(from+i)), 0 })
+					d, err := s.node(lease.NodeNum(1 + i%3)).checkAs(func(c *Call) { c.Subjects, c.ReserveTTL = endUser(fmt.Sprint(from+i)), 0 })
 					if err == nil && d.Allowed {
 						allowed.Add(1)
 					} else if err == nil && d.Code == CodeTooManySubjects {
@@ -214,22 +219,22 @@ func TestAnEventIsAFirstCallAlsoWithoutALeader(t *testing.T) {
 		defer s.close()
 		s.commit(defaultOf("", "end_user", 10))
 		s.settle()
-		for _, leader := range []fsm.NodeNum{1, 0} {
+		for _, leader := range []lease.NodeNum{1, 0} {
 			s.elect(leader)
 			user, now := fmt.Sprint("u", leader), time.Now().UnixMilli()
 			if _, err := s.node(2).checkUser("unknown" + user); leader == 0 && !errors.Is(err, ErrUnavailable) {
 				t.Errorf("a first check without a leader: %v", err)
 			}
-			items := []IngestItem{{Event: &fsm.Event{
+			items := []IngestItem{{Event: &schema.Event{
 				Account: simAccount, ID: user, Entities: []string{"alice"}, Subjects: endUser(user), At: now, ReceivedAt: now,
-				Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 4}},
+				Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 4}},
 			}}}
 			if err := s.node(2).e.Ingest(context.Background(), items, false); err != nil || items[0].Code != "" {
 				t.Fatal(err, items[0].Code)
 			}
 			s.elect(1)
 			time.Sleep(3 * time.Second)
-			if used := s.usedBy(fsm.Spender{Entity: simAccount, Subject: "end_user:" + user}); len(used) != 1 || used[0] != 4 {
+			if used := s.usedBy(schema.Spender{Entity: simAccount, Subject: "end_user:" + user}); len(used) != 1 || used[0] != 4 {
 				t.Errorf("with leader %d: used %v, want 4", leader, used)
 			}
 		}
@@ -245,7 +250,7 @@ func TestACallKeepsAnIdleValue(t *testing.T) {
 		put.Default.IdleDays = 1
 		s.commit(put)
 		s.settle()
-		n, sp := s.node(1), fsm.Spender{Entity: simAccount, Subject: "end_user:u"}
+		n, sp := s.node(1), schema.Spender{Entity: simAccount, Subject: "end_user:u"}
 		if _, err := n.checkAs(func(c *Call) { c.Subjects, c.ReserveTTL = endUser("u"), 0 }); err != nil {
 			t.Fatal(err)
 		}
@@ -259,7 +264,7 @@ func TestACallKeepsAnIdleValue(t *testing.T) {
 			t.Fatalf("%+v, %v", d, err)
 		}
 		time.Sleep(30 * time.Second)
-		s.commit(fsm.ForgetValues{Account: simAccount, Spenders: []fsm.Spender{sp}})
+		s.commit(fsm.ForgetValues{Account: simAccount, Spenders: []schema.Spender{sp}})
 		s.settle()
 		n.m.View(func(v *fsm.View) {
 			if !v.Value(simAccount, sp).Known {
@@ -273,12 +278,12 @@ func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 1, 1)
 		defer s.close()
-		opus := budgetOf("alice", fsm.CapTokens, fsm.EveryNever)
-		opus.Assignment.Models, opus.Assignment.Limit = fsm.Models{"opus-*"}, 1000
+		opus := budgetOf("alice", schema.CapTokens, schema.EveryNever)
+		opus.Assignment.Models, opus.Assignment.Limit = schema.Models{"opus-*"}, 1000
 		s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{opus}})
 		s.settle()
 		n := s.node(1)
-		out := func(n int64) []Usage { return []Usage{{Capability: []byte(fsm.CapOutputTokens), Amount: n}} }
+		out := func(n int64) []Usage { return []Usage{{Capability: []byte(schema.CapOutputTokens), Amount: n}} }
 		held := func() int64 {
 			s.settle()
 			b := s.budget(1)
@@ -307,9 +312,9 @@ func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
 			req  ExtendRequest
 			more int64
 		}{
-			{ExtendRequest{Add: []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: 10}}}, 0},
+			{ExtendRequest{Add: []schema.Quantity{{Capability: schema.CapOutputTokens, Amount: 10}}}, 0},
 			{ExtendRequest{As: &CallPart{Model: []byte("opus-5")}}, 110},
-			{ExtendRequest{Add: []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: 10}}}, 10},
+			{ExtendRequest{Add: []schema.Quantity{{Capability: schema.CapOutputTokens, Amount: 10}}}, 10},
 			{ExtendRequest{Parts: []CallPart{{Model: []byte("opus-5"), Usage: out(7)}}}, 7},
 			{ExtendRequest{Parts: []CallPart{{Model: []byte("opus-5"), Usage: out(14)}, {Model: []byte("haiku"), Usage: out(5)}}}, 7},
 		} {
@@ -318,14 +323,16 @@ func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
 				t.Fatalf("%+v: %+v, %v, holds %d more; want %d", step.req, reply, err, held()-before, step.more)
 			}
 		}
-		now, tokens := time.Now().UnixMilli(), func(n int64) []fsm.Quantity { return []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: n}} }
-		ev := &fsm.Event{
+		now, tokens := time.Now().UnixMilli(), func(n int64) []schema.Quantity {
+			return []schema.Quantity{{Capability: schema.CapOutputTokens, Amount: n}}
+		}
+		ev := &schema.Event{
 			Account: simAccount, ID: "evt", Entities: []string{"alice"}, Model: "haiku", Usage: tokens(50), At: now, ReceivedAt: now,
-			Billing: &fsm.Billing{Parts: []fsm.CallPart{{Model: "opus-5", Usage: tokens(9)}}},
+			Billing: &schema.Billing{Parts: []schema.CallPart{{Model: "opus-5", Usage: tokens(9)}}},
 		}
 		mustDo(t, ev.JoinParts())
 		mustDo(t, n.e.Ingest(context.Background(), []IngestItem{{Event: ev}}, true))
-		if used := s.usedBy(fsm.Spender{Entity: "alice"}); used[0] != 9 {
+		if used := s.usedBy(schema.Spender{Entity: "alice"}); used[0] != 9 {
 			t.Errorf("used %v, want the 9 tokens of the part", used)
 		}
 	})
@@ -336,24 +343,24 @@ func TestAnEventChargesTheSubjectsAndTheMemberOfItsReservation(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		s.commit(defaultOf("", "end_user", 1000))
-		s.commit(defaultOf("", fsm.SubjectMember, 1000))
+		s.commit(defaultOf("", schema.SubjectMember, 1000))
 		s.settle()
 		for i, step := range []struct {
-			at       fsm.NodeNum // takes the event
-			subjects fsm.Subjects
+			at       lease.NodeNum // takes the event
+			subjects schema.Subjects
 			user     int64
-		}{{1, nil, 1}, {2, fsm.Subjects("task:7\n"), 2}, {1, endUser("other"), 3}} {
+		}{{1, nil, 1}, {2, schema.Subjects("task:7\n"), 2}, {1, endUser("other"), 3}} {
 			d, err := s.node(1).checkAs(func(c *Call) { c.Model, c.Subjects, c.Member = []byte("m"), endUser("u"), []byte("ada") })
 			if err != nil || !d.Allowed {
 				t.Fatalf("%+v, %v", d, err)
 			}
 			now := time.Now().UnixMilli()
-			items := []IngestItem{{Event: &fsm.Event{
+			items := []IngestItem{{Event: &schema.Event{
 				Account: simAccount, ID: fmt.Sprint("e", i), Entities: []string{"alice"}, Subjects: step.subjects, At: now, ReceivedAt: now,
-				Reservation: string(d.Reservation[:d.ReservationN]), Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}},
+				Reservation: string(d.Reservation[:d.ReservationN]), Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}},
 			}}}
 			mustDo(t, s.node(step.at).e.Ingest(context.Background(), items, true))
-			user, member := s.usedBy(fsm.Spender{Entity: simAccount, Subject: "end_user:u"}), s.usedBy(fsm.Spender{Entity: simAccount, Subject: "member:ada"})
+			user, member := s.usedBy(schema.Spender{Entity: simAccount, Subject: "end_user:u"}), s.usedBy(schema.Spender{Entity: simAccount, Subject: "member:ada"})
 			if user[0] != step.user || member[0] != int64(i+1) {
 				t.Errorf("after event %d the end user has used %v and the member %v; want %d and %d", i, user, member, step.user, i+1)
 			}
@@ -369,7 +376,7 @@ func TestADefaultBelowTheRootLimitsAValueThatHasCalledWithoutOne(t *testing.T) {
 			defer s.close()
 			put := defaultOf("", "end_user", 0)
 			put.Default.Under, put.Default.CustomerManaged = "alice", ofCustomer
-			put.Default.Budgets[0].Cadence.Every = fsm.EveryYear
+			put.Default.Budgets[0].Cadence.Every = schema.EveryYear
 			exception := put.Default.Budgets[0]
 			exception.ID, exception.Entity, exception.Subject = "asg_exception", "alice", "end_user:other"
 			for _, step := range []struct {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -14,7 +15,7 @@ import (
 
 // derivation is a capability that is derived from cost or from features.
 type derivation struct {
-	*fsm.Capability
+	*schema.Capability
 	unit uint32
 }
 
@@ -34,7 +35,7 @@ func (e *Enforcer) derivations() []derivation {
 }
 
 // derivedBy returns the capability of a unit if that is derived, else nil.
-func (e *Enforcer) derivedBy(unit uint32) *fsm.Capability {
+func (e *Enforcer) derivedBy(unit uint32) *schema.Capability {
 	for _, d := range e.derivations() {
 		if d.unit == unit {
 			return d.Capability
@@ -56,7 +57,7 @@ func (sc *scratch) followsCost(e *Enforcer, unit uint32) bool {
 }
 
 // featureRates returns the price list by which a call is charged a capability, or nil if it uses no feature of that list.
-func (c *Call) featureRates(of *fsm.Capability) fsm.FeatureRates {
+func (c *Call) featureRates(of *schema.Capability) schema.FeatureRates {
 	rates := of.Features.At(c.periodsAt(0))
 	if len(rates) == 0 {
 		return nil
@@ -98,7 +99,7 @@ func (e *Enforcer) deriveCall(c *Call, sc *scratch) error {
 
 // derivedOf returns what a call uses of a derived capability. known is false if none of it has a cost or a price.
 // features are those of Call.featureRates.
-func (e *Enforcer) derivedOf(c *Call, of *fsm.Capability, features fsm.FeatureRates) (sum int64, known bool, err error) {
+func (e *Enforcer) derivedOf(c *Call, of *schema.Capability, features schema.FeatureRates) (sum int64, known bool, err error) {
 	prices, err := e.pricesAt(c.periodsAt(e.now()))
 	of = of.AdmittedAt(c.periodsAt(0))
 	for n := 0; err == nil && n <= c.others(); n++ {
@@ -112,11 +113,11 @@ func (e *Enforcer) derivedOf(c *Call, of *fsm.Capability, features fsm.FeatureRa
 			sum = max(sum, amount)
 		}
 	}
-	return min(sum, fsm.MaxAmount), known, err
+	return min(sum, schema.MaxAmount), known, err
 }
 
 // partDerives is derivedOf for one model. An amount that the caller gives wins.
-func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *fsm.Capability, features fsm.FeatureRates) (amount int64, ok bool, err error) {
+func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *schema.Capability, features schema.FeatureRates) (amount int64, ok bool, err error) {
 	if amount, ok = givenOf(p.Usage, of.ID); ok {
 		return amount, true, nil
 	}
@@ -139,15 +140,15 @@ func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *fsm.Capability
 		}
 		nano, ok = cost.Nano, cost.Model != ""
 	}
-	rate := of.FromCost.RateOf(func(m fsm.Models) bool {
+	rate := of.FromCost.RateOf(func(m schema.Models) bool {
 		return m.Has(view(p.Model)) || slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return m.Has(view(name)) })
 	})
 	return rate.Of(nano, of.Decimals), ok, nil
 }
 
 // deriveEvent adds the derived amounts of a priced event. Errors: ErrUnavailable.
-func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) error {
-	var estimated fsm.EstimatedCosts
+func (e *Enforcer) deriveEvent(ev *schema.Event, sc *scratch) error {
+	var estimated schema.EstimatedCosts
 	if ev.HasEstimate() && e.followsEstimates() {
 		prices, err := e.pricesAt(ev.At)
 		if err != nil {

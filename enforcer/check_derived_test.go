@@ -6,19 +6,20 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // sellAt derives credits: one for 10 nano-dollars times a factor, and twice that for the model large.
-func (n *soloNode) sellAt(factor fsm.CostRate) {
-	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{{ID: "credits", Unit: "credit", FromCost: &fsm.Derivation{
-		Rate: factor * 1e17, Exceptions: []fsm.RateException{{Models: fsm.Models{"lar*"}, Rate: factor * 2e17}},
+func (n *soloNode) sellAt(factor schema.CostRate) {
+	n.commit(fsm.PutCapabilities{Items: []schema.Capability{{ID: "credits", Unit: "credit", FromCost: &schema.Derivation{
+		Rate: factor * 1e17, Exceptions: []schema.RateException{{Models: schema.Models{"lar*"}, Rate: factor * 2e17}},
 	}}}})
 }
 
 func creditsNode(t *testing.T) *soloNode {
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	n.sellAt(1)
-	n.assign("team", "credits", 500, fsm.EveryMonth, fsm.Hard)
+	n.assign("team", "credits", 500, schema.EveryMonth, schema.Hard)
 	return n
 }
 
@@ -27,7 +28,7 @@ func (n *soloNode) released(id string) any {
 	return n.post("/v1/reservations/"+id+"/release", "").json["released"].(map[string]any)["credits"]
 }
 
-func creditsIn(usage []fsm.Quantity) int64 {
+func creditsIn(usage []schema.Quantity) int64 {
 	for _, q := range usage {
 		if q.Capability == "credits" {
 			return q.Amount
@@ -97,11 +98,11 @@ func TestSmallStepsHoldTheCreditsOfOneLargeOne(t *testing.T) {
 
 func TestCreditsOfSomeModels(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	n.sellAt(1)
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_large", Entity: "team", Capability: "credits", Limit: 500, Models: fsm.Models{"large"},
-		Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_large", Entity: "team", Capability: "credits", Limit: 500, Models: schema.Models{"large"},
+		Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}})
 	call := `"model":"small",` + tenAndOne + "," + advisor
 	held := n.released(n.checkOf(call + `,"reserve_ttl_ms":60000`).json["reservation"].(string))
@@ -127,8 +128,8 @@ func TestCorrectionsKeepTheRateOfTheLine(t *testing.T) {
 		}
 	}
 	n.commit(fsm.Correct{Account: "acme", Items: []fsm.Correction{
-		{ID: "a", Event: "plain", Kind: fsm.KindAdjust, Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 5}}},
-		{ID: "b", Event: "parts", Kind: fsm.KindVoid},
+		{ID: "a", Event: "plain", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 5}}},
+		{ID: "b", Event: "parts", Kind: schema.KindVoid},
 	}})
 	if used := n.used("credits"); used != 1+7 {
 		t.Errorf("used %d, want 8", used)
@@ -157,7 +158,7 @@ func TestACheckOfCreditsDoesNotAllocate(t *testing.T) {
 func TestASenderCannotWriteRates(t *testing.T) {
 	t.Parallel()
 	n := creditsNode(t)
-	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{{ID: "seats", Unit: "seat"}}})
+	n.commit(fsm.PutCapabilities{Items: []schema.Capability{{ID: "seats", Unit: "seat"}}})
 	call := `"model":"large","usage":{"usd":50,"credits":7},"metadata":{"bursar.rate.credits":"0","bursar.rate.seats":"999999999","run":"1"}`
 	if e := n.record("e", call).Event; creditsIn(e.Usage) != 7 || fmt.Sprint(e.Metadata) != "map[run:1]" {
 		t.Errorf("the line has %v and %v", e.Usage, e.Metadata)
@@ -170,7 +171,7 @@ func TestASenderCannotWriteRates(t *testing.T) {
 func TestAnEarlyEventKeepsTheRateThatItIsChargedAt(t *testing.T) {
 	t.Parallel()
 	n := creditsNode(t)
-	ev := &fsm.Event{Account: "acme", ID: "e", Entities: []string{"alice"}, At: n.e.now(), Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 50}}}
+	ev := &schema.Event{Account: "acme", ID: "e", Entities: []string{"alice"}, At: n.e.now(), Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 50}}}
 	_, err := n.e.resolve(ev)
 	mustDo(t, err)
 	sh := &shipment{pending: n.e.pend(ev, false)}
@@ -178,7 +179,7 @@ func TestAnEarlyEventKeepsTheRateThatItIsChargedAt(t *testing.T) {
 	n.sellAt(4)
 	mustDo(t, n.e.chargeEarly(sh))
 	n.e.unpend(sh.pending)
-	if rate := ev.Metadata[fsm.MetadataRate+"credits"]; creditsIn(ev.Usage) != 20 || rate != "400000000" {
+	if rate := ev.Metadata[schema.MetadataRate+"credits"]; creditsIn(ev.Usage) != 20 || rate != "400000000" {
 		t.Errorf("%v at the rate %s", ev.Usage, rate)
 	}
 }

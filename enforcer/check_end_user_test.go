@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAnAddressCountsWhateverItsCase(t *testing.T) {
@@ -17,7 +18,7 @@ func TestAnAddressCountsWhateverItsCase(t *testing.T) {
 		n.start()
 		callOf := func(user string) string { return fmt.Sprintf(`"subjects":{"end_user":%q},"usage":{"tokens":10}`, user) }
 
-		call := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 1}}}
+		call := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(schema.CapTokens), Amount: 1}}}
 		d := new(Decision)
 		allocs := testing.AllocsPerRun(100, func() {
 			call.Subjects = append(call.Subjects[:0], "end_user:ANN@x.test\n"...)
@@ -29,7 +30,7 @@ func TestAnAddressCountsWhateverItsCase(t *testing.T) {
 
 		spellings := []string{"ann@x.test", "Ann@x.test", "ANN@X.TEST"}
 		for _, user := range spellings {
-			if l := n.record(user[:3], callOf(user)); string(l.Event.Subjects.Get(fsm.SubjectEndUser)) != stored {
+			if l := n.record(user[:3], callOf(user)); string(l.Event.Subjects.Get(schema.SubjectEndUser)) != stored {
 				t.Errorf("stored as %s: the line of %s has %s", stored, user, l.Event.Subjects)
 			}
 			if again := n.post("/v1/ingest", events(event(user[:3], ","+callOf(user)))); again.json["duplicates"] != 1.0 {

@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // featuresNode sells an image for 10 credits and a slide for 2.5, and gives previews away.
 func featuresNode(t *testing.T) *soloNode {
 	n := creditsNode(t)
-	rates := fsm.FeatureRates{{Feature: "images", Rate: 10e9}, {Feature: "slides", Rate: 25e8}, {Feature: "previews"}}
-	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{
-		{ID: "credits", Unit: "credit", Features: &fsm.FeaturePrices{Rates: rates}},
+	rates := schema.FeatureRates{{Feature: "images", Rate: 10e9}, {Feature: "slides", Rate: 25e8}, {Feature: "previews"}}
+	n.commit(fsm.PutCapabilities{Items: []schema.Capability{
+		{ID: "credits", Unit: "credit", Features: &schema.FeaturePrices{Rates: rates}},
 		{ID: "images", Unit: "image"}, {ID: "slides", Unit: "slide"}, {ID: "previews", Unit: "preview"},
 	}})
 	return n

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // keyRef leads from the digest of a secret to its key. That never changes, so it is kept for ever.
@@ -42,7 +43,7 @@ func (e *Enforcer) keyOf(cat *catalog, digest *[32]byte) *keyRef {
 	if ref := cat.keys.get(digest[:]); ref != nil {
 		return ref
 	}
-	var id fsm.EntityID
+	var id schema.EntityID
 	var k *access.Key
 	var ok bool
 	e.m.View(func(v *fsm.View) {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // testSecret is the nth secret of a test, with its digest.
@@ -19,7 +21,7 @@ func testSecret(n byte) (secret string, digest [32]byte) {
 }
 
 // makeKey is a command that makes a key with the nth secret.
-func makeKey(account, entity, id string, n byte, budgets ...fsm.Assignment) fsm.Body {
+func makeKey(account, entity, id string, n byte, budgets ...schema.Assignment) fsm.Body {
 	secret, digest := testSecret(n)
 	return access.Body(access.MakeKey{Seed: access.Seed{n}, Budgets: budgets, Key: access.Key{
 		ID: id, Account: account, Entity: entity, Name: id, Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
@@ -29,7 +31,9 @@ func makeKey(account, entity, id string, n byte, budgets ...fsm.Assignment) fsm.
 func TestAKeyStandsForItsEntity(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	budget := fsm.Assignment{Capability: fsm.CapRequests, Limit: 2, Cadence: fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap}
+	budget := schema.Assignment{
+		Capability: schema.CapRequests, Limit: 2, Cadence: schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
+	}
 	n.commit(makeKey("acme", "alice", "key_1", 1, budget))
 	n.commit(makeKey("other", "other", "key_2", 2))
 	secret, _ := testSecret(1)
@@ -134,7 +138,7 @@ func TestUsageOfAKeyIsChargedToItWhateverBecameOfIt(t *testing.T) {
 			t.Errorf("%s: %s", wrong, a.text)
 		}
 	}
-	lines, _, err := n.m.ListLedger(context.Background(), "acme", fsm.LedgerFilter{Key: "key_1"}, 0, 10)
+	lines, _, err := n.m.ListLedger(context.Background(), "acme", ledger.Filter{Key: "key_1"}, 0, 10)
 	if err != nil || len(lines) != 2 {
 		t.Fatalf("%d lines, %v", len(lines), err)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -117,12 +118,12 @@ type planItem struct {
 	// succeeds is set if the assignment has replaced one with another billing day; see lease_successor.go.
 	succeeds bool
 	// shown caches the whole assignment once a decision has included it.
-	shown atomic.Pointer[fsm.Assignment]
+	shown atomic.Pointer[schema.Assignment]
 }
 
 // refuses reports whether the budget can refuse a call, unless it is observed.
 func (it *planItem) refuses() bool {
-	return it.terms.Enforcement == fsm.Hard && !it.terms.Unlimited
+	return it.terms.Enforcement == schema.Hard && !it.terms.Unlimited
 }
 
 // catalog is the compiled configuration, account by account.
@@ -161,7 +162,7 @@ type accountPlans struct {
 	// spellings caches fsm.View.Spelling for those names, by their lower case.
 	spellings *lookup[atomic.Pointer[string]]
 
-	// refusesUnknown is fsm.Account.RefuseUnknownEntities.
+	// refusesUnknown is schema.Account.RefuseUnknownEntities.
 	refusesUnknown bool
 
 	// stopped and addresses are people.State.StoppedNames and ChangedAddresses. Neither map is ever changed.
@@ -194,7 +195,7 @@ func (c *catalog) plansOf(account string) *accountPlans {
 }
 
 // forgetEntity makes the next call compile an entity's level again. See forget.
-func (c *catalog) forgetEntity(id fsm.EntityID) {
+func (c *catalog) forgetEntity(id schema.EntityID) {
 	ap := c.plansOf(id.Account)
 	if ap == nil {
 		return
@@ -308,8 +309,8 @@ func (e *Enforcer) above(ap *accountPlans, below *compiled) *compiled {
 
 // compile compiles the level of an entity. It stores the result under the view, so the forgetEntity
 // that follows a later change cannot come first.
-func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Entity) *compiled {
-	at := e.compileItems(v, ap, fsm.Spender{Entity: en.ID})
+func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *schema.Entity) *compiled {
+	at := e.compileItems(v, ap, schema.Spender{Entity: en.ID})
 	at.id = en.ID
 	at.provisioned = true
 	at.mayBeCustomer = v.MayBeCustomer(en)
@@ -320,7 +321,7 @@ func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Enti
 	if en.Parent != "" {
 		at.up = ap.levels.put(en.Parent, nil)
 	}
-	if v.Behind(ap.id, fsm.Spender{Entity: en.ID}) {
+	if v.Behind(ap.id, schema.Spender{Entity: en.ID}) {
 		at.ready = behind
 	}
 	at.pools = e.poolsOf(v, ap, en.ID)
@@ -329,7 +330,7 @@ func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Enti
 }
 
 // compileItems makes a level with the assignments of a spender.
-func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *compiled {
+func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp schema.Spender) *compiled {
 	n := 0
 	v.EachAssignment(ap.id, sp, func(uint64, *fsm.Terms) { n++ })
 	at := newCompiled(n)
@@ -354,7 +355,7 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 			follows = p != nil && p.Deferred
 		}
 		it.observed = v.PolicyObserves(num)
-		if follows || t.Count != fsm.BackfillNone {
+		if follows || t.Count != schema.BackfillNone {
 			at.ready = v.Index()
 		}
 		n++
@@ -376,11 +377,11 @@ type units struct {
 
 func newUnits() *units {
 	u := &units{numbers: newLookup[uint32](), decimals: newLookup[uint8]()}
-	u.number(fsm.CapInputTokens)
-	u.number(fsm.CapOutputTokens)
-	u.number(fsm.CapTokens)
-	u.number(fsm.CapRequests)
-	u.number(fsm.CapUSD)
+	u.number(schema.CapInputTokens)
+	u.number(schema.CapOutputTokens)
+	u.number(schema.CapTokens)
+	u.number(schema.CapRequests)
+	u.number(schema.CapUSD)
 	return u
 }
 
@@ -403,15 +404,15 @@ func (u *units) number(id string) uint32 {
 func (e *Enforcer) unit(id []byte) (n uint32, ok bool) {
 	// The usual capabilities are found without hashing their names.
 	switch string(id) {
-	case fsm.CapInputTokens:
+	case schema.CapInputTokens:
 		return unitInput, true
-	case fsm.CapOutputTokens:
+	case schema.CapOutputTokens:
 		return unitOutput, true
-	case fsm.CapTokens:
+	case schema.CapTokens:
 		return unitTokens, true
-	case fsm.CapRequests:
+	case schema.CapRequests:
 		return unitRequests, true
-	case fsm.CapUSD:
+	case schema.CapUSD:
 		return unitUSD, true
 	}
 	if n := e.units.numbers.get(id); n != nil {

@@ -4,14 +4,15 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What is changed above an entity holds for its next call, though a call has been through before.
 func TestAChangeAboveHoldsForTheNextCall(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "small", Type: "team"}}})
-	n.assign("small", fsm.CapTokens, 5, fsm.EveryMonth, fsm.Hard)
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "small", Type: "team"}}})
+	n.assign("small", schema.CapTokens, 5, schema.EveryMonth, schema.Hard)
 	for _, step := range []struct {
 		name   string
 		change fsm.Body
@@ -39,7 +40,7 @@ func TestAChangeAboveHoldsForTheNextCall(t *testing.T) {
 			}
 		}
 	}
-	n.assign("acme", fsm.CapTokens, 3, fsm.EveryMonth, fsm.Hard)
+	n.assign("acme", schema.CapTokens, 3, schema.EveryMonth, schema.Hard)
 	var d Decision
 	c := callFor([]string{"alice"}, 0, toks(10))
 	c.Account = []byte("acme")

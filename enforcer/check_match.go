@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -107,7 +108,7 @@ type scratch struct {
 	// call is the check that is being matched, unless event is set.
 	call *Call
 	// event is the event that is being matched; see share.
-	event *fsm.Event
+	event *schema.Event
 	// lapsed is the call of an expired reservation, if event is that reservation's event on expiry.
 	lapsed *Call
 	// values has the levels of the call's subjects, such as its end user.
@@ -115,7 +116,7 @@ type scratch struct {
 	// ready is the highest compiled.ready of the call's levels.
 	ready uint64
 	// behind lists the entities and values whose default budgets are still to be applied.
-	behind []fsm.Spender
+	behind []schema.Spender
 	// full explains a refusal because a subject has as many values as it may have. It is empty otherwise.
 	full string
 	// places counts the entries of behind that are new values and would count towards that bound.
@@ -208,8 +209,10 @@ func putScratch(sc *scratch) {
 
 // addUsage adds one amount of a call.
 func (sc *scratch) addUsage(e *Enforcer, capability []byte, amount int64) error {
-	if amount < 0 || amount > fsm.MaxAmount {
-		return &RequestError{Field: "usage." + string(capability), Message: fmt.Sprintf("The amount of %q must be from 0 to %d.", string(capability), fsm.MaxAmount)}
+	if amount < 0 || amount > schema.MaxAmount {
+		return &RequestError{
+			Field: "usage." + string(capability), Message: fmt.Sprintf("The amount of %q must be from 0 to %d.", string(capability), schema.MaxAmount),
+		}
 	}
 	u, ok := e.unit(capability)
 	if !ok && price.UsageOf(capability).Extended() {
@@ -236,8 +239,8 @@ func (sc *scratch) deriveTokens() error {
 			derive = true
 		}
 	}
-	if sum > fsm.MaxAmount {
-		message := fmt.Sprintf("The sum of input_tokens and output_tokens must be from 0 to %d.", fsm.MaxAmount)
+	if sum > schema.MaxAmount {
+		message := fmt.Sprintf("The sum of input_tokens and output_tokens must be from 0 to %d.", schema.MaxAmount)
 		return &RequestError{Field: fieldTokens, Message: message}
 	}
 	if derive {
@@ -247,7 +250,7 @@ func (sc *scratch) deriveTokens() error {
 }
 
 // fieldTokens names the derived amount in errors.
-const fieldTokens = "usage." + fsm.CapTokens
+const fieldTokens = "usage." + schema.CapTokens
 
 // addEntity adds one named entity, and those above it.
 func (sc *scratch) addEntity(e *Enforcer, c *catalog, ap *accountPlans, entity []byte) {
@@ -256,7 +259,7 @@ func (sc *scratch) addEntity(e *Enforcer, c *catalog, ap *accountPlans, entity [
 	sc.path = append(sc.path, at)
 	// While a change is being applied, one level may be new and another old. Together they could form a
 	// cycle, so the walk is bounded.
-	for range fsm.MaxDepth {
+	for range schema.MaxDepth {
 		if at.up == nil {
 			return
 		}
@@ -344,8 +347,10 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 					amount = max(0, amount-sc.growth.holdsOf(e, it))
 				}
 
-				if len(sc.targets) == fsm.MaxCallAssignments {
-					return &RequestError{Field: "entities", Message: fmt.Sprintf("More than %d budgets apply to this call. Name fewer entities, or delete some of their budgets.", fsm.MaxCallAssignments)}
+				if len(sc.targets) == schema.MaxCallAssignments {
+					return &RequestError{
+						Field: "entities", Message: fmt.Sprintf("More than %d budgets apply to this call. Name fewer entities, or delete some of their budgets.", schema.MaxCallAssignments),
+					}
 				}
 				// The target is filled in place: to build it on the stack and copy it stalls the processor.
 				sc.targets = append(sc.targets, target{})
@@ -429,7 +434,7 @@ func (sc *scratch) hasAllocation(rest *fsm.Terms) bool {
 	for n, at := range sc.path {
 		for i := range at.items {
 			own := at.items[i].terms
-			if own.Mode != fsm.Allocated {
+			if own.Mode != schema.Allocated {
 				continue
 			}
 			if pool := sc.poolAbove(n, own); pool != nil && pool.meter.num == rest.RestOf && sc.mayLoosen(n) {
@@ -449,7 +454,7 @@ func (sc *scratch) guaranteedToOthers(n int, it *planItem) bool {
 			own = pool.terms
 		}
 	}
-	if own.Mode != fsm.Allocated || sc.mayLoosen(n) {
+	if own.Mode != schema.Allocated || sc.mayLoosen(n) {
 		return false
 	}
 	pool := sc.poolAbove(n, own)

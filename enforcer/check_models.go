@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -28,7 +28,7 @@ func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, 
 	}
 	models := it.terms.Models
 	if sc.event != nil {
-		amount = sc.event.Share(it.terms.Capability, func(model string, c *fsm.Conditions) bool {
+		amount = sc.event.Share(it.terms.Capability, func(model string, c *schema.Conditions) bool {
 			lists := func(name string) bool { return sc.lists(prices.book, models, []byte(name)) }
 			return lists(model) || lists(c.Served) || slices.ContainsFunc(c.PriceAs, lists)
 		})
@@ -61,17 +61,17 @@ func (sc *scratch) shareOfCall(e *Enforcer, book *price.Book, it *planItem, c *C
 			amount = max(amount, uses)
 		}
 	}
-	return min(amount, fsm.MaxAmount), listed, nil
+	return min(amount, schema.MaxAmount), listed, nil
 }
 
 // listsPart reports whether a part's model is listed, or a name that prices it.
-func (sc *scratch) listsPart(book *price.Book, models fsm.Models, p *CallPart) bool {
+func (sc *scratch) listsPart(book *price.Book, models schema.Models, p *CallPart) bool {
 	lists := func(name []byte) bool { return sc.lists(book, models, name) }
 	return lists(p.Model) || slices.ContainsFunc(p.Conditions.PriceAs, lists)
 }
 
 // lists reports whether a model is listed under any of the names that policies know it by.
-func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool {
+func (sc *scratch) lists(book *price.Book, models schema.Models, name []byte) bool {
 	if models.Has(view(name)) {
 		return true
 	}
@@ -93,7 +93,7 @@ func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem, c *Call
 		switch u := &p.Usage[i]; {
 		case string(u.Capability) == it.terms.Capability:
 			return u.Amount, true, nil
-		case it.unit == unitTokens && (string(u.Capability) == fsm.CapInputTokens || string(u.Capability) == fsm.CapOutputTokens):
+		case it.unit == unitTokens && (string(u.Capability) == schema.CapInputTokens || string(u.Capability) == schema.CapOutputTokens):
 			amount, ok = saturate.Add(amount, u.Amount), true
 		}
 	}

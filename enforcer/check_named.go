@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: the holder of a key can name any entity. If the name were taken at its word, a header would spend another
@@ -144,7 +144,7 @@ func (sc *scratch) prepaidApartFrom(e *Enforcer, from int) bool {
 
 // hasCredits reports whether an assignment has had a credit grant.
 func (e *Enforcer) hasCredits(it *planItem) bool {
-	if it.terms.Cadence.Every != fsm.EveryNever {
+	if it.terms.Cadence.Every != schema.EveryNever {
 		return false
 	}
 	s := e.slotAt(&it.meter, it.terms, e.now())
@@ -194,7 +194,7 @@ func (e *Enforcer) refusesNames(c *Call, d *Decision, sc *scratch) bool {
 
 // addNamed adds the entities that an event names beyond those of its check, which has decided about these. An event is
 // never refused for a name, because the call was made. Errors: those of addKey.
-func (sc *scratch) addNamed(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event, checked [][]byte) error {
+func (sc *scratch) addNamed(e *Enforcer, cat *catalog, ap *accountPlans, ev *schema.Event, checked [][]byte) error {
 	for _, id := range ev.Entities {
 		wasChecked := slices.ContainsFunc(checked, func(name []byte) bool { return string(name) == id })
 		if wasChecked || hasLevel(sc.path[:sc.reserved.count[1]], id) {

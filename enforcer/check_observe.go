@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/enforcer/room"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -31,8 +31,8 @@ func (sc *scratch) observesAt(entity string) bool {
 		if !isReached {
 			continue
 		}
-		if at.guard != nil && at.guard.observe != fsm.SwitchUnset {
-			return at.guard.observe == fsm.SwitchObserve
+		if at.guard != nil && at.guard.observe != schema.SwitchUnset {
+			return at.guard.observe == schema.SwitchObserve
 		}
 		if at.up == nil {
 			break
@@ -126,7 +126,7 @@ func (t *target) observedRow(e *Enforcer) Row {
 	r := t.row(e)
 	t.showPlanPeriod(e, &r)
 	r.Assignment = new(*r.Assignment)
-	r.Assignment.Enforcement = fsm.Soft
+	r.Assignment.Enforcement = schema.Soft
 	r.Allowed = true
 	return r
 }

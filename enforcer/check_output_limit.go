@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/room"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -37,9 +38,9 @@ const capReasoning = "reasoning_tokens"
 
 // EstimatesOutput reports whether a call has output tokens, and states no total that more of them would leave as it is.
 func (c *Call) EstimatesOutput() bool {
-	output, _ := givenOf(c.Usage, fsm.CapOutputTokens)
+	output, _ := givenOf(c.Usage, schema.CapOutputTokens)
 	_, statesCost := usdOf(c.Usage)
-	_, statesTokens := givenOf(c.Usage, fsm.CapTokens)
+	_, statesTokens := givenOf(c.Usage, schema.CapTokens)
 	return output > 0 && !statesCost && !statesTokens
 }
 
@@ -49,7 +50,7 @@ func (e *Enforcer) padOutput(c *Call, d *Decision, sc *scratch, now int64) error
 	if c.OutputLimit == 0 || c.ReserveTTL == 0 || d.Strict || d.FullHold {
 		return nil
 	}
-	estimate, _ := givenOf(c.Usage, fsm.CapOutputTokens)
+	estimate, _ := givenOf(c.Usage, schema.CapOutputTokens)
 	if estimate == 0 {
 		return nil
 	}
@@ -150,7 +151,7 @@ func (sc *scratch) isFar(times, now int64) bool {
 }
 
 // isLimited reports whether a row's check has had its output limit reserved, and its call still runs.
-func isLimited(row *fsm.Reservation) bool {
+func isLimited(row *schema.Reservation) bool {
 	if row.Lapsed || !hasFlag(row.Caller, callerExtended) {
 		return false
 	}
@@ -168,7 +169,7 @@ func (e *Enforcer) explainHolds(c *Call, d *Decision) {
 	if !isPlainCheck || !onlyReserved {
 		return
 	}
-	d.OutputLimits = min(by.Reserved, e.heldOn(fsm.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, isLimited))
+	d.OutputLimits = min(by.Reserved, e.heldOn(lease.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, isLimited))
 	if d.onlyRunningCalls() {
 		d.RetryAfter = concurrentRetry
 	}
@@ -182,7 +183,7 @@ func (d *Decision) onlyRunningCalls() bool {
 
 // padTo raises the call's output to a limit.
 func (c *Call) padTo(limit int64) {
-	output, _ := givenOf(c.Usage, fsm.CapOutputTokens)
+	output, _ := givenOf(c.Usage, schema.CapOutputTokens)
 	c.padding = max(0, limit-output)
 	c.addOutput(c.padding)
 }
@@ -192,7 +193,7 @@ func (c *Call) unpad() (limit int64) {
 	if c.padding == 0 {
 		return 0
 	}
-	limit, _ = givenOf(c.Usage, fsm.CapOutputTokens)
+	limit, _ = givenOf(c.Usage, schema.CapOutputTokens)
 	c.addOutput(-c.padding)
 	c.padding = 0
 	return limit
@@ -203,7 +204,7 @@ func (c *Call) addOutput(tokens int64) {
 	for i := range c.Usage {
 		u := &c.Usage[i]
 		reasons := string(u.Capability) == capReasoning && u.Amount > 0
-		if reasons || string(u.Capability) == fsm.CapOutputTokens {
+		if reasons || string(u.Capability) == schema.CapOutputTokens {
 			u.Amount = max(0, u.Amount+tokens)
 		}
 	}

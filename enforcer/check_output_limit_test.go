@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // With the model small, an input token costs 1 and an output token 2.
@@ -16,7 +17,7 @@ const limitedCall = `"model":"small","usage":{"input_tokens":10,"output_tokens":
 func TestBudgetsHoldTheOutputLimitAndExpiryChargesTheEstimate(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
-		n, random := pricedNode(t, fsm.LatestVersion), rand.New(rand.NewPCG(seed, 0))
+		n, random := pricedNode(t, schema.LatestVersion), rand.New(rand.NewPCG(seed, 0))
 		estimate, limit := 1+random.Int64N(300), 400+random.Int64N(1200)
 		a := n.checkOf(fmt.Sprintf(limitedCall, estimate, limit, "e"))
 		if a.json["output_limit_reserved"] != true {
@@ -46,7 +47,7 @@ func TestBudgetsHoldTheOutputLimitAndExpiryChargesTheEstimate(t *testing.T) {
 
 func TestAFirstCallUnderADefaultKeepsItsEstimate(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	each := defaultOf("", "end_user", 10)
 	each.Default.Account = "acme"
 	n.commit(each)
@@ -72,10 +73,10 @@ func TestAnOutputLimitIsReservedOnlyWhereItIsNeeded(t *testing.T) {
 		"strict":           {usd: 100_000, policy: access.Policy{ID: "p", Strict: true}, want: []bool{false}},
 		"full":             {usd: 100_000, policy: access.Policy{ID: "p", FullHold: true}, want: []bool{false}},
 	} {
-		n := newSoloNodeAt(t, fsm.LatestVersion)
+		n := newSoloNodeAt(t, schema.LatestVersion)
 		n.commit(prices(t, lineup, 0))
-		n.assign("team", fsm.CapUSD, c.usd, fsm.EveryMonth, fsm.Hard)
-		n.assign("team", fsm.CapTokens, 1_000_000_000, fsm.EveryMonth, fsm.Hard) // its 100 requests are near, but no output uses them up
+		n.assign("team", schema.CapUSD, c.usd, schema.EveryMonth, schema.Hard)
+		n.assign("team", schema.CapTokens, 1_000_000_000, schema.EveryMonth, schema.Hard) // its 100 requests are near, but no output uses them up
 		if c.policy.ID != "" {
 			n.policies(map[string][]string{"p": {"team"}}, c.policy)
 		}
@@ -92,8 +93,10 @@ func TestAnOutputLimitIsReservedOnlyWhereItIsNeeded(t *testing.T) {
 
 func TestRateLimitsCountTheEstimateOfACallThatReservesItsLimit(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.policies(map[string][]string{"p": {"team"}}, access.Policy{ID: "p", RateLimits: []access.RateLimit{{Capability: fsm.CapTokens, Limit: 350, Every: "day"}}})
+	n := pricedNode(t, schema.LatestVersion)
+	n.policies(map[string][]string{"p": {"team"}}, access.Policy{
+		ID: "p", RateLimits: []access.RateLimit{{Capability: schema.CapTokens, Limit: 350, Every: "day"}},
+	})
 	for i, want := range []string{"ok", "ok", "ok", "rate_limited"} {
 		if a := n.checkOf(fmt.Sprintf(limitedCall, 100, 1000, fmt.Sprint("e", i))); a.code() != want {
 			t.Errorf("call %d: %s, want %s", i, a.text, want)
@@ -102,9 +105,9 @@ func TestRateLimitsCountTheEstimateOfACallThatReservesItsLimit(t *testing.T) {
 }
 
 func TestPaddingAllocatesNothing(t *testing.T) {
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	c := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Model: []byte("small"), ReserveTTL: 60_000, OutputLimit: 1000}
-	c.Usage = []Usage{{Capability: []byte(fsm.CapOutputTokens), Amount: 100}, {Capability: []byte(capReasoning), Amount: 100}}
+	c.Usage = []Usage{{Capability: []byte(schema.CapOutputTokens), Amount: 100}, {Capability: []byte(capReasoning), Amount: 100}}
 	allocs := testing.AllocsPerRun(100, func() {
 		sc := getScratch()
 		defer putScratch(sc)
@@ -122,7 +125,7 @@ func TestPaddingAllocatesNothing(t *testing.T) {
 
 func TestCachedAudioHasItsPriceAndLinesOfTheFormerRuleVerify(t *testing.T) {
 	t.Parallel()
-	n := newSoloNodeAt(t, fsm.LatestVersion)
+	n := newSoloNodeAt(t, schema.LatestVersion)
 	n.commit(prices(t, `{"m": {"input_cost_per_token": 1e-08, "cache_read_input_token_cost": 1e-09}}`, 0))
 	const cached = `"model":"m","usage":{"input_tokens":100,"cached_tokens":100,"input_audio_tokens":100,"cached_audio_tokens":100}`
 	today := n.record("today", cached)
@@ -133,11 +136,11 @@ func TestCachedAudioHasItsPriceAndLinesOfTheFormerRuleVerify(t *testing.T) {
 	mustDo(t, err)
 	former := today.Event
 	former.ID, former.Pricing = "former", nil
-	former.Usage = slices.DeleteFunc(slices.Clone(former.Usage), func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
+	former.Usage = slices.DeleteFunc(slices.Clone(former.Usage), func(q schema.Quantity) bool { return q.Capability == schema.CapUSD })
 	priced := today.Event.Pricing
-	pricer := fsm.Pricer{Book: book, Version: priced.Version, Revision: priced.Revision, Decimals: func(string) uint8 { return 0 }, Former: true}
+	pricer := schema.Pricer{Book: book, Version: priced.Version, Revision: priced.Revision, Decimals: func(string) uint8 { return 0 }, Former: true}
 	mustDo(t, pricer.Price(&former))
-	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: n.e.boot.Load(), Events: []fsm.Event{former}}}})
+	n.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: n.e.boot.Load(), Events: []schema.Event{former}}}})
 	n.verified()
 	if r, err := n.m.Reprice("acme", "former", 0); err != nil || r.From != 1000 || r.To != 100 {
 		t.Errorf("repricing the earlier line: %+v, %v", r, err)
@@ -146,8 +149,8 @@ func TestCachedAudioHasItsPriceAndLinesOfTheFormerRuleVerify(t *testing.T) {
 
 func TestAHoldExceedsNoSoftLimit(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.assign("acme", fsm.CapUSD, 500, fsm.EveryMonth, fsm.Soft)
+	n := pricedNode(t, schema.LatestVersion)
+	n.assign("acme", schema.CapUSD, 500, schema.EveryMonth, schema.Soft)
 	for i, c := range []struct {
 		estimate int
 		warns    bool
@@ -161,8 +164,8 @@ func TestAHoldExceedsNoSoftLimit(t *testing.T) {
 
 func TestAPlainCheckThatHoldsKeepOutIsToldToRetry(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.assign("acme", fsm.CapUSD, 2500, fsm.EveryMonth, fsm.Hard)
+	n := pricedNode(t, schema.LatestVersion)
+	n.assign("acme", schema.CapUSD, 2500, schema.EveryMonth, schema.Hard)
 	if a := n.checkOf(fmt.Sprintf(limitedCall, 100, 1000, "e")); a.json["output_limit_reserved"] != true {
 		t.Fatal(a.text)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Whose a call is follows from its key, and not from what the caller says. A member's own key spends
@@ -57,7 +58,7 @@ func (ap *accountPlans) knownAs(member string) []string {
 	if len(ap.addresses) == 0 {
 		return nil
 	}
-	var room [fsm.MaxSubjectValueBytes]byte
+	var room [schema.MaxSubjectValueBytes]byte
 	return ap.addresses[string(policy.FoldInto(room[:0], readOnlyBytes(member)))]
 }
 
@@ -124,7 +125,7 @@ func (sc *scratch) refusesMember(c *Call, d *Decision, ap *accountPlans) bool {
 		return false
 	}
 	// A company's chat names its users as members or as end users.
-	if !sc.isStopped(ap, c.Member) && !sc.isStopped(ap, c.Subjects.Get(fsm.SubjectEndUser)) {
+	if !sc.isStopped(ap, c.Member) && !sc.isStopped(ap, c.Subjects.Get(schema.SubjectEndUser)) {
 		return false
 	}
 	d.Code, d.Detail = CodeMemberBlocked, "the member that it names is suspended or removed"
@@ -151,7 +152,7 @@ func (c *Call) onlyAsks() bool {
 	if !c.Explain || c.ReserveTTL != 0 || c.others() > 0 {
 		return false
 	}
-	_, counted := givenOf(c.Usage, fsm.CapRequests)
+	_, counted := givenOf(c.Usage, schema.CapRequests)
 	return counted && !slices.ContainsFunc(c.Usage, func(u Usage) bool { return u.Amount != 0 })
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestALinesChainsAreMadeWhole(t *testing.T) {
@@ -33,16 +34,16 @@ func TestANamedEntityLoosensOnlyBelowTheKey(t *testing.T) {
 	n := newSoloNode(t)
 	var kind string
 	n.m.View(func(v *fsm.View) { kind = v.Entity("acme", "team").Type })
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "app", Type: kind}, {ID: "max", Type: "user", Parent: "app"}}})
-	put := func(entity string, limit int64, mode fsm.Mode, models ...string) {
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "app", Type: kind}, {ID: "max", Type: "user", Parent: "app"}}})
+	put := func(entity string, limit int64, mode schema.Mode, models ...string) {
 		a := lifetimeTokens(limit)[0]
 		a.ID, a.Entity, a.Mode, a.Guarantee, a.Models = fmt.Sprint("asg_", entity, len(models)), entity, mode, true, models
 		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: a}}})
 	}
-	put("acme", 100, fsm.Cap)
-	put("app", 90, fsm.Allocated)
-	put("max", 85, fsm.Allocated)
-	put("acme", 0, fsm.Cap, "large")
+	put("acme", 100, schema.Cap)
+	put("app", 90, schema.Allocated)
+	put("max", 85, schema.Allocated)
+	put("acme", 0, schema.Cap, "large")
 	n.policies(map[string][]string{"lab": {"app"}}, access.Policy{ID: "lab", AllowUnpriced: true, Fallbacks: []access.Fallback{{From: "large", To: "small"}}})
 	n.commit(makeKey("acme", "team", "key_team", 1))
 	n.commit(makeKey("acme", "acme", "key_root", 2))
@@ -74,7 +75,7 @@ func TestNamingAnotherKeyLoosensNothing(t *testing.T) {
 	n.commit(makeKey("acme", "team", "key_lab", 2))
 	pool, part := lifetimeTokens(100)[0], lifetimeTokens(90)[0]
 	pool.ID, pool.Entity, pool.Guarantee = "asg_pool", "team", true
-	part.ID, part.Entity, part.Mode = "asg_part", "key_lab", fsm.Allocated
+	part.ID, part.Entity, part.Mode = "asg_part", "key_lab", schema.Allocated
 	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: pool}, {Assignment: part}}})
 	n.policies(map[string][]string{"lab": {"key_lab"}}, access.Policy{ID: "lab", AllowUnpriced: true})
 	plain, _ := testSecret(1)

@@ -8,8 +8,10 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // newEvesNode has eve's own key_1 for the team, with the first secret, and below it key_2 and key_3
@@ -18,9 +20,9 @@ func newEvesNode(t *testing.T) *soloNode {
 	n := newSoloNode(t)
 	n.commit(people.Body(people.Invite{
 		By: people.Cluster, Account: "acme", Member: "mem_eve", Person: people.Person{ID: "per_eve", Email: "Eve@acme.test"},
-		Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "team"}}, Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+		Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "team"}}, Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: schema.Forever},
 	}))
-	n.assign("alice", fsm.CapTokens, 10, fsm.EveryNever, fsm.Hard)
+	n.assign("alice", schema.CapTokens, 10, schema.EveryNever, schema.Hard)
 	scoped := lifetimeTokens(10)[0]
 	scoped.ID, scoped.Entity, scoped.Scope = "asg_scoped", "team", []string{"alice"}
 	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: scoped}}})
@@ -31,12 +33,12 @@ func newEvesNode(t *testing.T) *soloNode {
 	return n
 }
 
-func lifetimeTokens(limit int64) []fsm.Assignment {
-	return []fsm.Assignment{{Capability: fsm.CapTokens, Limit: limit, Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}}}
+func lifetimeTokens(limit int64) []schema.Assignment {
+	return []schema.Assignment{{Capability: schema.CapTokens, Limit: limit, Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}}}
 }
 
 // makeChild is a command by which the key with one secret makes key_n, with the nth.
-func makeChild(parent, n byte, budgets ...fsm.Assignment) fsm.Body {
+func makeChild(parent, n byte, budgets ...schema.Assignment) fsm.Body {
 	_, by := testSecret(parent)
 	_, digest := testSecret(n)
 	return access.Body(access.MakeChild{Parent: by, ID: fmt.Sprint("key_", n), Digest: digest, Budgets: budgets, Seed: access.Seed{n}})
@@ -70,7 +72,7 @@ func TestAMembersKeySpendsForItsOwnerAlone(t *testing.T) {
 		if grown := n.post("/v1/reservations/"+reservation+"/extend", `{"ttl_ms":60000,"add":{"tokens":11}}`); grown.json["allowed"] != true {
 			t.Fatalf("key_%d met alice's budgets: %s, then %s", key, held.text, grown.text)
 		}
-		lines := []fsm.Line{n.expire(reservation, fmt.Sprint("lapsed", key))}
+		lines := []schema.Line{n.expire(reservation, fmt.Sprint("lapsed", key))}
 		n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e%d",%s}]}`, key, call))
 		for _, l := range append(lines, n.line(fmt.Sprint("e", key))) {
 			if got, want := fmt.Sprint(l.Event.Key, " ", l.Event.Member, " ", l.Event.Chain), fmt.Sprintf("key_%d eve@acme.test [key_1 team acme]", key); got != want {
@@ -110,7 +112,7 @@ func TestAChildIsHeldToWhatHoldsItsParent(t *testing.T) {
 	n.policies(map[string][]string{"p": {"team"}}, access.Policy{ID: "p", ForbidChildKeys: true})
 	check(3, 1, "key_disabled")
 	check(1, 1, "ok")
-	n.policies(nil, access.Policy{ID: "p", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 2, Every: "day", Per: access.PerKey}}})
+	n.policies(nil, access.Policy{ID: "p", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 2, Every: "day", Per: access.PerKey}}})
 	check(1, 1, "ok")
 	check(2, 1, "ok")
 	check(3, 1, "rate_limited")
@@ -175,7 +177,7 @@ func TestAChildsBudgetRaisesNoAlert(t *testing.T) {
 	n := newEvesNode(t)
 	n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e","key":%q,"usage":{"tokens":900}}]}`, secretOf(3)))
 	n.line("e")
-	alerts, _, err := n.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventExhausted}, 0, fsm.MaxPage)
+	alerts, _, err := n.m.ListAlerts("acme", fsm.AlertFilter{Event: schema.EventExhausted}, 0, ledger.MaxPage)
 	var of []string
 	for _, a := range alerts {
 		if strings.HasPrefix(a.Entity, "key_") {
@@ -240,7 +242,7 @@ func TestACallThatNamesASuspendedOrRemovedMemberIsRefused(t *testing.T) {
 	remove := people.RemoveMember{By: people.Cluster, Account: "acme", Member: "mem_eve"}
 	invite := people.Invite{
 		By: people.Cluster, Account: "acme", Member: "mem_again", Person: people.Person{ID: "per_again", Email: "eve@acme.test"},
-		Invitation: people.Invitation{Digest: [32]byte{2}, ExpiresAt: fsm.Forever},
+		Invitation: people.Invitation{Digest: [32]byte{2}, ExpiresAt: schema.Forever},
 	}
 	cancel := remove // of the invitation, which makes her a leaver again
 	for i, change := range []fsm.Body{people.Body(suspend), people.Body(resume), people.Body(remove), people.Body(invite), people.Body(cancel)} {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // guard has everything at one level that may refuse a call before any budget is asked. Most levels
@@ -24,7 +25,7 @@ type guard struct {
 	bound    []*bound    // ascending by policy
 	floor    *bound      // the account's default policy; only at the root
 
-	observe    fsm.Switch
+	observe    schema.Switch
 	mayObserve bool // the switch, or a policy that is bound here, observes
 
 	oldUseNotedAt atomic.Int64 // see noteOldSecret
@@ -59,7 +60,7 @@ type rulesRef struct{ now atomic.Pointer[rules] }
 
 // guardOf compiles the guard of an entity as of a view, or returns nil if nothing there can refuse
 // a call.
-func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *fsm.Entity) *guard {
+func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *schema.Entity) *guard {
 	s := access.Of(v)
 	g := &guard{archived: en.Archived, key: s.Key(en.Account, en.ID), observe: en.Observe}
 	if g.key != nil {
@@ -80,11 +81,11 @@ func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *fsm.Entity) *guard {
 			g.floor = e.bind(c, p, en.ID, access.PerKey)
 		}
 	}
-	if !g.archived && g.key == nil && len(g.bound) == 0 && g.floor == nil && g.observe == fsm.SwitchUnset {
+	if !g.archived && g.key == nil && len(g.bound) == 0 && g.floor == nil && g.observe == schema.SwitchUnset {
 		return nil
 	}
 	observes := func(b *bound) bool { return b != nil && b.rules.Observe }
-	g.mayObserve = g.observe == fsm.SwitchObserve || observes(g.floor) || slices.ContainsFunc(g.bound, observes)
+	g.mayObserve = g.observe == schema.SwitchObserve || observes(g.floor) || slices.ContainsFunc(g.bound, observes)
 	return g
 }
 

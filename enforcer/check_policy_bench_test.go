@@ -13,18 +13,19 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // guarded makes a key below five levels with budgets, for whose calls three policies count with a thousand models, a
 // thousand ranges of addresses and two rate limits. It returns a call with the key, and the same one without: by
 // an entity beside the key's that has as many budgets and no policies.
 func (n *soloNode) guarded() (keyed, plain *Call) {
-	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}
-	budget := fsm.Assignment{Capability: fsm.CapRequests, Limit: 1 << 50, Cadence: day, Enforcement: fsm.Hard, Mode: fsm.Cap}
+	day := schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}
+	budget := schema.Assignment{Capability: schema.CapRequests, Limit: 1 << 50, Cadence: day, Enforcement: schema.Hard, Mode: schema.Cap}
 	n.commit(fsm.PutAccount{ID: "deep"})
 	put := func(id, parent string) {
 		if parent != "" {
-			n.commit(fsm.PutEntities{Account: "deep", Items: []fsm.Entity{{ID: id, Type: "team", Parent: parent}}})
+			n.commit(fsm.PutEntities{Account: "deep", Items: []schema.Entity{{ID: id, Type: "team", Parent: parent}}})
 		}
 		a := budget
 		a.ID, a.Entity = "asg_"+id, id
@@ -45,8 +46,16 @@ func (n *soloNode) guarded() (keyed, plain *Call) {
 	}
 	for i, p := range []access.Policy{
 		{ID: "models", Models: access.Lists{Allow: models}},
-		{ID: "addresses", IPs: access.Lists{Allow: ranges}, RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1 << 50, Burst: 1 << 50, Every: "minute"}}},
-		{ID: "people", Members: access.Lists{Block: []string{"eve@*"}}, RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1 << 50, Burst: 1 << 50, Every: "hour"}}},
+		{
+			ID: "addresses", IPs: access.Lists{Allow: ranges}, RateLimits: []access.RateLimit{{
+				Capability: schema.CapRequests, Limit: 1 << 50, Burst: 1 << 50, Every: "minute",
+			}},
+		},
+		{
+			ID: "people", Members: access.Lists{Block: []string{"eve@*"}}, RateLimits: []access.RateLimit{{
+				Capability: schema.CapRequests, Limit: 1 << 50, Burst: 1 << 50, Every: "hour",
+			}},
+		},
 	} {
 		p.Account = "deep"
 		n.commit(access.Body(access.PutPolicy{Seed: access.Seed{byte(i)}, Policy: p}))

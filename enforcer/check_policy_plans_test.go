@@ -7,14 +7,17 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // largePlan returns a policy with as many budgets as one can have, and a limit of requests.
 func largePlan(limit int64) fsm.Body {
 	p := access.Policy{Account: simAccount, ID: "pro"}
 	for i := range int32(access.MaxBudgets) {
-		cadence := fsm.Cadence{Every: fsm.EveryDay, Count: 100 + i, Timezone: "UTC"}
-		p.Budgets = append(p.Budgets, fsm.Assignment{Capability: fsm.CapRequests, Limit: limit, Cadence: cadence, Enforcement: fsm.Hard, Mode: fsm.Cap})
+		cadence := schema.Cadence{Every: schema.EveryDay, Count: 100 + i, Timezone: "UTC"}
+		p.Budgets = append(p.Budgets, schema.Assignment{
+			Capability: schema.CapRequests, Limit: limit, Cadence: cadence, Enforcement: schema.Hard, Mode: schema.Cap,
+		})
 	}
 	return access.Body(access.PutPolicy{Policy: p})
 }
@@ -25,9 +28,9 @@ func TestAPlanOfVeryManyEntitiesAppliesToTheNextCall(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		ids := []string{"alice"}
-		var users []fsm.Entity
+		var users []schema.Entity
 		for i := range access.MaxSpread / access.MaxBudgets {
-			users, ids = append(users, fsm.Entity{ID: fmt.Sprint("c", i), Type: "user"}), append(ids, fmt.Sprint("c", i))
+			users, ids = append(users, schema.Entity{ID: fmt.Sprint("c", i), Type: "user"}), append(ids, fmt.Sprint("c", i))
 		}
 		s.commit(fsm.PutEntities{Account: simAccount, Items: users})
 		s.commit(largePlan(0))
@@ -46,7 +49,7 @@ func TestAPlanOfVeryManyEntitiesAppliesToTheNextCall(t *testing.T) {
 			s.settle()
 			if step.lags {
 				n.set(&n.slow, true)
-				s.commit(fsm.ApplyDefaults{Account: simAccount, Spenders: []fsm.Spender{{Entity: "alice"}}})
+				s.commit(fsm.ApplyDefaults{Account: simAccount, Spenders: []schema.Spender{{Entity: "alice"}}})
 				time.Sleep(100 * time.Millisecond)
 				n.set(&n.slow, false)
 			}

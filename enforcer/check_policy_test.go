@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // policies stores policies of acme and binds each to the entities named.
@@ -96,16 +97,18 @@ func TestAddressesAndMembersAreJudged(t *testing.T) {
 }
 
 func TestAnObservingPolicyRefusesNothingAndSaysWhatItWouldHave(t *testing.T) {
-	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}
-	budget := func(limit int64) []fsm.Assignment {
-		return []fsm.Assignment{{Capability: fsm.CapRequests, Limit: limit, Cadence: day, Enforcement: fsm.Hard, Mode: fsm.Cap}}
+	day := schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}
+	budget := func(limit int64) []schema.Assignment {
+		return []schema.Assignment{{Capability: schema.CapRequests, Limit: limit, Cadence: day, Enforcement: schema.Hard, Mode: schema.Cap}}
 	}
 	for name, tc := range map[string]struct {
 		policy access.Policy
 		want   []Code // what two calls that reserve would have met, newest first
 	}{
-		"lists":       {blocks("p", "*"), []Code{CodeModelBlocked, CodeModelBlocked}},
-		"rate":        {access.Policy{ID: "p", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "day"}}}, []Code{CodeRateLimited}},
+		"lists": {blocks("p", "*"), []Code{CodeModelBlocked, CodeModelBlocked}},
+		"rate": {
+			access.Policy{ID: "p", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 1, Every: "day"}}}, []Code{CodeRateLimited},
+		},
 		"concurrency": {access.Policy{ID: "p", Concurrent: 1}, []Code{CodeRateLimited}},
 		"budget":      {access.Policy{ID: "p", Budgets: budget(1)}, []Code{CodeBudgetExhausted}},
 		"no budget":   {access.Policy{ID: "p", Budgets: budget(0)}, []Code{CodeExceedsLimit, CodeExceedsLimit}},
@@ -158,7 +161,7 @@ func TestARateLimitIsAskedBeforeTheListsOfTheNextPolicy(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		n := newSoloNode(t)
 		n.policies(map[string][]string{"fast": {"alice"}, "lists": {"team"}},
-			access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "day"}}}, blocks("lists", "m"))
+			access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 1, Every: "day"}}}, blocks("lists", "m"))
 		for i, step := range []struct{ model, code, policy string }{
 			{"m", "model_blocked", "lists"}, {"m", "model_blocked", "lists"}, // and what was refused has cost nothing
 			{"x", "ok", ""}, {"m", "rate_limited", "fast"}, {"x", "rate_limited", "fast"},
@@ -176,10 +179,12 @@ func TestBudgetsAndRateLimitsOfAPolicyNameIt(t *testing.T) {
 	n := newSoloNode(t)
 	n.commit(makeKey("acme", "alice", "key_1", 1))
 	n.commit(makeKey("acme", "alice", "key_2", 2))
-	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}
+	day := schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}
 	n.policies(map[string][]string{"budget": {"team"}, "fast": {"key_1", "key_2"}},
-		access.Policy{ID: "budget", Budgets: []fsm.Assignment{{Capability: fsm.CapTokens, Limit: 5, Cadence: day, Enforcement: fsm.Hard, Mode: fsm.Cap}}},
-		access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 3, Every: "hour"}}})
+		access.Policy{
+			ID: "budget", Budgets: []schema.Assignment{{Capability: schema.CapTokens, Limit: 5, Cadence: day, Enforcement: schema.Hard, Mode: schema.Cap}},
+		},
+		access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 3, Every: "hour"}}})
 	first, _ := testSecret(1)
 	second, _ := testSecret(2)
 	a := n.post("/v1/check", `{"key":"`+first+`","usage":{"tokens":6}}`)
@@ -202,7 +207,7 @@ func TestBudgetsAndRateLimitsOfAPolicyNameIt(t *testing.T) {
 func TestNamesThatAreMadeUpShareARateLimit(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.policies(nil, access.Policy{ID: "floor", Default: true, RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 2, Every: "day"}}})
+	n.policies(nil, access.Policy{ID: "floor", Default: true, RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 2, Every: "day"}}})
 	for i, step := range []struct{ entity, want string }{{"x1", "ungoverned"}, {"x2", "ungoverned"}, {"x3", "rate_limited"}, {"alice", "ok"}, {"alice", "ok"}, {"alice", "rate_limited"}} {
 		if a := n.post("/v1/check", `{"account":"acme","entities":["`+step.entity+`"]}`); a.code() != step.want {
 			t.Errorf("call %d, of %s: %s, want %s", i, step.entity, a.text, step.want)
@@ -214,7 +219,7 @@ func TestAMembersOwnKeyStandsForHimWhomeverTheCallNames(t *testing.T) {
 	n := newSoloNode(t)
 	n.commit(people.Body(people.Invite{
 		By: people.Cluster, Account: "acme", Member: "mem_eve", Person: people.Person{ID: "per_eve", Email: "eve@acme.test"},
-		Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "team"}}, Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+		Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "team"}}, Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: schema.Forever},
 	}))
 	secret, digest := testSecret(1)
 	n.commit(access.Body(access.MakeKey{Key: access.Key{ID: "key_1", Account: "acme", Entity: "alice", Member: "mem_eve", Secrets: []access.Secret{{Digest: digest}}}}))
@@ -235,27 +240,29 @@ func TestAMembersOwnKeyStandsForHimWhomeverTheCallNames(t *testing.T) {
 	}
 
 	n.policies(nil, access.Policy{ID: "p", RateLimits: []access.RateLimit{
-		{Capability: fsm.CapRequests, Limit: 1, Every: "day", Per: access.PerMember},
-		{Capability: fsm.CapTokens, Limit: 1000, Every: "day", Per: access.PerMember},
+		{Capability: schema.CapRequests, Limit: 1, Every: "day", Per: access.PerMember},
+		{Capability: schema.CapTokens, Limit: 1000, Every: "day", Per: access.PerMember},
 	}})
 	check("ada@acme.test", "ok")
 	check("bob@acme.test", "rate_limited")
 
-	usage := []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}}
-	byKey := n.e.limitsUsed(&fsm.Event{Account: "acme", Key: "key_1", Member: "ada@acme.test", Usage: usage, At: n.e.now()})
-	byName := n.e.limitsUsed(&fsm.Event{Account: "acme", Entities: []string{"alice"}, Member: "eve@acme.test", Usage: usage, At: n.e.now()})
+	usage := []schema.Quantity{{Capability: schema.CapTokens, Amount: 1}}
+	byKey := n.e.limitsUsed(&schema.Event{Account: "acme", Key: "key_1", Member: "ada@acme.test", Usage: usage, At: n.e.now()})
+	byName := n.e.limitsUsed(&schema.Event{Account: "acme", Entities: []string{"alice"}, Member: "eve@acme.test", Usage: usage, At: n.e.now()})
 	if byKey[0].Pool != byName[0].Pool {
 		t.Error("the tokens of eve's key are not taken from her limit")
 	}
 }
 
-var oneRequest = []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
+var oneRequest = []Usage{{Capability: []byte(schema.CapRequests), Amount: 1}}
 
 func TestARefusalNamesWhatIsArchivedAndNothingAboveACustomer(t *testing.T) {
 	t.Parallel()
 	const own = "This call is refused, because the customer Shop Ltd is archived."
 	const budget = "A spending limit of this service has been reached."
-	empty := []fsm.Assignment{{Capability: fsm.CapRequests, Cadence: fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap}}
+	empty := []schema.Assignment{{
+		Capability: schema.CapRequests, Cadence: schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
+	}}
 	for _, c := range []struct{ caller, cause, at, want string }{
 		{"alice", "archive", "team", "This call is refused, because the team team is archived."},
 		{"shop", "archive", "shop", own},
@@ -269,8 +276,8 @@ func TestARefusalNamesWhatIsArchivedAndNothingAboveACustomer(t *testing.T) {
 		{"alice", "policy", "team", `The policy \"p\" refuses this call: `},
 	} {
 		n := newSoloNode(t)
-		n.commit(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: fsm.TypeCustomer}}})
-		n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+		n.commit(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: fsm.TypeCustomer}}})
+		n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{
 			{ID: "reseller", Type: fsm.TypeCustomer, Parent: "team"}, {ID: "shop", Name: "Shop Ltd", Type: fsm.TypeCustomer, Parent: "reseller"},
 		}})
 		switch bound := map[string][]string{"p": {c.at}}; c.cause {

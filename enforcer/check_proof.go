@@ -2,7 +2,7 @@ package enforcer
 
 import (
 	"github.com/bursar-dev/bursar/enforcer/room"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -45,7 +45,7 @@ type proof struct {
 	// carried is set if the verdict rests on what was carried into the next period, which the log may take back.
 	carried bool
 	// credits is the state of the budget's credit grants, or nil if it has none.
-	credits *fsm.Credits
+	credits *credit.Credits
 }
 
 // judge says whether the amount a fits, or why it does not. It refuses on one proof (rule N2):

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // "I cannot know in time" is another answer than "no".
@@ -15,7 +15,7 @@ func TestNoAnswerInTimeIsNoRefusal(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 31)
 		defer s.close()
-		s.assign("team", 1_000, fsm.EveryNever)
+		s.assign("team", 1_000, schema.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(1)
 		s.elect(0) // 700 are free, and nobody is there to grant them
@@ -29,7 +29,7 @@ func TestANodeWithoutALeaderRefusesNothingByHearsay(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 32)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		s.tighten(num)
 		nd := s.node(1)
 		nd.mustReserve(100)
@@ -48,7 +48,7 @@ func TestRoomThatWasAnsweredAsFreeIsNotRefused(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 33)
 		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
+		num := s.assign("team", 1_000, schema.EveryNever)
 		held, ok := hold.ParseID([]byte(s.node(2).mustReserve(100)))
 		if !ok {
 			t.Fatal("not a reservation id")

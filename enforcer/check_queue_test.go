@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // 64 callers come at once and go on until nothing is left. Each of them is decided, and soon: whoever waits is
@@ -24,9 +26,9 @@ func TestEveryCallerIsDecidedSoon(t *testing.T) {
 				inSim(t, func(t *testing.T) {
 					s := newSim(t, 3, seed)
 					defer s.close()
-					s.assign("alice", c.limit, fsm.EveryNever)
+					s.assign("alice", c.limit, schema.EveryNever)
 					if c.levels > 1 {
-						s.assign("team", 2*c.limit, fsm.EveryNever)
+						s.assign("team", 2*c.limit, schema.EveryNever)
 					}
 					d := &crowd{s: s, nodes: c.nodes}
 					d.spend(64)
@@ -55,7 +57,7 @@ func (c *crowd) spend(callers int) {
 	var all sync.WaitGroup
 	for i := range callers {
 		all.Go(func() {
-			for c.call(c.s.node(fsm.NodeNum(i%c.nodes + 1))) {
+			for c.call(c.s.node(lease.NodeNum(i%c.nodes + 1))) {
 				time.Sleep(time.Millisecond)
 			}
 		})
@@ -87,7 +89,7 @@ func TestTheLastRoomIsTakenBeforeAllWhoWait(t *testing.T) {
 		var allowed, refused atomic.Int64
 		for range 8 {
 			all.Go(func() {
-				d, err := check(callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
+				d, err := check(callFor([]string{"alice"}, 60_000, schema.Quantity{Capability: schema.CapTokens, Amount: 600}))
 				switch {
 				case err != nil:
 					t.Error(err)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -24,38 +26,38 @@ const (
 
 // Refusal is a check that was refused, or that an observed limit or policy would have refused.
 type Refusal struct {
-	At        int64          `msgpack:"t"` // Unix milliseconds, of the node's clock
-	Code      Code           `msgpack:"c"`
-	Key       string         `msgpack:"k,omitempty"` // id
-	Entities  []string       `msgpack:"e,omitempty"` // that the call named, maxRefusalsNamed at most
-	Model     string         `msgpack:"m,omitempty"`
-	Requested []fsm.Quantity `msgpack:"r,omitempty"` // that the call asked for
-	DeniedBy  *Denied        `msgpack:"d,omitempty"`
-	Policy    string         `msgpack:"p,omitempty"`
-	BoundTo   string         `msgpack:"b,omitempty"`
-	Detail    string         `msgpack:"w,omitempty"`
-	Event     string         `msgpack:"v,omitempty"` // see Call.name
-	Observed  bool           `msgpack:"o,omitempty"` // the call was not refused, because the cause only observes
-	Path      []string       `msgpack:"h,omitempty"` // the call's entities with all above them, as the tree stood
-	Member    string         `msgpack:"u,omitempty"`
-	Subjects  fsm.Subjects   `msgpack:"s,omitempty"`
-	Request   string         `msgpack:"i,omitempty"` // the caller's id of the call, or that of a gateway's response
-	Provider  string         `msgpack:"n,omitempty"` // at which a gateway's call has failed
+	At        int64             `msgpack:"t"` // Unix milliseconds, of the node's clock
+	Code      Code              `msgpack:"c"`
+	Key       string            `msgpack:"k,omitempty"` // id
+	Entities  []string          `msgpack:"e,omitempty"` // that the call named, maxRefusalsNamed at most
+	Model     string            `msgpack:"m,omitempty"`
+	Requested []schema.Quantity `msgpack:"r,omitempty"` // that the call asked for
+	DeniedBy  *Denied           `msgpack:"d,omitempty"`
+	Policy    string            `msgpack:"p,omitempty"`
+	BoundTo   string            `msgpack:"b,omitempty"`
+	Detail    string            `msgpack:"w,omitempty"`
+	Event     string            `msgpack:"v,omitempty"` // see Call.name
+	Observed  bool              `msgpack:"o,omitempty"` // the call was not refused, because the cause only observes
+	Path      []string          `msgpack:"h,omitempty"` // the call's entities with all above them, as the tree stood
+	Member    string            `msgpack:"u,omitempty"`
+	Subjects  schema.Subjects   `msgpack:"s,omitempty"`
+	Request   string            `msgpack:"i,omitempty"` // the caller's id of the call, or that of a gateway's response
+	Provider  string            `msgpack:"n,omitempty"` // at which a gateway's call has failed
 }
 
 // Denied is the budget that refused a call, as the decision saw it.
 type Denied struct {
-	Assignment fsm.Assignment `msgpack:"a"`
-	EntityType string         `msgpack:"t"`
-	Limit      int64          `msgpack:"l"`
-	Raised     int64          `msgpack:"x"`
-	Used       int64          `msgpack:"u"`
-	Reserved   int64          `msgpack:"r"`
-	Requested  int64          `msgpack:"q"`
-	ResetsAt   int64          `msgpack:"s"` // fsm.Forever: never
-	Credits    *CreditBalance `msgpack:"cr,omitempty"`
-	Own        int64          `msgpack:"w,omitempty"` // see Decision
-	HasDerived bool           `msgpack:"d,omitempty"` // the caller pays in a capability that follows cost
+	Assignment schema.Assignment `msgpack:"a"`
+	EntityType string            `msgpack:"t"`
+	Limit      int64             `msgpack:"l"`
+	Raised     int64             `msgpack:"x"`
+	Used       int64             `msgpack:"u"`
+	Reserved   int64             `msgpack:"r"`
+	Requested  int64             `msgpack:"q"`
+	ResetsAt   int64             `msgpack:"s"` // schema.Forever: never
+	Credits    *CreditBalance    `msgpack:"cr,omitempty"`
+	Own        int64             `msgpack:"w,omitempty"` // see Decision
+	HasDerived bool              `msgpack:"d,omitempty"` // the caller pays in a capability that follows cost
 
 	HasBookings bool `msgpack:"b,omitempty"`
 }
@@ -89,7 +91,7 @@ func (q *RefusalsRequest) names() (all []string) {
 	if q.Member != "" {
 		all = append(all, memberSubject(q.Member))
 	}
-	if member, isMember := strings.CutPrefix(q.Subject, fsm.SubjectMember+":"); isMember {
+	if member, isMember := strings.CutPrefix(q.Subject, schema.SubjectMember+":"); isMember {
 		return append(all, memberSubject(member))
 	}
 	if q.Subject != "" {
@@ -134,7 +136,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 		x.DeniedBy.HasDerived = len(d.Derived) > 0
 		stored.Standing = d.Standing
 		e.firstRefusals.note(c, d, sc)
-		isProviders := d.Denied.Assignment.Spender().SubjectName() == fsm.SubjectProvider
+		isProviders := d.Denied.Assignment.Spender().SubjectName() == schema.SubjectProvider
 		if isProviders && len(c.Provider) > 0 && c.growth == nil {
 			return // as above
 		}
@@ -169,7 +171,7 @@ func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) *storedRefusal {
 		x.Entities = append(x.Entities, string(id))
 	}
 	for _, u := range c.Usage {
-		x.Requested = append(x.Requested, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
+		x.Requested = append(x.Requested, schema.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 	}
 	if len(c.Entities) == 0 && len(sc.path) > 1 {
 		x.Entities = append(x.Entities, sc.path[1].id) // the entity that the key belongs to
@@ -180,7 +182,7 @@ func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) *storedRefusal {
 // refusalOwner reads only the first chain of a path, so that a caller cannot use the share of an entity that it names.
 func refusalOwner(path []*compiled) (owner string) {
 	for _, at := range path {
-		isFirstEntity := owner == "" && at.provisioned && at.kind != fsm.TypeKey
+		isFirstEntity := owner == "" && at.provisioned && at.kind != schema.TypeKey
 		if isFirstEntity || at.kind == fsm.TypeCustomer {
 			owner = at.id
 		}
@@ -203,7 +205,7 @@ func (sc *scratch) lastProvisioned() string {
 
 // NodeRefusal is a refusal, with the node that has refused.
 type NodeRefusal struct {
-	Node fsm.NodeNum
+	Node lease.NodeNum
 	Refusal
 }
 
@@ -211,7 +213,7 @@ type NodeRefusal struct {
 const refusalsWait = time.Second
 
 // ClusterRefusals returns the latest refusals of all live nodes, newest first, and which nodes did not answer.
-func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all []NodeRefusal, silent []fsm.NodeNum) {
+func (e *Enforcer) ClusterRefusals(ctx context.Context, q RefusalsRequest) (all []NodeRefusal, silent []lease.NodeNum) {
 	ctx, cancel := context.WithTimeout(ctx, refusalsWait)
 	defer cancel()
 	e.m.View(func(v *fsm.View) { q.Scrub = v.Scrubs().Requested })
@@ -259,7 +261,7 @@ func oncePerCall(all []NodeRefusal) []NodeRefusal {
 }
 
 func (e *Enforcer) handleRefusals(ctx context.Context, q *RefusalsRequest) (*RefusalsReply, error) {
-	if len(q.Account) > fsm.MaxIDBytes || q.Limit < 0 {
+	if len(q.Account) > schema.MaxIDBytes || q.Limit < 0 {
 		return nil, fmt.Errorf("an account's id of %d bytes, or %d refusals", len(q.Account), q.Limit)
 	}
 	ctx, cancel := context.WithTimeout(ctx, refusalsWait)
@@ -283,7 +285,7 @@ type firstRefusal struct {
 	entity  string    // of the budget
 	due     time.Time // zero: the refusal is final
 
-	unpriced *fsm.Alert // in place of the others; see price_alert.go
+	unpriced *schema.Alert // in place of the others; see price_alert.go
 }
 
 // firstRefusals has the log raise an alert when a budget first refuses a call at a limit. No check waits for that.
@@ -318,7 +320,7 @@ func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 	if left > by.Limit/2 || wouldNeverFit {
 		return // the one alert of this limit must be left for when it runs out
 	}
-	x := fsm.NoteRefusal{Budget: fsm.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, Limit: by.Limit}
+	x := fsm.NoteRefusal{Budget: lease.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, Limit: by.Limit}
 	x.Early = by.isFarFromLimit()
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -9,6 +9,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/refusallog"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -108,14 +110,14 @@ func (e *Enforcer) sieves(p pendingErasures, mark uint64) (map[string]refusallog
 		sieves[account] = func(body []byte) (bool, refusallog.Record) { return e.siftRefusal(body, erased, names) }
 	}
 	e.m.View(func(v *fsm.View) {
-		for _, d := range v.Deletions(func(d *fsm.Deletion) bool { return d.Scrub > mark }) {
+		for _, d := range v.Deletions(func(d *schema.Deletion) bool { return d.Scrub > mark }) {
 			sieves[d.Account] = func([]byte) (bool, refusallog.Record) { return false, nil }
 		}
 	})
 	return sieves, nil
 }
 
-func (e *Enforcer) siftRefusal(body []byte, erased []fsm.Erased, names *fsm.Names) (keep bool, instead refusallog.Record) {
+func (e *Enforcer) siftRefusal(body []byte, erased []fsm.Erased, names *ledger.Names) (keep bool, instead refusallog.Record) {
 	s := readRefusal(body)
 	if s == nil {
 		return false, nil
@@ -161,7 +163,7 @@ func (x *Refusal) hasName(erased fsm.Erased) bool {
 }
 
 // judgeName says what the state proves of a name in a refusal: that it was erased, that it was not, or nothing.
-func (e *Enforcer) judgeName(s *storedRefusal, name string, names *fsm.Names) (isErased, isOther bool) {
+func (e *Enforcer) judgeName(s *storedRefusal, name string, names *ledger.Names) (isErased, isOther bool) {
 	if was := s.Pseudonyms[name]; was != "" {
 		subject, value, _ := strings.Cut(name, ":")
 		isSame := names.Pseudonym(subject, value) == was
@@ -198,15 +200,15 @@ func (s *storedRefusal) removeUnproven(subject, name string, isOther bool) (isCh
 		return isChanged
 	}
 	if name == x.budgetSubject() {
-		x.DeniedBy.Assignment.Subject = subject + ":" + fsm.ErasedText
+		x.DeniedBy.Assignment.Subject = subject + ":" + schema.ErasedText
 	}
-	if subject == fsm.SubjectMember {
+	if subject == schema.SubjectMember {
 		x.Member = ""
 	}
 	if strings.Contains(modelname.Fold(x.Detail), value) {
 		x.Detail = ""
 	}
-	var others fsm.Subjects
+	var others schema.Subjects
 	for pair := range x.Subjects.Pairs() {
 		if string(pair) != name {
 			others = append(append(others, pair...), '\n')

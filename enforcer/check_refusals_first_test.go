@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestABudgetAlertsOnceAtItsFirstRefusal(t *testing.T) {
 	onSim(t, 10, func(t *testing.T, s *sim, _ uint64) {
 		exhausted := func() int {
 			time.Sleep(time.Second)
-			alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10)
+			alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: schema.EventExhausted}, 0, 10)
 			mustDo(t, err)
 			return len(alerts)
 		}
@@ -53,7 +54,7 @@ func TestACallThatPassesAtASmallerTryRaisesNoAlert(t *testing.T) {
 				mustDo(t, err)
 			}
 			time.Sleep(2 * smallerTryWithin)
-			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != want {
+			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: schema.EventExhausted}, 0, 10); err != nil || len(alerts) != want {
 				t.Fatalf("after the call that %s: %d alerts, %v", call.event, len(alerts), err)
 			}
 		}
@@ -72,7 +73,8 @@ func TestAnOversizedCallLeavesTheAlertForWhenTheBudgetRunsOut(t *testing.T) {
 				t.Fatalf("%s, %v", d.Code, err)
 			}
 			time.Sleep(time.Second)
-			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != c.alerts {
+			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: schema.EventExhausted}, 0, 10); err != nil ||
+				len(alerts) != c.alerts {
 				t.Fatalf("%+v: %d alerts, %v", c, len(alerts), err)
 			}
 		}

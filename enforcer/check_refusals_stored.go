@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/refusallog"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
@@ -83,7 +84,7 @@ func (x *Refusal) budgetSubject() string {
 	return x.DeniedBy.Assignment.Subject
 }
 
-func memberSubject(member string) string { return fsm.SubjectMember + ":" + modelname.Fold(member) }
+func memberSubject(member string) string { return schema.SubjectMember + ":" + modelname.Fold(member) }
 
 // names returns the call's member and subjects, and the subject of its budget, each as name:value.
 func (x *Refusal) names() (all []string) {
@@ -114,8 +115,8 @@ func (s *storedRefusal) Label() refusallog.Label {
 	// fixedBytes covers the numbers, the names of fields and a usual budget. itemBytes covers what a list adds to a text.
 	const fixedBytes, itemBytes = 640, 16
 	x := &s.Refusal
-	endUser := view(x.Subjects.Pair(fsm.SubjectEndUser))
-	if subject := x.budgetSubject(); endUser == "" && strings.HasPrefix(subject, fsm.SubjectEndUser+":") {
+	endUser := view(x.Subjects.Pair(schema.SubjectEndUser))
+	if subject := x.budgetSubject(); endUser == "" && strings.HasPrefix(subject, schema.SubjectEndUser+":") {
 		endUser = subject
 	}
 	person := refusallog.Hash(x.Entities...) ^ refusallog.Hash(x.Member, endUser)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
@@ -137,7 +138,7 @@ func TestAPurgeTakesTheAccountsRefusalsOffTheDisk(t *testing.T) {
 		n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
 		n.commit(fsm.DeleteAccount{ID: "acme", PurgeAfterMS: fsm.MinPurgeAfter.Milliseconds()})
 		time.Sleep(2 * fsm.MinPurgeAfter)
-		for d := n.e.tombstone("acme"); d == nil || d.Stage != fsm.DeletionPurged; d = n.e.tombstone("acme") {
+		for d := n.e.tombstone("acme"); d == nil || d.Stage != schema.DeletionPurged; d = n.e.tombstone("acme") {
 			n.commit(fsm.PurgeAccount{ID: "acme"})
 		}
 		mustDo(t, n.e.ScrubRefusals(t.Context()))
@@ -153,7 +154,7 @@ func TestAPurgeTakesTheAccountsRefusalsOffTheDisk(t *testing.T) {
 func TestAQuietCheckLeavesNoTrace(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		n := newSoloNode(t)
-		limit := access.RateLimit{Capability: fsm.CapRequests, Limit: 1, Every: "hour"}
+		limit := access.RateLimit{Capability: schema.CapRequests, Limit: 1, Every: "hour"}
 		n.policies(map[string][]string{"slow": {"alice"}}, access.Policy{ID: "slow", RateLimits: []access.RateLimit{limit}})
 		n.record("most", `"usage":{"tokens":900}`)
 		check := func(tokens int, more string) string {
@@ -161,7 +162,7 @@ func TestAQuietCheckLeavesNoTrace(t *testing.T) {
 		}
 		alerts := func() int {
 			time.Sleep(time.Second)
-			all, _, err := n.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10)
+			all, _, err := n.m.ListAlerts("acme", fsm.AlertFilter{Event: schema.EventExhausted}, 0, 10)
 			mustDo(t, err)
 			return len(all)
 		}

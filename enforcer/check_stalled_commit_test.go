@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The disk hangs in the middle of a commit, when the store begins a new file for its log.
@@ -17,24 +18,24 @@ func TestChecksAreAnsweredWhileACommitHangs(t *testing.T) {
 	filler := strings.Repeat("x", 100)
 	for name, write := range map[string]func(round int) fsm.Body{
 		"of events": func(round int) fsm.Body {
-			events := make([]fsm.Event, 100)
+			events := make([]schema.Event, 100)
 			for i := range events {
-				events[i] = fsm.Event{Account: "other", ID: fmt.Sprint(filler, round, "-", i), At: time.Now().UnixMilli(), Chain: []string{"other"}}
+				events[i] = schema.Event{Account: "other", ID: fmt.Sprint(filler, round, "-", i), At: time.Now().UnixMilli(), Chain: []string{"other"}}
 			}
-			return fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: events}}}
+			return fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: events}}}
 		},
 		"of another command": func(round int) fsm.Body {
-			entities := make([]fsm.Entity, 100)
+			entities := make([]schema.Entity, 100)
 			for i := range entities {
-				entities[i] = fsm.Entity{ID: fmt.Sprint("u", round, "-", i), Type: "user", Name: filler}
+				entities[i] = schema.Entity{ID: fmt.Sprint("u", round, "-", i), Type: "user", Name: filler}
 			}
 			return fsm.PutEntities{Account: "other", Items: entities}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newSoloNode(t)
-			n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "bob", Type: "user"}}})
-			n.assign("bob", fsm.CapTokens, 1000, fsm.EveryDay, fsm.Hard)
+			n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "bob", Type: "user"}}})
+			n.assign("bob", schema.CapTokens, 1000, schema.EveryDay, schema.Hard)
 			n.commit(prices(t, gpt, 0))
 			n.stop()
 			var armed atomic.Bool

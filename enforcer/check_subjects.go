@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A value of a subject is a level of its own beside the entity at which it has budgets.
@@ -40,10 +41,10 @@ func poolKey(entity, name string) string { return entity + "\x00" + name }
 // poolsOf returns the pools of an entity as of a view.
 func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools []*pool) {
 	for _, name := range v.SubjectNames(ap.id, entity) {
-		if name == fsm.SubjectProvider && entity != ap.id { // only the root has such budgets; older data may have more
+		if name == schema.SubjectProvider && entity != ap.id { // only the root has such budgets; older data may have more
 			continue
 		}
-		if !fsm.IsUnknownSubject(name) { // no tag reaches those
+		if !schema.IsUnknownSubject(name) { // no tag reaches those
 			pools = append(pools, e.pool(ap, entity, name))
 		}
 	}
@@ -94,20 +95,20 @@ func (c *catalog) agePools(now int64) {
 }
 
 // spellEndUser gives an end user's address the spelling under which it counts, in place; see fsm/event_end_user.go.
-func (e *Enforcer) spellEndUser(ap *accountPlans, subjects fsm.Subjects) {
-	subject := subjects.Pair(fsm.SubjectEndUser)
+func (e *Enforcer) spellEndUser(ap *accountPlans, subjects schema.Subjects) {
+	subject := subjects.Pair(schema.SubjectEndUser)
 	switch {
-	case !fsm.IsEndUserAddress(view(subject)):
+	case !schema.IsEndUserAddress(view(subject)):
 	case ap.capitalized:
 		e.m.SpellEndUser(ap.id, subject)
 	default:
-		fsm.LowerEndUser(subject)
+		schema.LowerEndUser(subject)
 	}
 }
 
 // spellEventsEndUser is spellEndUser for an event, whose copies share its subjects.
-func (e *Enforcer) spellEventsEndUser(ap *accountPlans, ev *fsm.Event) {
-	if !fsm.IsEndUserAddress(view(ev.Subjects.Pair(fsm.SubjectEndUser))) {
+func (e *Enforcer) spellEventsEndUser(ap *accountPlans, ev *schema.Event) {
+	if !schema.IsEndUserAddress(view(ev.Subjects.Pair(schema.SubjectEndUser))) {
 		return
 	}
 	spelled := slices.Clone(ev.Subjects)
@@ -118,20 +119,20 @@ func (e *Enforcer) spellEventsEndUser(ap *accountPlans, ev *fsm.Event) {
 }
 
 // addSpenders adds the levels of the call's subjects, and notes what the call has to wait for.
-func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects fsm.Subjects, member []byte, now int64) {
+func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects schema.Subjects, member []byte, now int64) {
 	for i, at := range sc.path {
 		if !at.defaulted || len(sc.named) > 1 && slices.IndexFunc(sc.path, func(o *compiled) bool { return o.id == at.id }) < i {
 			continue
 		}
 		if sc.ready = max(sc.ready, at.ready); at.ready == behind {
-			sc.behind = append(sc.behind, fsm.Spender{Entity: at.id})
+			sc.behind = append(sc.behind, schema.Spender{Entity: at.id})
 		}
 		for _, p := range at.pools {
 			var subject []byte
-			if p.name != fsm.SubjectMember {
+			if p.name != schema.SubjectMember {
 				subject = subjects.Pair(p.name)
 			} else if len(member) > 0 {
-				sc.name = policy.FoldInto(append(sc.name[:0], fsm.SubjectMember+":"...), member)
+				sc.name = policy.FoldInto(append(sc.name[:0], schema.SubjectMember+":"...), member)
 				subject = sc.name
 			}
 			if len(subject) > 0 {
@@ -160,12 +161,12 @@ func (sc *scratch) limitsSubject(name string) bool {
 // on expiry, sets the subject itself.
 func (sc *scratch) tagProvider(c *Call) {
 	isDirect := len(c.OnExpiry) == 0 && c.growth == nil && !c.onlyAsks()
-	if len(c.Provider) > 0 && isDirect && sc.limitsSubject(fsm.SubjectProvider) {
+	if len(c.Provider) > 0 && isDirect && sc.limitsSubject(schema.SubjectProvider) {
 		c.Subjects, _ = c.Subjects.With(providerSubject, c.Provider) // refused if the call has the subject, or no place for it
 	}
 }
 
-var providerSubject = []byte(fsm.SubjectProvider)
+var providerSubject = []byte(schema.SubjectProvider)
 
 // meetsOperatorsCap reports whether an operator has capped the dollars at the call's provider.
 func (sc *scratch) meetsOperatorsCap() bool {
@@ -185,7 +186,7 @@ func (sc *scratch) addValue(e *Enforcer, ap *accountPlans, under *compiled, p *p
 		at = l.now.Load()
 	}
 	if at == nil || at.idleFrom <= now {
-		if at = sc.compileValue(e, ap, under, p, fsm.Spender{Entity: under.id, Subject: string(subject)}, now); at == nil {
+		if at = sc.compileValue(e, ap, under, p, schema.Spender{Entity: under.id, Subject: string(subject)}, now); at == nil {
 			return
 		}
 	}
@@ -197,14 +198,14 @@ func (sc *scratch) mayTakePlace(p *pool) bool {
 	if !sc.trial {
 		return true
 	}
-	isOwner := p.name == fsm.SubjectMember && len(sc.member(nil)) > 0
-	isHarmless := isOwner || fsm.IsUnknownSubject(p.name)
+	isOwner := p.name == schema.SubjectMember && len(sc.member(nil)) > 0
+	isHarmless := isOwner || schema.IsUnknownSubject(p.name)
 	return isHarmless && !sc.call.probe
 }
 
 // compileValue compiles the level of a value, unless the value is behind or has no place. Neither is
 // cached: both can end without an entry that names the value.
-func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, sp fsm.Spender, now int64) (at *compiled) {
+func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, sp schema.Spender, now int64) (at *compiled) {
 	e.m.View(func(v *fsm.View) {
 		value := v.Value(ap.id, sp)
 		switch {
@@ -225,7 +226,7 @@ func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, 
 		}
 		at = e.compileItems(v, ap, sp)
 		at.id, at.kind, at.parent, at.idleFrom = under.id, under.kind, under.parent, value.IdleFrom
-		at.endUser = p.name == fsm.SubjectEndUser
+		at.endUser = p.name == schema.SubjectEndUser
 		if p.count.Add(1) > maxCachedValues {
 			p.reset(now)
 		}

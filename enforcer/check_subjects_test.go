@@ -3,8 +3,8 @@ package enforcer
 import (
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const twoSubjects = `"subjects":{"session":"s-9","end_user":"u-17"}`
@@ -14,7 +14,7 @@ const keptSubjects = "end_user:u-17\nsession:s-9\n"
 
 func TestAnEventKeepsItsSubjects(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	if l := n.record("e", twoSubjects); string(l.Event.Subjects) != keptSubjects {
 		t.Errorf("the line has %q, want %q", l.Event.Subjects, keptSubjects)
 	}
@@ -32,7 +32,7 @@ func TestAnEventKeepsItsSubjects(t *testing.T) {
 
 func TestAReservationKeepsItsSubjectsThroughGrowthAndRestart(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	n.policies(map[string][]string{"lenient": {"acme"}}, access.Policy{ID: "lenient", AllowUnpriced: true}) // the tier has no price
 	id := n.checkOf(twoSubjects + `,"model":"small","service_tier":"flex","usage":{"input_tokens":10},"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`).json["reservation"].(string)
 	if a := n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,"step":1,"add":{"input_tokens":5}}`); a.status != 200 {

@@ -7,12 +7,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestARestrictedModelFollowsAMembersTeamAndNotTheirRoles(t *testing.T) {
 	n := newEvesNode(t)
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "ml", Type: "team"}, {ID: "vision", Type: "team", Parent: "ml"}}})
-	n.assign("acme", fsm.CapRequests, 100, fsm.EveryDay, fsm.Hard)
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "ml", Type: "team"}, {ID: "vision", Type: "team", Parent: "ml"}}})
+	n.assign("acme", schema.CapRequests, 100, schema.EveryDay, schema.Hard)
 	for i, k := range []access.Key{{Entity: "ml", Member: "mem_eve"}, {Entity: "vision"}, {Entity: "team"}} {
 		_, digest := testSecret(byte(4 + i))
 		k.ID, k.Account, k.Secrets = fmt.Sprint("key_", 4+i), "acme", []access.Secret{{Digest: digest}}
@@ -46,7 +47,7 @@ func TestARestrictedModelFollowsAMembersTeamAndNotTheirRoles(t *testing.T) {
 
 func TestOnlyATeamsRestrictionsFollowAKeyElsewhereAndAllocateNothing(t *testing.T) {
 	n := newEvesNode(t)
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "hack", Type: "team"}}})
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "hack", Type: "team"}}})
 	_, old := testSecret(4)
 	_, present := testSecret(5)
 	key := access.Key{ID: "key_4", Account: "acme", Entity: "hack", Member: "mem_eve", Secrets: []access.Secret{{Digest: old}}}

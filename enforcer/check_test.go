@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // deep gives the account a chain of entities l1 ← … ← ln, each with a large hard
@@ -16,27 +17,27 @@ func (s *sim) deep(levels int, capabilities ...string) {
 	for i := range levels {
 		id := fmt.Sprintf("l%d", i+1)
 		if i > 0 {
-			s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: id, Type: "team", Parent: parent}}})
+			s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: id, Type: "team", Parent: parent}}})
 		} else {
 			id = simAccount
 		}
 		parent = id
 		for _, c := range capabilities {
-			s.put(fsm.Assignment{Entity: id, Capability: c, Limit: 1 << 50, Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}})
+			s.put(schema.Assignment{Entity: id, Capability: c, Limit: 1 << 50, Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"}})
 		}
 	}
 	s.settle()
 }
 
 // put makes an assignment, hard and capped unless it says otherwise.
-func (s *sim) put(a fsm.Assignment) {
+func (s *sim) put(a schema.Assignment) {
 	if a.Enforcement == "" {
-		a.Enforcement = fsm.Hard
+		a.Enforcement = schema.Hard
 	}
 	if a.Cadence.Every == "" {
-		a.Cadence = fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}
+		a.Cadence = schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}
 	}
-	a.Mode, a.Account = fsm.Cap, simAccount
+	a.Mode, a.Account = schema.Cap, simAccount
 	s.mu.Lock()
 	a.ID = fmt.Sprintf("asg_%d", len(s.log))
 	s.mu.Unlock()
@@ -44,7 +45,7 @@ func (s *sim) put(a fsm.Assignment) {
 }
 
 // callFor builds a call.
-func callFor(entities []string, ttl int64, usage ...fsm.Quantity) *Call {
+func callFor(entities []string, ttl int64, usage ...schema.Quantity) *Call {
 	c := &Call{Account: []byte(simAccount), ReserveTTL: ttl}
 	for _, e := range entities {
 		c.Entities = append(c.Entities, []byte(e))
@@ -55,9 +56,9 @@ func callFor(entities []string, ttl int64, usage ...fsm.Quantity) *Call {
 	return c
 }
 
-func reqs(n int64) fsm.Quantity { return fsm.Quantity{Capability: fsm.CapRequests, Amount: n} }
+func reqs(n int64) schema.Quantity { return schema.Quantity{Capability: schema.CapRequests, Amount: n} }
 
-func toks(n int64) fsm.Quantity { return fsm.Quantity{Capability: fsm.CapTokens, Amount: n} }
+func toks(n int64) schema.Quantity { return schema.Quantity{Capability: schema.CapTokens, Amount: n} }
 
 // TestGrantedCallsAllocateNothing covers a chain of five levels with two
 // capabilities each, a check and a reservation, the real journal included.
@@ -67,7 +68,7 @@ func TestGrantedCallsAllocateNothing(t *testing.T) {
 	}
 	s := newSim(t, 1, 1)
 	defer s.close()
-	s.deep(5, fsm.CapRequests, fsm.CapTokens)
+	s.deep(5, schema.CapRequests, schema.CapTokens)
 	e := s.node(1).e
 	var d Decision
 	run := func(c *Call) func() {
@@ -98,14 +99,14 @@ func TestGrantedCallsAllocateNothing(t *testing.T) {
 func TestWhatACallMatchesDecidesIt(t *testing.T) {
 	s := newSim(t, 1, 1)
 	defer s.close()
-	s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{
+	s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{
 		{ID: "bob", Type: "user", Parent: "team"}, {ID: "agent", Type: "user"}, {ID: "old", Type: "user"},
 	}})
 	s.commit(fsm.ArchiveEntity{Account: simAccount, ID: "old", Archived: true})
-	s.put(fsm.Assignment{Entity: "team", Capability: fsm.CapRequests, Limit: 10})
-	s.put(fsm.Assignment{Entity: "alice", Capability: fsm.CapTokens, Limit: 5})
-	s.put(fsm.Assignment{Entity: "bob", Capability: fsm.CapRequests, Limit: 3, Scope: []string{"agent"}})
-	s.put(fsm.Assignment{Entity: simAccount, Capability: fsm.CapTokens, Limit: 100, Enforcement: fsm.Soft})
+	s.put(schema.Assignment{Entity: "team", Capability: schema.CapRequests, Limit: 10})
+	s.put(schema.Assignment{Entity: "alice", Capability: schema.CapTokens, Limit: 5})
+	s.put(schema.Assignment{Entity: "bob", Capability: schema.CapRequests, Limit: 3, Scope: []string{"agent"}})
+	s.put(schema.Assignment{Entity: simAccount, Capability: schema.CapTokens, Limit: 100, Enforcement: schema.Soft})
 	s.settle()
 	for _, c := range []struct {
 		name string
@@ -115,14 +116,14 @@ func TestWhatACallMatchesDecidesIt(t *testing.T) {
 	}{
 		{"up the tree", callFor([]string{"alice"}, 0, reqs(1)), CodeOK, map[string]int64{"requests": 10}},
 		{"several capabilities", callFor([]string{"alice"}, 0, reqs(1), toks(5)), CodeOK, map[string]int64{"requests": 10, "tokens": 5}},
-		{"no budget of it", callFor([]string{"team"}, 0, fsm.Quantity{Capability: fsm.CapUSD, Amount: 1}), CodeUngoverned, nil},
+		{"no budget of it", callFor([]string{"team"}, 0, schema.Quantity{Capability: schema.CapUSD, Amount: 1}), CodeUngoverned, nil},
 		{"a scope that is not in the chain", callFor([]string{"bob"}, 0, reqs(4)), CodeOK, map[string]int64{"requests": 10}},
 		{"a scope that another entity brings", callFor([]string{"bob", "agent"}, 0, reqs(3)), CodeOK, map[string]int64{"requests": 3}},
 		{"and it decides", callFor([]string{"agent", "bob"}, 0, reqs(4)), CodeExceedsLimit, nil},
 		{"each assignment once", callFor([]string{"alice", "bob"}, 0, reqs(10)), CodeOK, map[string]int64{"requests": 10}},
 		{"more than the whole limit", callFor([]string{"alice"}, 0, toks(6)), CodeExceedsLimit, nil},
-		{"derived tokens", callFor([]string{"alice"}, 0, fsm.Quantity{Capability: fsm.CapInputTokens, Amount: 4},
-			fsm.Quantity{Capability: fsm.CapOutputTokens, Amount: 2}), CodeExceedsLimit, nil},
+		{"derived tokens", callFor([]string{"alice"}, 0, schema.Quantity{Capability: schema.CapInputTokens, Amount: 4},
+			schema.Quantity{Capability: schema.CapOutputTokens, Amount: 2}), CodeExceedsLimit, nil},
 		{"an entity never provisioned hangs under the root", callFor([]string{"nobody"}, 0, toks(7)), CodeOK, map[string]int64{"tokens": 100}},
 		{"a soft limit is passed", callFor([]string{"nobody"}, 0, toks(101)), CodeOK, map[string]int64{"tokens": 100}},
 		{"archived", callFor([]string{"old"}, 0, reqs(1)), CodeEntityArchived, nil},
@@ -151,7 +152,7 @@ func TestWhatACallMatchesDecidesIt(t *testing.T) {
 	}
 	var bad *RequestError
 	var d Decision
-	if err := s.node(1).e.Check(t.Context(), callFor([]string{"alice"}, 0, fsm.Quantity{Capability: "images", Amount: 1}), &d); !errors.As(err, &bad) {
+	if err := s.node(1).e.Check(t.Context(), callFor([]string{"alice"}, 0, schema.Quantity{Capability: "images", Amount: 1}), &d); !errors.As(err, &bad) {
 		t.Errorf("an unknown capability gives %v", err)
 	}
 	if err := s.node(1).e.Check(t.Context(), &Call{Account: []byte("x"), Entities: [][]byte{[]byte("y")}}, &d); !errors.Is(err, ErrAccountNotFound) {
@@ -172,13 +173,13 @@ func TestAChangeOfConfigurationCountsAtOnce(t *testing.T) {
 			}
 		}
 		expect(CodeUngoverned)
-		s.assign("team", 4, fsm.EveryDay)
+		s.assign("team", 4, schema.EveryDay)
 		expect(CodeExceedsLimit)
 		s.commit(fsm.MoveEntity{Account: simAccount, ID: "alice", Parent: simAccount})
 		expect(CodeUngoverned)
 		s.commit(fsm.MoveEntity{Account: simAccount, ID: "alice", Parent: "team"})
 		expect(CodeExceedsLimit)
-		s.assign("team", 10, fsm.EveryDay)
+		s.assign("team", 10, schema.EveryDay)
 		expect(CodeOK)
 		s.commit(fsm.FreezeAccount{ID: simAccount, Frozen: true})
 		expect(CodeAccountFrozen)

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A caller with three nodes asks another one while there is time: the first says soon that it cannot know, and then at once.
@@ -17,7 +18,7 @@ func TestANodeWithoutALeaderSaysSoWhenItsCallersWaitIsOver(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 51)
 		defer s.close()
-		s.assign("team", 1_000, fsm.EveryNever)
+		s.assign("team", 1_000, schema.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(1)
 		nd.set(&nd.cut, true)
@@ -44,16 +45,16 @@ func waiting(t *testing.T) (n *soloNode, check func(*Call) (*Decision, error), d
 	}
 	n.commit(fsm.AdmitNode{Name: "n2", Addr: "y"})
 	n.commit(fsm.BootNode{Node: 2, Boot: 1})
-	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: 1, Asks: []fsm.Ask{{Budget: n.tokens(), NeedSum: 500}}}}})
+	n.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 2, Boot: 1, Asks: []schema.Ask{{Budget: n.tokens(), NeedSum: 500}}}}})
 	return n, check, func() {
-		n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: 1, Releases: []fsm.Release{{Seq: 1, Budget: n.tokens(), Amount: 1_000}}}}})
+		n.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 2, Boot: 1, Releases: []schema.Release{{Seq: 1, Budget: n.tokens(), Amount: 1_000}}}}})
 	}
 }
 
 func TestACheckWaitsAsLongAsItsCallerSays(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		_, check, decide := waiting(t)
-		tokens := fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}
+		tokens := schema.Quantity{Capability: schema.CapTokens, Amount: 600}
 		for _, wait := range []int64{NoWait, 20} {
 			c := callFor([]string{"alice"}, 60_000, tokens)
 			c.Wait = wait
@@ -77,7 +78,7 @@ func TestACheckThatWaitedIsDecidedByWhatHoldsThen(t *testing.T) {
 				n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
 				decide()
 			})
-			d, err := check(callFor([]string{"alice"}, ttl, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
+			d, err := check(callFor([]string{"alice"}, ttl, schema.Quantity{Capability: schema.CapTokens, Amount: 600}))
 			if err != nil || d.Code != CodeAccountFrozen {
 				t.Errorf("%s, %v, want %s", d.Code, err, CodeAccountFrozen)
 			}
@@ -91,16 +92,16 @@ func TestAHoldThatWaitedToGrowIsStillThatOfItsKey(t *testing.T) {
 		n, check, decide := waiting(t)
 		n.commit(makeKey("acme", "alice", "key_1", 1))
 		secret, _ := testSecret(1)
-		d, err := check(&Call{Key: []byte(secret), Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 1}}, ReserveTTL: 60_000})
+		d, err := check(&Call{Key: []byte(secret), Usage: []Usage{{Capability: []byte(schema.CapTokens), Amount: 1}}, ReserveTTL: 60_000})
 		if err != nil || !d.Allowed {
 			t.Fatalf("%s, %v", d.Code, err)
 		}
 		id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
 		time.AfterFunc(50*time.Millisecond, func() {
-			n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "alice", Type: "user", Name: "another"}}})
+			n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "alice", Type: "user", Name: "another"}}})
 			decide()
 		})
-		reply, err := n.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{toks(600)}})
+		reply, err := n.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []schema.Quantity{toks(600)}})
 		if err != nil || reply.ExpiresAt == 0 {
 			t.Errorf("%+v %+v, %v, want it to grow", reply, reply.Refusal, err)
 		}
@@ -111,7 +112,7 @@ func TestANodeThatStopsKeepsNobodyWaiting(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		n, check, _ := waiting(t)
 		time.AfterFunc(50*time.Millisecond, func() { _ = n.e.Drain(t.Context()) })
-		c := callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600})
+		c := callFor([]string{"alice"}, 60_000, schema.Quantity{Capability: schema.CapTokens, Amount: 600})
 		c.Wait = MaxWait.Milliseconds()
 		if _, err := check(c); !errors.Is(err, errDraining) {
 			t.Errorf("%v, want %v", err, errDraining)
@@ -159,7 +160,7 @@ func TestFarNodesDecideWhatOnlyTheLeaderKnows(t *testing.T) {
 		s.far.Store(int64(MaxRoundTrip))
 		time.Sleep(time.Second)
 		nd := s.node(2)
-		c, d := callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapRequests, Amount: 200}), new(Decision)
+		c, d := callFor([]string{"alice"}, 60_000, schema.Quantity{Capability: schema.CapRequests, Amount: 200}), new(Decision)
 		c.Account, c.Wait = []byte(simAccount), NoWait
 		if err := nd.now().Check(t.Context(), c, d); err != nil || !d.Allowed {
 			t.Errorf("more than the lease, without waiting: %+v, %v", d, err)
@@ -190,9 +191,9 @@ func TestACheckIsCountedOnceByWhatItNeeded(t *testing.T) {
 		nd.mustRefuse(1)
 		counted("refused after catching up", [3]uint64{0, 1, 0})
 		s.commit(access.Body(access.PutPolicy{Policy: access.Policy{ID: "p", Account: simAccount,
-			RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 5, Every: "minute", Burst: 5}}}}))
+			RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 5, Every: "minute", Burst: 5}}}}))
 		s.commit(access.Body(access.BindPolicy{Account: simAccount, ID: "p", Entities: []string{"alice"}}))
-		s.assign("team", 1_000_000, fsm.EveryNever)
+		s.assign("team", 1_000_000, schema.EveryNever)
 		time.Sleep(time.Second)
 		nd.mustDecide(1, 0)
 		counted("the leader's word on a rate limit", [3]uint64{0, 1, 0})

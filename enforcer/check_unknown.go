@@ -3,8 +3,8 @@ package enforcer
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -39,11 +39,11 @@ func statedBy(usage []Usage) (stated statedUsage) {
 	for _, u := range usage {
 		usesSomething = usesSomething || u.Amount > 0
 		switch {
-		case string(u.Capability) == fsm.CapUSD:
+		case string(u.Capability) == schema.CapUSD:
 			return statesCost
-		case string(u.Capability) == fsm.CapTokens && u.Amount > 0:
+		case string(u.Capability) == schema.CapTokens && u.Amount > 0:
 			total = u.Amount
-		case string(u.Capability) == fsm.CapTokens, price.UsageOf(u.Capability) != 0:
+		case string(u.Capability) == schema.CapTokens, price.UsageOf(u.Capability) != 0:
 			stated = statesPriceable
 			priceable = saturate.Add(priceable, u.Amount)
 		}
@@ -64,7 +64,7 @@ func hasTokensWithoutCost(usage []Usage) bool {
 	}
 	return slices.ContainsFunc(usage, func(u Usage) bool {
 		switch string(u.Capability) {
-		case fsm.CapTokens, fsm.CapInputTokens, fsm.CapOutputTokens:
+		case schema.CapTokens, schema.CapInputTokens, schema.CapOutputTokens:
 			return u.Amount > 0
 		}
 		return false
@@ -194,12 +194,12 @@ func (sc *scratch) requireSomethingLeft(now int64) {
 
 // markTokensWithoutCost makes a matched event uncertain if it has tokens, neither a model nor a cost, and a hard budget
 // would have counted their cost. An event that is resolved again may have got its reservation's model since.
-func (sc *scratch) markTokensWithoutCost(e *Enforcer, ev *fsm.Event) {
+func (sc *scratch) markTokensWithoutCost(e *Enforcer, ev *schema.Event) {
 	lacksCost := ev.Model == "" && sc.amountOf(unitTokens) > 0 && sc.find(unitUSD) < 0
 	isUncounted := false
 	if lacksCost && sc.mayMeetCostBudget() {
 		// A budget for some models does not count a call without one, so no price book is needed.
 		_, isUncounted = e.costBudget(sc, nil, &CallPart{}, e.now())
 	}
-	ev.SetUncertainFor(fsm.DoubtNoModel, isUncounted)
+	ev.SetUncertainFor(schema.DoubtNoModel, isUncounted)
 }

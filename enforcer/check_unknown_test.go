@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const withoutUsage = `"explain":false`
@@ -16,7 +17,7 @@ func nodeWithBudget(t *testing.T, capability string, models ...string) *soloNode
 	n := newSoloNode(t)
 	n.commit(prices(t, `{"small": {"input_cost_per_token": 1e-09, "output_cost_per_token": 2e-09},
 		"free": {"input_cost_per_token": 0, "output_cost_per_token": 0}}`, 0))
-	n.assign("team", fsm.CapTokens, 1e12, fsm.EveryMonth, fsm.Hard) // the node's usual budget must refuse nothing
+	n.assign("team", schema.CapTokens, 1e12, schema.EveryMonth, schema.Hard) // the node's usual budget must refuse nothing
 	a := lifetimeTokens(1_000)[0]
 	a.ID, a.Entity, a.Capability, a.Models = "asg_unknown", "team", capability, models
 	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: a}}})
@@ -43,9 +44,9 @@ func TestAnUnknownAmountNeedsSomethingLeft(t *testing.T) {
 		`"model":"small","usage":{"requests":1,"input_tokens":0}`: "",
 	}
 	for budget, n := range map[string]*soloNode{
-		"usd":    nodeWithBudget(t, fsm.CapUSD),
-		"tokens": nodeWithBudget(t, fsm.CapTokens),
-		"listed": nodeWithBudget(t, fsm.CapUSD, "small"),
+		"usd":    nodeWithBudget(t, schema.CapUSD),
+		"tokens": nodeWithBudget(t, schema.CapTokens),
+		"listed": nodeWithBudget(t, schema.CapUSD, "small"),
 	} {
 		n.record("most", `"model":"small","usage":{"usd":999,"tokens":999}`)
 		for check := range refusedBy {
@@ -72,7 +73,7 @@ func TestAnUnknownAmountNeedsSomethingLeft(t *testing.T) {
 
 func TestAPolicyKeepsUnpricedModelsOutsideASpentBudget(t *testing.T) {
 	t.Parallel()
-	n := nodeWithBudget(t, fsm.CapUSD)
+	n := nodeWithBudget(t, schema.CapUSD)
 	n.record("all", `"usage":{"usd":1000}`)
 	n.policies(map[string][]string{"lenient": {"acme"}}, access.Policy{ID: "lenient", AllowUnpriced: true})
 	for check, want := range map[string]bool{`"model":"new"`: true, `"model":"small"`: false, withoutUsage: false} {
@@ -85,9 +86,9 @@ func TestAPolicyKeepsUnpricedModelsOutsideASpentBudget(t *testing.T) {
 func TestTokensWithoutAModelAreUncertainUnderAMoneyBudget(t *testing.T) {
 	t.Parallel()
 	for budget, n := range map[string]*soloNode{
-		"usd":    nodeWithBudget(t, fsm.CapUSD),
-		"tokens": nodeWithBudget(t, fsm.CapTokens),
-		"listed": nodeWithBudget(t, fsm.CapUSD, "small"),
+		"usd":    nodeWithBudget(t, schema.CapUSD),
+		"tokens": nodeWithBudget(t, schema.CapTokens),
+		"listed": nodeWithBudget(t, schema.CapUSD, "small"),
 	} {
 		for i, c := range []struct{ event, uncertainUnder string }{
 			{`"usage":{"tokens":9}`, "usd"},
@@ -106,8 +107,8 @@ func TestTokensWithoutAModelAreUncertainUnderAMoneyBudget(t *testing.T) {
 
 func TestACallThatOmitsItsRequestsNeedsOneLeft(t *testing.T) {
 	t.Parallel()
-	n := nodeWithBudget(t, fsm.CapRequests)
-	n.assign("team", fsm.CapRequests, 1e12, fsm.EveryDay, fsm.Hard) // the node's usual budget must refuse nothing
+	n := nodeWithBudget(t, schema.CapRequests)
+	n.assign("team", schema.CapRequests, 1e12, schema.EveryDay, schema.Hard) // the node's usual budget must refuse nothing
 	isCall := map[string]bool{
 		`"usage":{"tokens":5}`:                                       false,
 		`"model":"small","usage":{"input_tokens":5}`:                 true,
@@ -122,7 +123,7 @@ func TestACallThatOmitsItsRequestsNeedsOneLeft(t *testing.T) {
 			t.Errorf("with 1 request left, %s: %s", check, a.text)
 		}
 	}
-	call := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 9}}}
+	call := &Call{Account: []byte("acme"), Entities: [][]byte{[]byte("alice")}, Usage: []Usage{{Capability: []byte(schema.CapTokens), Amount: 9}}}
 	call.Model = []byte("small")
 	d := new(Decision)
 	if n.decides(t, call, d); call.needed != neededNobody {
@@ -137,9 +138,9 @@ func TestACallThatOmitsItsRequestsNeedsOneLeft(t *testing.T) {
 }
 
 func TestACheckOfUnknownCostIsLocalAndAllocatesNothing(t *testing.T) {
-	n := nodeWithBudget(t, fsm.CapUSD)
+	n := nodeWithBudget(t, schema.CapUSD)
 	n.record("most", `"usage":{"usd":999}`)
-	total := []Usage{{Capability: []byte(fsm.CapTokens), Amount: 9}}
+	total := []Usage{{Capability: []byte(schema.CapTokens), Amount: 9}}
 	for _, call := range []*Call{{}, {Model: []byte("small")}, {Usage: total}} {
 		call.Account, call.Entities = []byte("acme"), [][]byte{[]byte("alice")}
 		call.DefaultUsage()
@@ -155,7 +156,7 @@ func TestACheckOfUnknownCostIsLocalAndAllocatesNothing(t *testing.T) {
 
 func TestARefusedGrowthCountsItsOwnAmountAsUsed(t *testing.T) {
 	t.Parallel()
-	n := nodeWithBudget(t, fsm.CapTokens)
+	n := nodeWithBudget(t, schema.CapTokens)
 	n.checkOf(`"usage":{"tokens":300},"reserve_ttl_ms":600000`)
 	id := n.checkOf(`"usage":{"tokens":600},"reserve_ttl_ms":600000`).json["reservation"].(string)
 	a := n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":600000,"add":{"tokens":200},"step":1}`)
@@ -167,7 +168,7 @@ func TestARefusedGrowthCountsItsOwnAmountAsUsed(t *testing.T) {
 
 func TestATotalIsPricedAsInput(t *testing.T) {
 	t.Parallel()
-	n := nodeWithBudget(t, fsm.CapUSD)
+	n := nodeWithBudget(t, schema.CapUSD)
 	for i, c := range []struct {
 		call      string
 		usd       int64
@@ -188,9 +189,9 @@ func TestATotalIsPricedAsInput(t *testing.T) {
 		if held := n.heldUSD() - heldBefore; held != c.usd {
 			t.Errorf("%s reserves %d, want %d", c.call, held, c.usd)
 		}
-		before := n.used(fsm.CapUSD)
+		before := n.used(schema.CapUSD)
 		l := n.record(fmt.Sprint("e", i), fmt.Sprintf(`%s,"reservation":%q`, c.call, id))
-		if usd := n.used(fsm.CapUSD) - before; usd != c.usd || l.Event.Uncertain() != c.uncertain {
+		if usd := n.used(schema.CapUSD) - before; usd != c.usd || l.Event.Uncertain() != c.uncertain {
 			t.Errorf("%s costs %d with %+v, want %d", c.call, usd, l.Event.Billing, c.usd)
 		}
 	}

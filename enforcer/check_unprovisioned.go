@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a name without an entity stands directly under the root. So a user whose first call overtakes their
@@ -60,7 +61,7 @@ func (e *Enforcer) forgetProvisioned(sc *scratch, ap *accountPlans) {
 	e.m.View(func(v *fsm.View) {
 		for _, at := range sc.path {
 			if !at.provisioned && v.Entity(ap.id, at.id) != nil {
-				e.catalog.Load().forgetEntity(fsm.EntityID{Account: ap.id, ID: at.id})
+				e.catalog.Load().forgetEntity(schema.EntityID{Account: ap.id, ID: at.id})
 			}
 		}
 	})
@@ -123,11 +124,11 @@ func (sc *scratch) addUnknownNames(e *Enforcer, ap *accountPlans, now int64) {
 			return
 		}
 	}
-	if hasDefaultFor(fsm.SubjectUnknownEntity, place) {
-		sc.addUnknownValues(e, ap, place[0], fsm.SubjectUnknownEntity, now)
+	if hasDefaultFor(schema.SubjectUnknownEntity, place) {
+		sc.addUnknownValues(e, ap, place[0], schema.SubjectUnknownEntity, now)
 	}
-	if sc.namesNoEntity() && hasDefaultFor(fsm.SubjectUnknownCustomer, place) {
-		sc.addUnknownValues(e, ap, place[0], fsm.SubjectUnknownCustomer, now)
+	if sc.namesNoEntity() && hasDefaultFor(schema.SubjectUnknownCustomer, place) {
+		sc.addUnknownValues(e, ap, place[0], schema.SubjectUnknownCustomer, now)
 	}
 }
 
@@ -180,16 +181,16 @@ func (sc *scratch) addUnknownValues(e *Enforcer, ap *accountPlans, under *compil
 
 // addUnknownValue adds one name's value, unless the call has it. The names that get no value of their own share one.
 func (sc *scratch) addUnknownValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, name string, now int64) {
-	if fsm.CheckSubjectValue(readOnlyBytes(name)) != nil {
-		name = fsm.SharedUnknownName
+	if schema.CheckSubjectValue(readOnlyBytes(name)) != nil {
+		name = schema.SharedUnknownName
 	}
 	sc.name = append(append(append(sc.name[:0], p.name...), ':'), name...)
 	had, full := len(sc.values), sc.full
 	sc.addValue(e, ap, under, p, sc.name, now)
 	switch {
-	case sc.full != full && name != fsm.SharedUnknownName:
+	case sc.full != full && name != schema.SharedUnknownName:
 		sc.full = full
-		sc.addUnknownValue(e, ap, under, p, fsm.SharedUnknownName, now)
+		sc.addUnknownValue(e, ap, under, p, schema.SharedUnknownName, now)
 	case len(sc.values) > had && slices.Contains(sc.values[:had], sc.values[had]):
 		sc.values = sc.values[:had]
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func refuseUnknown(on bool) fsm.Body {
@@ -59,7 +60,7 @@ func TestANodeThatIsBehindRefusesNoNewEntity(t *testing.T) {
 				t.Fatalf("before %s exists: %s, %v", id, d.Code, err)
 			}
 			nd.set(fault, true)
-			s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: id, Type: "user", Parent: "team"}}})
+			s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: id, Type: "user", Parent: "team"}}})
 			time.AfterFunc(100*time.Millisecond, func() { nd.set(fault, false) })
 			time.Sleep(20 * time.Millisecond) // longer than replication takes, so that a slow node has the entry
 			d.Reset()

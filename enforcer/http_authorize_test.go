@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAProxyIsToldByStatusAndHeaders(t *testing.T) {
@@ -15,7 +15,11 @@ func TestAProxyIsToldByStatusAndHeaders(t *testing.T) {
 	n.commit(makeKey("acme", "alice", "key_2", 2))
 	n.commit(makeKey("other", "other", "key_3", 3))
 	n.commit(access.Body(access.RevokeKey{Account: "acme", ID: "key_2"}))
-	n.policies(map[string][]string{"p": {"alice"}}, access.Policy{ID: "p", Models: access.Lists{Block: []string{"bad"}}, RateLimits: []access.RateLimit{{Capability: fsm.CapTokens, Limit: 0, Burst: 1, Every: "day", Per: access.PerMember}}})
+	n.policies(map[string][]string{"p": {"alice"}}, access.Policy{
+		ID: "p", Models: access.Lists{Block: []string{"bad"}}, RateLimits: []access.RateLimit{{
+			Capability: schema.CapTokens, Limit: 0, Burst: 1, Every: "day", Per: access.PerMember,
+		}},
+	})
 	good, _ := testSecret(1)
 	revoked, _ := testSecret(2)
 	foreign, _ := testSecret(3)
@@ -58,7 +62,9 @@ func TestAProxyIsToldByStatusAndHeaders(t *testing.T) {
 	if a := n.do("GET", "/v1/authorize", tokenAcme, "", "X-Api-Key", good); a.status != 401 || a.header("X-Bursar-Code") != "unauthorized" {
 		t.Errorf("without the proxy's token: %d %s", a.status, a.text)
 	}
-	n.policies(map[string][]string{"fast": {"key_1"}}, access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "minute"}}})
+	n.policies(map[string][]string{"fast": {"key_1"}}, access.Policy{
+		ID: "fast", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 1, Every: "minute"}},
+	})
 	for _, want := range []int{200, 429} {
 		a := n.do("GET", "/v1/authorize", "", "", "X-Bursar-Token", tokenAll, "X-Api-Key", good)
 		if a.status != want || want == 429 && (a.header("Retry-After") != "60" && a.header("Retry-After") != "59") {

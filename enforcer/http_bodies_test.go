@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func list(item string, n int) string { return strings.TrimSuffix(strings.Repeat(item+",", n), ",") }
@@ -15,7 +15,7 @@ func TestWrongChecksAreRefusedByField(t *testing.T) {
 	n := newSoloNode(t)
 	// %s stands for what is added to a check that is right.
 	check := func(more string) string { return `{"account":"acme","entities":["alice"]` + more + `}` }
-	usages := make([]string, fsm.MaxCallUsage+1)
+	usages := make([]string, schema.MaxCallUsage+1)
 	for i := range usages {
 		usages[i] = fmt.Sprintf(`"c%d":1`, i)
 	}
@@ -142,7 +142,7 @@ func TestWrongListsAreRefusedByPath(t *testing.T) {
 			t.Errorf("%s %.200s: want 400 on %s, got %d: %.300s", tc.path, tc.body, tc.field, a.status, a.text)
 		}
 	}
-	if used := n.used(fsm.CapRequests); used != 0 {
+	if used := n.used(schema.CapRequests); used != 0 {
 		t.Errorf("something of a refused body was kept: used %d", used)
 	}
 }

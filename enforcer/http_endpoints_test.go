@@ -12,6 +12,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestCheckAnswersInTheContractsShape(t *testing.T) {
@@ -92,7 +93,7 @@ func TestReserveSettlesAndTheRestIsFree(t *testing.T) {
 	if a.status != 200 || a.text != `{"accepted":1,"duplicates":0,"rejected":[],"durability":"quorum"}` {
 		t.Fatal(a.status, a.text)
 	}
-	if got := n.used(fsm.CapTokens); got != 350 {
+	if got := n.used(schema.CapTokens); got != 350 {
 		t.Errorf("used %d tokens, want 350 (derived)", got)
 	}
 	if a = n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":650},"reserve_ttl_ms":1000}`); a.json["allowed"] != true {
@@ -226,8 +227,9 @@ func TestRoutesMethodsAndProbes(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		n := newSoloNode(t)
 		const tokenExpired = "bt_expired"
-		n.commit(fsm.PutToken{Token: fsm.Token{
-			ID: "tok_expired", Name: "expired", Role: fsm.RoleService, Digest: sha256.Sum256([]byte(tokenExpired)), ExpiresAt: time.Now().Add(time.Second).UnixMilli(),
+		n.commit(fsm.PutToken{Token: schema.Token{
+			ID: "tok_expired", Name: "expired", Role: schema.RoleService, Digest: sha256.Sum256([]byte(tokenExpired)),
+			ExpiresAt: time.Now().Add(time.Second).UnixMilli(),
 		}})
 		time.Sleep(time.Second)
 		ok := `{"account":"acme","entities":["alice"]}`
@@ -303,7 +305,7 @@ func TestATokenCoversItsAccountOnly(t *testing.T) {
 			t.Errorf("%s %s: %d %s", tc.path, tc.body, a.status, a.text)
 		}
 	}
-	if used := n.used(fsm.CapRequests); used != 0 {
+	if used := n.used(schema.CapRequests); used != 0 {
 		t.Errorf("something of a refused body was kept: used %d", used)
 	}
 	if a := n.post("/v1/check", `{"account":"nobody","entities":["alice"]}`); a.status != 404 || a.code() != "not_found" {

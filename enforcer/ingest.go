@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // forwardSlack is how much longer than AckWait this node waits for the origin of a reservation to
@@ -130,15 +131,15 @@ func (e *Enforcer) openShipper() (*shipper, error) {
 }
 
 // knownAs looks an event up in the replica's ledger: Duplicate, IDConflict, or 0 if its id is new.
-func (e *Enforcer) knownAs(ev *fsm.Event) (fsm.EventOutcome, error) {
+func (e *Enforcer) knownAs(ev *schema.Event) (schema.EventOutcome, error) {
 	hash, _, known, err := e.m.Event(ev.Account, ev.ID)
 	switch {
 	case err != nil || !known:
 		return 0, err
-	case !fsm.SameBody(hash, ev.Hash):
-		return fsm.IDConflict, nil
+	case !schema.SameBody(hash, ev.Hash):
+		return schema.IDConflict, nil
 	}
-	return fsm.Duplicate, nil
+	return schema.Duplicate, nil
 }
 
 // mayIngest returns why this node can take no event, or nil. A node without a leader takes events,
@@ -230,7 +231,7 @@ func (it *IngestItem) rejectResolve(err error) {
 
 // byOrigin separates the events that this node records from those that it forwards. The origin of a reservation is
 // the node that made it. Rejected items are in neither result.
-func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[fsm.NodeNum][]*IngestItem) {
+func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[lease.NodeNum][]*IngestItem) {
 	for i := range items {
 		it := &items[i]
 		if it.Code != "" {
@@ -240,7 +241,7 @@ func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[f
 		node, self := e.originOf(id)
 		if ok && !self && e.needsOrigin(id, it.Event) && !e.ship.has(it.Event) {
 			if away == nil {
-				away = make(map[fsm.NodeNum][]*IngestItem)
+				away = make(map[lease.NodeNum][]*IngestItem)
 			}
 			away[node] = append(away[node], it)
 			continue
@@ -252,7 +253,7 @@ func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[f
 
 // needsOrigin reports whether an event is to be offered to the node that made its reservation. A node that is declared
 // dead may be back already, and only it knows a reservation on its leases.
-func (e *Enforcer) needsOrigin(id hold.ID, ev *fsm.Event) bool {
+func (e *Enforcer) needsOrigin(id hold.ID, ev *schema.Event) bool {
 	r := e.roster.Load()
 	if slices.Contains(r.Live, id.Node) && !strings.HasSuffix(ev.Reservation, partSuffix) {
 		return true
@@ -263,10 +264,10 @@ func (e *Enforcer) needsOrigin(id hold.ID, ev *fsm.Event) bool {
 
 // forward hands events to the node that made their reservations. Items that the node could not
 // answer for keep outcome 0.
-func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*IngestItem, quorum bool) {
+func (e *Enforcer) forward(ctx context.Context, node lease.NodeNum, group []*IngestItem, quorum bool) {
 	ctx, cancel := context.WithTimeout(ctx, afar(e.peers, e.c.AckWait+forwardSlack))
 	defer cancel()
-	req := IngestRequest{Events: make([]fsm.Event, len(group)), Quorum: quorum}
+	req := IngestRequest{Events: make([]schema.Event, len(group)), Quorum: quorum}
 	for i, it := range group {
 		req.Events[i] = *it.Event
 		req.Events[i].Charges = nil
@@ -293,7 +294,7 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*Inges
 }
 
 // settle notes the outcome of an accepted event.
-func (it *IngestItem) settle(outcome fsm.EventOutcome, quorum bool) {
+func (it *IngestItem) settle(outcome schema.EventOutcome, quorum bool) {
 	it.Outcome = outcome
 	it.Quorum = quorum
 	if code, detail := refusal(it.Event, outcome); code != "" {
@@ -302,13 +303,13 @@ func (it *IngestItem) settle(outcome fsm.EventOutcome, quorum bool) {
 }
 
 // refusal returns why an event is not in the ledger. code is empty if it is.
-func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
+func refusal(ev *schema.Event, outcome schema.EventOutcome) (code, detail string) {
 	switch outcome {
-	case fsm.IDConflict:
+	case schema.IDConflict:
 		return RejectConflict, fmt.Sprintf("The ID %q was already used for a different event. Give each event its own ID.", ev.ID)
-	case fsm.TooOld:
+	case schema.TooOld:
 		return RejectTime, timeClosedDetail
-	case fsm.Dropped:
+	case schema.Dropped:
 		return RejectNoAccount, fmt.Sprintf("There is no account %q. It may have been deleted.", ev.Account)
 	}
 	return "", ""
@@ -410,7 +411,7 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 			recs = append(recs, recording{
 				it:       it,
 				sh:       other,
-				conflict: !fsm.SameBody(other.ev.Hash, it.Event.Hash),
+				conflict: !schema.SameBody(other.ev.Hash, it.Event.Hash),
 				repeated: other.batch == batch,
 			})
 			continue
@@ -429,7 +430,7 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 
 // isOnlyEstimated reports whether an event is uncertain only because its usage was estimated. That is true of every
 // abandoned stream, and no price or setting would fix it, so such events are counted apart.
-func isOnlyEstimated(ev *fsm.Event) bool {
+func isOnlyEstimated(ev *schema.Event) bool {
 	if ev.Billing == nil || len(ev.Billing.Uncertain) != 1 || ev.Billing.Uncertain[0] != "usage.estimated" {
 		return false
 	}
@@ -513,7 +514,7 @@ func (e *Enforcer) awaitQuorum(ctx context.Context, recs []recording) {
 func (e *Enforcer) conclude(ctx context.Context, r recording, began time.Time) error {
 	// The outcome is 0 until this node has seen the event applied.
 	outcome := e.ship.result(r.sh)
-	counts := outcome == 0 || outcome == fsm.Settled
+	counts := outcome == 0 || outcome == schema.Settled
 	switch {
 	case r.conflict:
 		// Two different events have one id, and only the ledger knows which came first. The event that has claimed
@@ -529,11 +530,11 @@ func (e *Enforcer) conclude(ctx context.Context, r recording, began time.Time) e
 		if err != nil {
 			return fmt.Errorf("%w: read the ledger: %w", ErrUnavailable, err)
 		}
-		r.it.settle(cmp.Or(known, fsm.IDConflict), true)
+		r.it.settle(cmp.Or(known, schema.IDConflict), true)
 	case !r.mine && counts:
-		r.it.settle(fsm.Duplicate, outcome != 0)
+		r.it.settle(schema.Duplicate, outcome != 0)
 	case outcome == 0:
-		r.it.settle(fsm.Settled, false)
+		r.it.settle(schema.Settled, false)
 	default:
 		r.it.settle(outcome, true)
 	}
@@ -582,7 +583,7 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 }
 
 // onLease reports whether an event settles a reservation that only this node knows.
-func (e *Enforcer) onLease(ev *fsm.Event) (only bool) {
+func (e *Enforcer) onLease(ev *schema.Event) (only bool) {
 	if id, ok := namedReservation(ev); ok {
 		e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 			only = r != nil && !r.logged && r.account == ev.Account

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestHowManyEventsMayWait(t *testing.T) {
@@ -230,7 +230,7 @@ func TestAdmissionFollowsTheBacklog(t *testing.T) {
 				b := &shipBatch{stored: make(chan struct{}), admission: admitted}
 				var shs []*shipment
 				for i := range n {
-					sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: fmt.Sprintf("%d-%d", wave, i)}, b)
+					sh, _ := st.s.claim(&schema.Event{Account: "acme", ID: fmt.Sprintf("%d-%d", wave, i)}, b)
 					shs = append(shs, sh)
 				}
 				mustDo(t, st.s.store(shs))
@@ -245,7 +245,7 @@ func TestAdmissionFollowsTheBacklog(t *testing.T) {
 				}
 				st.s.mu.Unlock()
 				for _, k := range keys {
-					st.see(k.id, fsm.Settled)
+					st.see(k.id, schema.Settled)
 				}
 			}
 			mustDo(t, bring(1_000), bring(1_000))
@@ -307,7 +307,7 @@ func TestRequestsThatComeAtOnceSeeEachOther(t *testing.T) {
 			t.Errorf("beside one that may bring all: %v", err)
 		}
 		b := &shipBatch{stored: make(chan struct{}), admission: a}
-		sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: "a"}, b)
+		sh, _ := st.s.claim(&schema.Event{Account: "acme", ID: "a"}, b)
 		if st.s.entering != intakeFloor-1 || len(st.s.events) != 1 {
 			t.Errorf("%d may come, %d are here", st.s.entering, len(st.s.events))
 		}
@@ -339,7 +339,7 @@ func refusesAndKeepsNothing(t *testing.T, waiting int, age time.Duration) {
 	id := reserve.json["reservation"].(string)
 	a, err := n.e.ship.admit(waiting, shareSettling) // events on their way
 	mustDo(t, err)
-	stuck, _ := n.e.ship.claim(&fsm.Event{Account: "acme", ID: "stuck"}, &shipBatch{stored: make(chan struct{}), admission: a})
+	stuck, _ := n.e.ship.claim(&schema.Event{Account: "acme", ID: "stuck"}, &shipBatch{stored: make(chan struct{}), admission: a})
 	n.e.ship.mu.Lock()
 	n.e.ship.intake.lead = n.e.ship.intake.lead.Add(-age)
 	stuck.taken = stuck.taken.Add(-age)
@@ -373,7 +373,7 @@ func refusesAndKeepsNothing(t *testing.T, waiting int, age time.Duration) {
 	if got.status != 200 || got.json["accepted"] != 2. {
 		t.Errorf("afterwards: %d %s", got.status, got.text)
 	}
-	if used := n.used(fsm.CapTokens); used != 60 {
+	if used := n.used(schema.CapTokens); used != 60 {
 		t.Errorf("used %d, want 60", used)
 	}
 }
@@ -416,7 +416,7 @@ func TestARefusalCostsNothingForEachEventAndSettlementsStillPass(t *testing.T) {
 func TestAnOriginWithTooMuchToDoLeavesEventsToWhoeverForwardsThem(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	req := &IngestRequest{Quorum: true, Events: []fsm.Event{n.parsed("acme", "e")}}
+	req := &IngestRequest{Quorum: true, Events: []schema.Event{n.parsed("acme", "e")}}
 	a, err := n.e.ship.admit(intakeFloor, shareSettling)
 	mustDo(t, err)
 	more, err := n.e.ship.admit(3*intakeFloor, shareForwarded)
@@ -427,7 +427,7 @@ func TestAnOriginWithTooMuchToDoLeavesEventsToWhoeverForwardsThem(t *testing.T) 
 	}
 	n.e.ship.leave(more)
 	reply, err = n.e.handleIngest(t.Context(), req)
-	if err != nil || reply.Results[0].Outcome != fsm.Settled {
+	if err != nil || reply.Results[0].Outcome != schema.Settled {
 		t.Errorf("within four times its bound: %+v, %v", reply, err)
 	}
 	n.e.ship.leave(a)
@@ -436,9 +436,9 @@ func TestAnOriginWithTooMuchToDoLeavesEventsToWhoeverForwardsThem(t *testing.T) 
 func TestARequestThatSettlesAReservationMayJoinLonger(t *testing.T) {
 	items := func(reservations ...string) (all []IngestItem) {
 		for _, r := range reservations {
-			all = append(all, IngestItem{Event: &fsm.Event{Reservation: r}})
+			all = append(all, IngestItem{Event: &schema.Event{Reservation: r}})
 		}
-		return append(all, IngestItem{Code: RejectID, Event: &fsm.Event{Reservation: away}}) // rejected: it does not come
+		return append(all, IngestItem{Code: RejectID, Event: &schema.Event{Reservation: away}}) // rejected: it does not come
 	}
 	if n, share := shareOf(items("", "")); n != 2 || share != sharePlain {
 		t.Errorf("plain: %d events, share %v", n, share)

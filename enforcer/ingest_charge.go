@@ -3,7 +3,8 @@ package enforcer
 import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/room"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An accepted event counts in the slots until it is applied. The reservation that it settles keeps all that it
@@ -17,7 +18,7 @@ type pendingCharge struct {
 
 // accept decides what each charge of a resolved event is drawn on: its reservation first, then this node's
 // lease. The rest is an overdraft.
-func (e *Enforcer) accept(ev *fsm.Event) (pending []pendingCharge) {
+func (e *Enforcer) accept(ev *schema.Event) (pending []pendingCharge) {
 	for i := range ev.Charges {
 		ev.Charges[i].Drawn, ev.Charges[i].On = 0, 0
 	}
@@ -66,7 +67,7 @@ func (e *Enforcer) accept(ev *fsm.Event) (pending []pendingCharge) {
 
 // drawOnRemoved draws an event on the leases of a removed node, if that made its reservation. They stay in doubt
 // or are forfeited as spent, so the call would count twice otherwise.
-func (e *Enforcer) drawOnRemoved(ev *fsm.Event) {
+func (e *Enforcer) drawOnRemoved(ev *schema.Event) {
 	id, ok := hold.ParseID([]byte(ev.Reservation))
 	if !ok || id.Node == e.c.Node || !e.isRemoved(id.Node) {
 		return
@@ -82,7 +83,7 @@ func (e *Enforcer) drawOnRemoved(ev *fsm.Event) {
 // claimReservation makes an event the one that settles its reservation, if that is this node's and is live.
 // It then calls f, if there is one, under the lock. With late, the reservation may have expired: the event came
 // before this boot began.
-func (e *Enforcer) claimReservation(ev *fsm.Event, late bool, f func(*reservation)) {
+func (e *Enforcer) claimReservation(ev *schema.Event, late bool, f func(*reservation)) {
 	id, own := e.ownReservation(ev)
 	if !own {
 		return
@@ -101,7 +102,7 @@ func (e *Enforcer) claimReservation(ev *fsm.Event, late bool, f func(*reservatio
 }
 
 // pend counts the charges of an early or a restored event in full, with the draws that they have.
-func (e *Enforcer) pend(ev *fsm.Event, late bool) (pending []pendingCharge) {
+func (e *Enforcer) pend(ev *schema.Event, late bool) (pending []pendingCharge) {
 	e.claimReservation(ev, late, nil)
 	for _, l := range ev.Charges {
 		if s := e.lockSlot(l.Budget); s != nil {
@@ -127,7 +128,7 @@ func (e *Enforcer) unpend(pending []pendingCharge) {
 
 // unaccept undoes accept or pend for an event that could not be written to the outbox: its reservation is
 // live again, unless the log has ended it meanwhile.
-func (e *Enforcer) unaccept(ev *fsm.Event, pending []pendingCharge) {
+func (e *Enforcer) unaccept(ev *schema.Event, pending []pendingCharge) {
 	e.unpend(pending)
 	e.unclaimReservation(ev.Account, ev.ID, ev.Reservation)
 }
@@ -148,7 +149,7 @@ func (e *Enforcer) unclaimReservation(account, event, named string) {
 }
 
 // drawnOn returns what a charge draws on a node's lease.
-func drawnOn(l *fsm.Charge, node fsm.NodeNum) int64 {
+func drawnOn(l *lease.Charge, node lease.NodeNum) int64 {
 	if l.On != node {
 		return 0
 	}

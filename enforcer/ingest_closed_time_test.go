@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // commitAt commits a command whose leader's clock was ahead of this node's by so much.
@@ -31,16 +32,16 @@ func TestEventsOfAClosedTimeAreRejected(t *testing.T) {
 	n := newSoloNode(t)
 	const day = 24 * time.Hour
 	old := time.Now().Add(-35 * day)
-	var events []fsm.Event
+	var events []schema.Event
 	for i := range 65 {
-		events = append(events, fsm.Event{Account: "acme", ID: fmt.Sprintf("old-%d", i), Node: 1, At: old.UnixMilli(), Chain: []string{"acme"},
-			Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}})
+		events = append(events, schema.Event{Account: "acme", ID: fmt.Sprintf("old-%d", i), Node: 1, At: old.UnixMilli(), Chain: []string{"acme"},
+			Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}})
 	}
-	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: events}}})
+	n.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: events}}})
 	draft, err := report.DraftStatement(t.Context(), n.m, "acme", fsm.StatementQuery{})
 	mustDo(t, err)
 	n.commitAt(40*day, fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows})
-	n.commitAt(40*day, fsm.SetRetention{Account: "acme", Retention: fsm.Retention{Days: fsm.MinRetentionDays}})
+	n.commitAt(40*day, fsm.SetRetention{Account: "acme", Retention: schema.Retention{Days: schema.MinRetentionDays}})
 	n.commitAt(40*day, fsm.DropLines{Account: "acme", Through: 64})
 
 	ingest := func(id string, at time.Time) (status int, code string) {

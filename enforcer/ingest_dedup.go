@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // CanonicalHash identifies the content of an event as its sender sent it. Two events with the same
@@ -22,7 +23,7 @@ import (
 // The hash is SHA-256 over a version byte and the fields in fixed order. Each field has its length,
 // each list and map its count, and maps are sorted by key. The ledger keeps the hash as long as the
 // line, so its form never changes. An event with parts must have been joined.
-func CanonicalHash(ev *fsm.Event, given bool) [32]byte {
+func CanonicalHash(ev *schema.Event, given bool) [32]byte {
 	b := make([]byte, 0, 512)
 	b = append(b, canonicalVersion)
 	b = appendSized(b, ev.Account)
@@ -51,7 +52,7 @@ func CanonicalHash(ev *fsm.Event, given bool) [32]byte {
 	if ev.Tier != price.Standard {
 		b = append(b, byte(ev.Tier)) // the standard tier, which callers do not name, adds nothing
 	}
-	if ev.Basis != fsm.Told {
+	if ev.Basis != schema.Told {
 		b = append(b, 0, byte(ev.Basis)) // a tier is never 0
 	}
 	if ev.Billing != nil {
@@ -80,7 +81,7 @@ func appendList(b []byte, list []string) []byte {
 	return b
 }
 
-func appendQuantities(b []byte, usage []fsm.Quantity) []byte {
+func appendQuantities(b []byte, usage []schema.Quantity) []byte {
 	b = binary.AppendUvarint(b, uint64(len(usage)))
 	for _, q := range usage {
 		b = binary.AppendVarint(appendSized(b, q.Capability), q.Amount)
@@ -88,8 +89,8 @@ func appendQuantities(b []byte, usage []fsm.Quantity) []byte {
 	return b
 }
 
-func appendBilling(b []byte, x *fsm.Billing) []byte {
-	conditions := func(c *fsm.Conditions) {
+func appendBilling(b []byte, x *schema.Billing) []byte {
+	conditions := func(c *schema.Conditions) {
 		b = appendList(appendList(b, c.PriceAs), []string{c.Served, c.Speed, c.Region, c.Size, c.Quality, c.FactorText()})
 	}
 	conditions(&x.Conditions)
@@ -113,7 +114,7 @@ func appendBilling(b []byte, x *fsm.Billing) []byte {
 // that confirms no guess at the name. The event must still be as it was sent.
 func (e *Enforcer) splitHash(it *IngestItem) {
 	ev := it.Event
-	if ev.Member == "" && len(ev.Subjects) == 0 || fsm.IsSplitBodyHash(ev.Hash) {
+	if ev.Member == "" && len(ev.Subjects) == 0 || schema.IsSplitBodyHash(ev.Hash) {
 		return
 	}
 	if ap := e.account(e.catalog.Load(), []byte(ev.Account)); ap == nil || !ap.pseudonyms {
@@ -121,25 +122,25 @@ func (e *Enforcer) splitHash(it *IngestItem) {
 	}
 	member, subjects := ev.Member, ev.Subjects
 	ev.Member, ev.Subjects = "", nil
-	ev.Hash = fsm.SplitBodyHash(ev.Hash, CanonicalHash(ev, it.Timed))
+	ev.Hash = schema.SplitBodyHash(ev.Hash, CanonicalHash(ev, it.Timed))
 	ev.Member, ev.Subjects = member, subjects
 }
 
 // mayBeKnown reports whether the ledger has an event's id, or may have it in a segment.
-func (e *Enforcer) mayBeKnown(ev *fsm.Event) bool {
+func (e *Enforcer) mayBeKnown(ev *schema.Event) bool {
 	outcome, _ := e.knownAs(ev) // claim reports a failure of the store
 	return outcome != 0 || e.mayBeSealed(ev)
 }
 
 // mayBeSealed reports whether the replica lacks an event's id, and a segment may have it.
-func (e *Enforcer) mayBeSealed(ev *fsm.Event) (isOld bool) {
+func (e *Enforcer) mayBeSealed(ev *schema.Event) (isOld bool) {
 	if outcome, _ := e.knownAs(ev); outcome == 0 { // claim reports a failure of the store
 		e.m.View(func(v *fsm.View) { isOld = v.MayHaveForgotten(ev) })
 	}
 	return isOld
 }
 
-func isResent(ev *fsm.Event) bool { return ev.Metadata[fsm.MetadataResent] == "ledger" }
+func isResent(ev *schema.Event) bool { return ev.Metadata[fsm.MetadataResent] == "ledger" }
 
 // forgiveResent counts events from a ledger's export as duplicates if their ids are taken. Otherwise a restore would
 // end with an alert about a whole history of rejected events.
@@ -148,7 +149,7 @@ func forgiveResent(items []IngestItem) {
 		if it := &items[i]; it.Code == RejectConflict && isResent(it.Event) {
 			it.Code = ""
 			it.Detail = ""
-			it.Outcome = fsm.Duplicate
+			it.Outcome = schema.Duplicate
 		}
 	}
 }
@@ -179,7 +180,7 @@ func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 		}
 	})
 	for _, sh := range closed {
-		e.ship.unclaim(sh, fsm.TooOld)
+		e.ship.unclaim(sh, schema.TooOld)
 	}
 	if old == nil {
 		return nil
@@ -187,7 +188,7 @@ func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 	ctx, cancel := context.WithTimeout(context.Background(), sealedWait)
 	defer cancel()
 	for account, shipments := range old {
-		events := make([]fsm.Event, len(shipments))
+		events := make([]schema.Event, len(shipments))
 		for i, sh := range shipments {
 			events[i] = *sh.ev
 		}
@@ -203,10 +204,10 @@ func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 					outage = fmt.Errorf("%w: the ledger lines from this old event's time cannot be read, so the event cannot be checked for duplicates", ErrUnavailable)
 				}
 			case x.Seq == 0:
-			case fsm.SameBody(x.Hash, events[i].Hash):
-				e.ship.unclaim(shipments[i], fsm.Duplicate)
+			case schema.SameBody(x.Hash, events[i].Hash):
+				e.ship.unclaim(shipments[i], schema.Duplicate)
 			default:
-				e.ship.unclaim(shipments[i], fsm.IDConflict)
+				e.ship.unclaim(shipments[i], schema.IDConflict)
 			}
 		}
 	}

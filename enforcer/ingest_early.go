@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -39,14 +39,14 @@ func (e *Enforcer) upToDate() bool { return e.begun.Load() && !e.stale(time.Now(
 
 // knowsCall reports whether the replica has at least what an event's call was decided by, because
 // this node has decided it. Such an event is not early, even on a node that is cut off.
-func (e *Enforcer) knowsCall(ev *fsm.Event) bool {
+func (e *Enforcer) knowsCall(ev *schema.Event) bool {
 	_, own := e.ownReservation(ev)
 	return own && e.begun.Load() && !e.decidedElsewhere(ev)
 }
 
 // decidedElsewhere reports whether an event names another node's reservation, or a row, which any node may have
 // grown. That node may have held it on a budget that was written a moment ago, so the event is always early here.
-func (e *Enforcer) decidedElsewhere(ev *fsm.Event) (elsewhere bool) {
+func (e *Enforcer) decidedElsewhere(ev *schema.Event) (elsewhere bool) {
 	id, ok := namedReservation(ev)
 	if !ok || id.Node != e.c.Node {
 		return ok

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: an event frees what its reservation holds. If it then charged other budgets, because it leaves out
@@ -27,7 +27,7 @@ const MetadataUnreserved = "bursar.unreserved"
 const partSuffix = "/part"
 
 // namedReservation returns the reservation that decides what an event charges, whether or not the event ends it.
-func namedReservation(ev *fsm.Event) (hold.ID, bool) {
+func namedReservation(ev *schema.Event) (hold.ID, bool) {
 	return hold.ParseID([]byte(strings.TrimSuffix(ev.Reservation, partSuffix)))
 }
 
@@ -42,7 +42,7 @@ type reservedLevels struct {
 
 // reservedCall reads the call whose reservation an event names, and returns when it was admitted. ok is false if
 // this node knows of none: the reservation has ended, or is on another node's leases.
-func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
+func (e *Enforcer) reservedCall(ev *schema.Event, c *Call) (at int64, ok bool) {
 	id, ok := namedReservation(ev)
 	if !ok {
 		return 0, false
@@ -68,7 +68,7 @@ func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
 }
 
 // inherit gives an event what it leaves out of the call that was admitted at a time.
-func (e *Enforcer) inherit(ev *fsm.Event, c *Call, at int64) {
+func (e *Enforcer) inherit(ev *schema.Event, c *Call, at int64) {
 	if ev.Untimed() && ev.At != at {
 		ev.Unprice()
 		ev.SetTime(at, true)
@@ -100,7 +100,7 @@ func (sc *scratch) addReserved(e *Enforcer, cat *catalog, ap *accountPlans, c *C
 }
 
 // additions returns what an event names beyond the call that it settles.
-func (sc *scratch) additions(ev *fsm.Event, c *Call) (kinds []string) {
+func (sc *scratch) additions(ev *schema.Event, c *Call) (kinds []string) {
 	if len(sc.path) > sc.reserved.count[1] || len(sc.foreignNames) > sc.reserved.foreign {
 		kinds = append(kinds, "entity")
 	}
@@ -114,7 +114,7 @@ func (sc *scratch) additions(ev *fsm.Event, c *Call) (kinds []string) {
 }
 
 // markUnreserved notes on an event that it charges budgets because of what it has added to its call.
-func (sc *scratch) markUnreserved(ev *fsm.Event, c *Call, kinds []string) {
+func (sc *scratch) markUnreserved(ev *schema.Event, c *Call, kinds []string) {
 	if !slices.ContainsFunc(sc.targets, func(t target) bool { return t.amount > 0 && !t.reserved }) {
 		kinds = nil
 	}
@@ -140,13 +140,13 @@ func (c *Call) names(model string) bool {
 
 // inheritModel gives an event what it leaves out of the model and the price of its call. With parts, that goes for
 // each of them.
-func (e *Enforcer) inheritModel(ev *fsm.Event, c *Call) {
-	var billing fsm.Billing // a copy, because copies of the event share theirs
+func (e *Enforcer) inheritModel(ev *schema.Event, c *Call) {
+	var billing schema.Billing // a copy, because copies of the event share theirs
 	if ev.Billing != nil {
 		billing = *ev.Billing
 	}
 	if len(billing.Parts) == 0 {
-		whole := fsm.CallPart{Model: ev.Model, Tier: ev.Tier, Conditions: billing.Conditions}
+		whole := schema.CallPart{Model: ev.Model, Tier: ev.Tier, Conditions: billing.Conditions}
 		if !e.inheritPart(&whole, true, ev, c) {
 			return
 		}
@@ -171,7 +171,7 @@ func (e *Enforcer) inheritModel(ev *fsm.Event, c *Call) {
 	}
 }
 
-func noConditions(c *fsm.Conditions) bool {
+func noConditions(c *schema.Conditions) bool {
 	return len(c.PriceAs) == 0 && c.Served+c.Speed+c.Region+c.Size+c.Quality == "" && c.Factor == price.Decimal{}
 }
 
@@ -180,7 +180,7 @@ func noConditions(c *fsm.Conditions) bool {
 // another tier or speed than was asked for. One that names a model without a price, such as a new snapshot, is priced
 // and counted as the reserved model whose name begins its own, and its line is marked approximate. If there is none, the
 // call's own usage falls back on the call's model.
-func (e *Enforcer) inheritPart(p *fsm.CallPart, isOwn bool, ev *fsm.Event, c *Call) bool {
+func (e *Enforcer) inheritPart(p *schema.CallPart, isOwn bool, ev *schema.Event, c *Call) bool {
 	has := &p.Conditions
 	if p.Model == "" {
 		own := c.own().Stored()
@@ -225,7 +225,7 @@ func (c *Call) reservedAs(model string) (best CallPart, found bool) {
 }
 
 // inheritPrice reports whether it has changed has.
-func inheritPrice(has, from *fsm.Conditions) (changed bool) {
+func inheritPrice(has, from *schema.Conditions) (changed bool) {
 	if len(has.PriceAs) == 0 && len(from.PriceAs) > 0 {
 		has.PriceAs, changed = from.PriceAs, true
 	}
@@ -237,7 +237,7 @@ func inheritPrice(has, from *fsm.Conditions) (changed bool) {
 
 // hasPrice reports whether one of a part's names has a price at a time. If the prices cannot be read, neither can the
 // event be resolved.
-func (e *Enforcer) hasPrice(p *fsm.CallPart, at int64) bool {
+func (e *Enforcer) hasPrice(p *schema.CallPart, at int64) bool {
 	prices, err := e.pricesAt(at)
 	if err != nil {
 		return true

@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // putBudget writes a budget of requests, changed by edit, and returns its number.
-func (s *sim) putBudget(entity string, limit int64, edit func(a *fsm.Assignment)) (num uint64) {
-	a := fsm.Assignment{
-		ID: "asg_" + entity, Entity: entity, Capability: fsm.CapRequests, Limit: limit,
-		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+func (s *sim) putBudget(entity string, limit int64, edit func(a *schema.Assignment)) (num uint64) {
+	a := schema.Assignment{
+		ID: "asg_" + entity, Entity: entity, Capability: schema.CapRequests, Limit: limit,
+		Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}
 	edit(&a)
 	s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: a}}})
@@ -46,7 +48,7 @@ func onEachHome(t *testing.T, f func(t *testing.T, s *sim, life time.Duration, b
 
 func TestAnEventChargesThePeriodOfItsReservation(t *testing.T) {
 	onEachHome(t, func(t *testing.T, s *sim, life time.Duration, beforeEvent func()) {
-		num := s.assign("team", 100, fsm.EveryMinute)
+		num := s.assign("team", 100, schema.EveryMinute)
 		nextMinute(time.Second)
 		time.Sleep(30 * time.Second)
 		id, _ := s.node(2).reserveFor(5, life)
@@ -55,7 +57,7 @@ func TestAnEventChargesThePeriodOfItsReservation(t *testing.T) {
 		beforeEvent()
 		mustDo(t, s.node(3).ingest("e", 5, id.String()))
 		s.settle()
-		lines, _, err := s.node(3).m.ListLedger(context.Background(), simAccount, fsm.LedgerFilter{}, 0, 1)
+		lines, _, err := s.node(3).m.ListLedger(context.Background(), simAccount, ledger.Filter{}, 0, 1)
 		mustDo(t, err)
 		if ev := lines[0].Event; ev.Charges[0].Budget != period || ev.At >= period.Start+60_000 || !ev.Untimed() || s.budget(num).Used != 0 {
 			t.Errorf("reserved in %v; the line is at %d (untimed: %v) and charges %+v", period, ev.At, ev.Untimed(), ev.Charges)
@@ -65,8 +67,8 @@ func TestAnEventChargesThePeriodOfItsReservation(t *testing.T) {
 
 func TestAGrowthAndAnEventKeepTheChainOfTheirReservation(t *testing.T) {
 	onEachHome(t, func(t *testing.T, s *sim, life time.Duration, beforeEvent func()) {
-		s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
-		from, to := s.assign("team", 100, fsm.EveryNever), s.assign("other", 1, fsm.EveryNever)
+		s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: "other", Type: "team"}}})
+		from, to := s.assign("team", 100, schema.EveryNever), s.assign("other", 1, schema.EveryNever)
 		id, _ := s.node(2).reserveFor(5, life)
 		s.commit(fsm.MoveEntity{Account: simAccount, ID: "alice", Parent: "other"})
 		s.settle()
@@ -74,7 +76,7 @@ func TestAGrowthAndAnEventKeepTheChainOfTheirReservation(t *testing.T) {
 		beforeEvent()
 		mustDo(t, s.node(3).ingest("e", 7, id.String()))
 		s.settle()
-		lines, _, err := s.node(3).m.ListLedger(context.Background(), simAccount, fsm.LedgerFilter{}, 0, 1)
+		lines, _, err := s.node(3).m.ListLedger(context.Background(), simAccount, ledger.Filter{}, 0, 1)
 		mustDo(t, err)
 		if chain := lines[0].Event.Chain; s.budget(from).Used != 7 || s.budget(to).Used != 0 || !slices.Equal(chain, []string{"alice", "team", simAccount}) {
 			t.Errorf("the old team has used %d and the new one %d, by the chain %v", s.budget(from).Used, s.budget(to).Used, chain)
@@ -86,7 +88,7 @@ func TestANewBudgetCountsARunningCallOnlyIfItGrows(t *testing.T) {
 	onEachHome(t, func(t *testing.T, s *sim, life time.Duration, beforeEvent func()) {
 		same, _ := s.node(2).reserveFor(90, life)
 		grown, _ := s.node(2).reserveFor(40, life)
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		if reply := s.node(1).grow(same, 1, 11); reply.Refusal == nil {
 			t.Errorf("a call of 101 goes on under a limit of 100: %+v", reply)
 		}
@@ -104,11 +106,11 @@ func TestABudgetThatIsMadeHardWaitsForWhatNodesHold(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		num := s.putBudget("team", 100, func(a *fsm.Assignment) { a.Enforcement = fsm.Soft })
+		num := s.putBudget("team", 100, func(a *schema.Assignment) { a.Enforcement = schema.Soft })
 		nd := s.node(2)
 		nd.mustReserve(70)
 		nd.set(&nd.late, true)
-		s.putBudget("team", 100, func(*fsm.Assignment) {})
+		s.putBudget("team", 100, func(*schema.Assignment) {})
 		if d, err := s.node(1).check(50, 60_000); err == nil {
 			t.Errorf("decided as %s while a node has not said what it holds", d.Code)
 		}
@@ -123,7 +125,7 @@ func TestWhatIsHeldIsNotCarriedOver(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		nextMinute(time.Second)
-		num := s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax = fsm.EveryMinute, 1_000 })
+		num := s.putBudget("team", 100, func(a *schema.Assignment) { a.Cadence.Every, a.CarryMax = schema.EveryMinute, 1_000 })
 		short, _ := s.node(3).reserveFor(4, 5*time.Second) // fits a lease, until it is extended over the period's end
 		batch, _ := s.node(2).reserveFor(60, long)
 		s.node(3).mustExtend(short, 40*time.Second)
@@ -145,7 +147,7 @@ func TestWhatIsCarriedThroughAnUnusedPeriodIsGone(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		nextMinute(time.Second)
-		s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax = fsm.EveryMinute, 1_000 })
+		s.putBudget("team", 100, func(a *schema.Assignment) { a.Cadence.Every, a.CarryMax = schema.EveryMinute, 1_000 })
 		batch, _ := s.node(2).reserveFor(1, long)
 		nextMinute(time.Second)
 		nextMinute(time.Second)
@@ -185,9 +187,9 @@ func TestAGrowthHoldsTheWholeCallHoweverItsAmountsAreNamed(t *testing.T) {
 		{`"model":"large","usage":{"input_tokens":8,"output_tokens":10}`, `{"tokens":50}`, "tokens", 68},
 	} {
 		n := creditsNode(t)
-		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-			ID: "asg_large", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"large"},
-			Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+			ID: "asg_large", Entity: "alice", Capability: schema.CapTokens, Limit: 1_000, Models: schema.Models{"large"},
+			Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 		}}}})
 		id := n.checkOf(c.first + `,"reserve_ttl_ms":600000`).json["reservation"].(string)
 		if a := n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,"add":`+c.add+`}`); a.json["allowed"] != true {
@@ -205,12 +207,12 @@ func TestAGrowthHoldsTheWholeCallHoweverItsAmountsAreNamed(t *testing.T) {
 
 func TestAnEventInheritsItsModelAndWhatItAddsIsMarked(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "lab", Type: "team"}}})
-	n.assign("lab", fsm.CapTokens, 1_000, fsm.EveryNever, fsm.Hard)
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_large", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"large"},
-		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	n := pricedNode(t, schema.LatestVersion)
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "lab", Type: "team"}}})
+	n.assign("lab", schema.CapTokens, 1_000, schema.EveryNever, schema.Hard)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_large", Entity: "alice", Capability: schema.CapTokens, Limit: 1_000, Models: schema.Models{"large"},
+		Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}})
 	for i, c := range []struct {
 		reserved, event, mark string
@@ -246,10 +248,10 @@ func TestAnEventGetsThePriceOfItsReservationWhateverItLeavesOut(t *testing.T) {
 		{`"model":"large",` + part, `"model":"large",` + strings.Replace(part, "small", "small-0613", 1), `"model":"large",` + part},
 		{`"model":"large",` + strings.Replace(part, `"small"`, `"prod","price_as":["small"]`, 1), `"model":"large",` + strings.Replace(part, "small", "prod", 1), `"model":"large",` + part},
 	} {
-		n := pricedNode(t, fsm.LatestVersion)
-		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-			ID: "asg_large", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"large"},
-			Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+		n := pricedNode(t, schema.LatestVersion)
+		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+			ID: "asg_large", Entity: "alice", Capability: schema.CapTokens, Limit: 1_000, Models: schema.Models{"large"},
+			Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 		}}}})
 		id := n.checkOf(c.check + `,"usage":{"input_tokens":10},"reserve_ttl_ms":60000`).json["reservation"]
 		const event = `{"events":[{"account":"acme","entities":["alice"],"usage":{"input_tokens":10},%s}]}`
@@ -266,15 +268,15 @@ func TestAnEventGetsThePriceOfItsReservationWhateverItLeavesOut(t *testing.T) {
 func TestARunningCallKeepsItsRateOfCredits(t *testing.T) {
 	n := creditsNode(t)
 	id := n.checkOf(`"usage":{"usd":100},"reserve_ttl_ms":600000`).json["reservation"]
-	var credits fsm.Capability
+	var credits schema.Capability
 	n.m.View(func(v *fsm.View) { credits = *v.Capability("credits") })
-	rate, _ := fsm.ParseCostRate("999999999")
-	credits.FromCost = &fsm.Derivation{Rate: rate}
+	rate, _ := schema.ParseCostRate("999999999")
+	credits.FromCost = &schema.Derivation{Rate: rate}
 	time.Sleep(2 * time.Millisecond)
-	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{credits}})
+	n.commit(fsm.PutCapabilities{Items: []schema.Capability{credits}})
 	n.post(fmt.Sprintf("/v1/reservations/%s/extend", id), `{"ttl_ms":60000,"add":{"usd":100}}`)
 	n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e","account":"acme","entities":["alice"],"usage":{"usd":200},"reservation":%q}]}`, id))
-	if got := n.line("e").Event.Usage; !slices.Contains(got, fsm.Quantity{Capability: "credits", Amount: 20}) {
+	if got := n.line("e").Event.Usage; !slices.Contains(got, schema.Quantity{Capability: "credits", Amount: 20}) {
 		t.Errorf("the call has used %v, want the 20 credits that it had reserved", got)
 	}
 	n.verified()
@@ -284,13 +286,13 @@ func TestAnOriginThatLagsChargesWhatItsRowHasGrownInto(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		s.assign(simAccount, 1_000, fsm.EveryNever)
+		s.assign(simAccount, 1_000, schema.EveryNever)
 		nd := s.node(2)
 		id, _ := nd.reserveFor(10, long)
 		s.settle()
 		nd.set(&nd.late, true)
 		nd.set(&nd.cut, true)
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		s.node(1).mustGrow(id, 1, 70)
 		nd.set(&nd.cut, false)
 		time.AfterFunc(100*time.Millisecond, func() { nd.set(&nd.late, false) })
@@ -305,8 +307,8 @@ func TestALeasedReservationDecidesWhereverItsEventArrives(t *testing.T) {
 		inSim(t, func(t *testing.T) {
 			s := newSim(t, 3, 1)
 			defer s.close()
-			s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
-			from, to := s.assign("team", 100, fsm.EveryNever), s.assign("other", 1, fsm.EveryNever)
+			s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: "other", Type: "team"}}})
+			from, to := s.assign("team", 100, schema.EveryNever), s.assign("other", 1, schema.EveryNever)
 			id, _ := s.node(2).reserveFor(5, time.Minute)
 			s.commit(fsm.MoveEntity{Account: simAccount, ID: "alice", Parent: "other"})
 			if suffix == "" {
@@ -327,10 +329,10 @@ func TestWhatLeasesHoldIsNotCarriedOverWhenCarryOverIsTurnedOn(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		nextMinute(time.Second)
-		num := s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every = fsm.EveryMinute })
+		num := s.putBudget("team", 100, func(a *schema.Assignment) { a.Cadence.Every = schema.EveryMinute })
 		time.Sleep(40 * time.Second)
 		s.node(2).reserveFor(9, time.Minute)
-		s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax = fsm.EveryMinute, 1_000 })
+		s.putBudget("team", 100, func(a *schema.Assignment) { a.Cadence.Every, a.CarryMax = schema.EveryMinute, 1_000 })
 		nextMinute(time.Second)
 		s.wantRoom(num, 100+91)
 	})
@@ -341,7 +343,7 @@ func TestALeaseInDoubtIsNotCarriedOver(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
 		nextMinute(time.Second)
-		num := s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax = fsm.EveryMinute, 1_000 })
+		num := s.putBudget("team", 100, func(a *schema.Assignment) { a.Cadence.Every, a.CarryMax = schema.EveryMinute, 1_000 })
 		s.node(2).down()
 		s.commit(fsm.DeadNode{Node: 2})
 		nextMinute(time.Second)
@@ -356,10 +358,10 @@ func TestAGrowthTakesNothingBackFromAGuaranteedAllocation(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
+		s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: "other", Type: "team"}}})
 		nextMinute(time.Second)
-		s.putBudget(simAccount, 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax, a.Guarantee = fsm.EveryMinute, 100, true })
-		s.putBudget("other", 60, func(a *fsm.Assignment) { a.Cadence.Every, a.Mode = fsm.EveryMinute, fsm.Allocated })
+		s.putBudget(simAccount, 100, func(a *schema.Assignment) { a.Cadence.Every, a.CarryMax, a.Guarantee = schema.EveryMinute, 100, true })
+		s.putBudget("other", 60, func(a *schema.Assignment) { a.Cadence.Every, a.Mode = schema.EveryMinute, schema.Allocated })
 		batch, _ := s.node(2).reserveFor(1, long)
 		nextMinute(time.Second)
 		s.node(1).reserveFor(20, long)

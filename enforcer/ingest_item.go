@@ -3,7 +3,7 @@ package enforcer
 import (
 	"fmt"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // MaxIngestEvents bounds the events of one Ingest.
@@ -40,11 +40,11 @@ var RejectCodes = []string{RejectID, RejectAccount, RejectEntities, RejectUsage,
 // IngestItem is one event of an ingest and what becomes of it. It is parsed, recorded and
 // answered in place.
 type IngestItem struct {
-	Event   *fsm.Event
+	Event   *schema.Event
 	SentID  string // the id as the answer shows it, cut off if it is too long
 	Code    string // why it is rejected
 	Detail  string
-	Outcome fsm.EventOutcome // Settled also stands for accepted; 0: not known yet
+	Outcome schema.EventOutcome // Settled also stands for accepted; 0: not known yet
 	Quorum  bool
 	Foreign string // a name that is not charged; see check_customer.go
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -47,7 +49,7 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 		replacements.Go(func() error {
 			corrected, err := e.correctLapse(ctx, *it.Event)
 			if corrected {
-				it.Code, it.Detail, it.Outcome, it.Quorum = "", "", fsm.Duplicate, true
+				it.Code, it.Detail, it.Outcome, it.Quorum = "", "", schema.Duplicate, true
 			}
 			return err
 		})
@@ -60,7 +62,7 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 
 // maySupersede reports whether an event asks to replace a line. A ledger's export has the whole history, and its sealed
 // lines are not worth a search each.
-func (e *Enforcer) maySupersede(ev *fsm.Event) bool {
+func (e *Enforcer) maySupersede(ev *schema.Event) bool {
 	if ev.Metadata[fsm.MetadataSupersedes] != "held" {
 		return false
 	}
@@ -79,8 +81,8 @@ func (s *shipper) retire(sh *shipment) {
 }
 
 // mayReplaceLapse reports whether an event on expiry may be what has taken the id of a refused event.
-func mayReplaceLapse(ev *fsm.Event, outcome fsm.EventOutcome) bool {
-	return outcome == fsm.IDConflict && ev.Reservation != "" && ev.Basis != fsm.Held
+func mayReplaceLapse(ev *schema.Event, outcome schema.EventOutcome) bool {
+	return outcome == schema.IDConflict && ev.Reservation != "" && ev.Basis != schema.Held
 }
 
 // correctLapses works off the events that retire has kept, until ctx ends.
@@ -129,7 +131,7 @@ func (s *shipper) correctLate(correct func(*shipment) error) (failed bool) {
 
 // correctLapse has an event replace the event on expiry that has its id.
 // corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
-func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event) (corrected bool, err error) {
+func (e *Enforcer) correctLapse(ctx context.Context, ev schema.Event) (corrected bool, err error) {
 	held, err := e.standingEvent(&ev)
 	if held == nil {
 		return false, err
@@ -150,12 +152,12 @@ func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event) (corrected bo
 }
 
 // replaceLine has a resolved event replace held, if it may. Its results are those of correctLapse.
-func (e *Enforcer) replaceLine(ctx context.Context, held *fsm.Event, ev fsm.Event) (replaced bool, err error) {
-	if same := fsm.SameBody(held.Hash, ev.Hash); same || !ev.Replaces(held) {
+func (e *Enforcer) replaceLine(ctx context.Context, held *schema.Event, ev schema.Event) (replaced bool, err error) {
+	if same := schema.SameBody(held.Hash, ev.Hash); same || !ev.Replaces(held) {
 		return same, nil
 	}
 	err = e.Propose(ctx, fsm.Replace(held.ID, ev))
-	if _, refused := errors.AsType[*fsm.Error](err); refused {
+	if _, refused := errors.AsType[*schema.Error](err); refused {
 		if !e.catchUpTo(ctx, time.Now()) {
 			return false, ErrUnavailable
 		}
@@ -173,17 +175,17 @@ func (e *Enforcer) replaceLine(ctx context.Context, held *fsm.Event, ev fsm.Even
 
 // standingEvent returns the event that counts in the place of ev: the one with its id, or what has replaced that. It
 // returns ev's own line if it meets that, and nil if there is none. Errors: ErrUnavailable.
-func (e *Enforcer) standingEvent(ev *fsm.Event) (*fsm.Event, error) {
+func (e *Enforcer) standingEvent(ev *schema.Event) (*schema.Event, error) {
 	id := ev.ID
 	for range maxReplacements {
 		line, _, void, err := e.m.CorrectedEvent(ev.Account, id)
-		if errors.Is(err, fsm.ErrNotFound) {
+		if errors.Is(err, schema.ErrNotFound) {
 			break
 		} else if err != nil {
 			e.log.Warn("a ledger line cannot be read", "account", ev.Account, "event", id, "err", err)
 			return nil, fmt.Errorf("%w: the ledger line with the event's id cannot be read", ErrUnavailable)
 		}
-		if !void || fsm.SameBody(line.Event.Hash, ev.Hash) {
+		if !void || schema.SameBody(line.Event.Hash, ev.Hash) {
 			names := e.m.Names(ev.Account)
 			if names.Reveal(&line.Event); names.Err() != nil { // what replaces it inherits its member and subjects
 				return nil, fmt.Errorf("%w: the names of the event's ledger line cannot be read", ErrUnavailable)
@@ -196,7 +198,7 @@ func (e *Enforcer) standingEvent(ev *fsm.Event) (*fsm.Event, error) {
 }
 
 // resolveAs resolves an event whose reservation is gone by what the event on expiry has kept of it.
-func (e *Enforcer) resolveAs(ev, held *fsm.Event) error {
+func (e *Enforcer) resolveAs(ev, held *schema.Event) error {
 	call := Call{key: []byte(held.Key), Member: []byte(held.Member), Subjects: held.Subjects, Model: []byte(held.Model), Tier: held.Tier}
 	if held.Billing != nil {
 		c := &held.Billing.Conditions
@@ -215,7 +217,7 @@ func (e *Enforcer) resolveAs(ev, held *fsm.Event) error {
 		return err // a subject that it adds may have got its budget just now
 	}
 	e.m.View(func(v *fsm.View) { // a budget that was made after the call began begins empty
-		ev.Charges = slices.DeleteFunc(ev.Charges, func(c fsm.Charge) bool {
+		ev.Charges = slices.DeleteFunc(ev.Charges, func(c lease.Charge) bool {
 			a := v.AssignmentByNum(c.Budget.Assignment)
 			return a != nil && a.CreatedAt > held.At && !a.Backfill && chargeOf(held, c.Budget) < 0
 		})

@@ -9,6 +9,8 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestALateEventReplacesTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
@@ -30,9 +32,9 @@ func TestALateEventReplacesTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
 			{"call", asks, "", 41, 0},
 		} {
 			now := time.Now().UnixMilli()
-			items := []IngestItem{{Event: &fsm.Event{
+			items := []IngestItem{{Event: &schema.Event{
 				Account: simAccount, ID: c.id, Entities: []string{"alice"}, Reservation: retried.String(), Metadata: c.metadata,
-				Hash: [32]byte{1}, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 40}}, At: now, ReceivedAt: now,
+				Hash: [32]byte{1}, Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 40}}, At: now, ReceivedAt: now,
 			}}}
 			mustDo(t, s.node(1).e.Ingest(t.Context(), items, true))
 			s.settle()
@@ -51,14 +53,14 @@ func lateEvent(id, reservation, fields string) string {
 
 func TestALateEventGetsTheModelTimeAndChainOfItsExpiredReservation(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "lab", Type: "team"}}})
-	n.assign("lab", fsm.CapTokens, 1_000, fsm.EveryNever, fsm.Hard)
+	n := pricedNode(t, schema.LatestVersion)
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "lab", Type: "team"}}})
+	n.assign("lab", schema.CapTokens, 1_000, schema.EveryNever, schema.Hard)
 	id := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
 	held := n.expire(id, "e")
 	n.commit(fsm.MoveEntity{Account: "acme", ID: "alice", Parent: "lab"})
 	n.post("/v1/ingest", lateEvent("e", id, `"entities":["alice"],"usage":{"input_tokens":4}`))
-	if late := n.line("e-late"); late.Event.At != held.Event.At || usd(late) <= 0 || n.used(fsm.CapUSD) != usd(held)*4/10 || n.usedOf("lab") != 0 {
+	if late := n.line("e-late"); late.Event.At != held.Event.At || usd(late) <= 0 || n.used(schema.CapUSD) != usd(held)*4/10 || n.usedOf("lab") != 0 {
 		t.Errorf("%+v has replaced %+v", late, held)
 	}
 	n.verified()
@@ -66,17 +68,17 @@ func TestALateEventGetsTheModelTimeAndChainOfItsExpiredReservation(t *testing.T)
 
 func TestALateEventChargesTheBudgetOfTheModelThatServed(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_large", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"large"},
-		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	n := pricedNode(t, schema.LatestVersion)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_large", Entity: "alice", Capability: schema.CapTokens, Limit: 1_000, Models: schema.Models{"large"},
+		Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}})
-	event := strings.Repeat("e", fsm.MaxIDBytes)
+	event := strings.Repeat("e", schema.MaxIDBytes)
 	id := n.checkOf(fmt.Sprintf(reserveSmall, event)).json["reservation"].(string)
 	n.expire(id, event)
 	n.post("/v1/ingest", lateEvent(event, id, `"entities":["alice"],"model":"large","usage":{"input_tokens":4}`))
-	if n.usedOf("alice") != 4 || n.used(fsm.CapTokens) != 4 {
-		t.Errorf("%d tokens of the model and %d in all are used, want 4", n.usedOf("alice"), n.used(fsm.CapTokens))
+	if n.usedOf("alice") != 4 || n.used(schema.CapTokens) != 4 {
+		t.Errorf("%d tokens of the model and %d in all are used, want 4", n.usedOf("alice"), n.used(schema.CapTokens))
 	}
 	n.verified()
 }
@@ -97,19 +99,23 @@ func TestOnlyItsCallerReplacesAnEventOnExpiryAndOnlyOnce(t *testing.T) {
 		{name: "after an operator", event: one + alice, own: true, adjusted: true, want: 7},
 		{name: "after another report", event: one + alice, own: true, replaced: true, want: 5},
 	} {
-		n := pricedNode(t, fsm.LatestVersion)
+		n := pricedNode(t, schema.LatestVersion)
 		id := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
 		if n.expire(id, "e"); !c.own {
 			id = "rsv_other"
 		}
 		if c.adjusted {
-			n.commit(fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: "a", Event: "e", Kind: fsm.KindAdjust, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}}}})
+			n.commit(fsm.Correct{
+				Account: "acme", Items: []fsm.Correction{{
+					ID: "a", Event: "e", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 7}},
+				}},
+			})
 		}
 		if c.replaced {
 			n.post("/v1/ingest", lateEvent("e", id, `"usage":{"input_tokens":5},`+alice))
 		}
 		response := n.post("/v1/ingest", lateEvent("e", id, c.event))
-		if used := n.used(fsm.CapTokens); used != c.want || strings.Contains(fmt.Sprint(response.json), RejectConflict) != (c.want > 1) {
+		if used := n.used(schema.CapTokens); used != c.want || strings.Contains(fmt.Sprint(response.json), RejectConflict) != (c.want > 1) {
 			t.Errorf("%s: %d tokens are used, want %d: %v", c.name, used, c.want, response.json)
 		}
 		n.verified()
@@ -118,10 +124,10 @@ func TestOnlyItsCallerReplacesAnEventOnExpiryAndOnlyOnce(t *testing.T) {
 
 func TestAnEventOnExpiryChargesTheBudgetOfEveryModelThatMayHaveServed(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_small", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"small"},
-		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	n := pricedNode(t, schema.LatestVersion)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_small", Entity: "alice", Capability: schema.CapTokens, Limit: 1_000, Models: schema.Models{"small"},
+		Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}})
 	id := n.checkOf(fmt.Sprintf(reserveSmall, "e") + `,"alternatives":[{"model":"large"}]`).json["reservation"].(string)
 	if held := n.expire(id, "e"); held.Event.Model != "large" || n.usedOf("alice") != 10 {
@@ -136,20 +142,20 @@ func TestAnEventOnExpiryChargesTheBudgetOfEveryModelThatMayHaveServed(t *testing
 }
 
 func TestALateEventDoesNotChargeABudgetThatCameAfterItsCall(t *testing.T) {
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	id := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
 	n.expire(id, "e")
 	time.Sleep(2 * time.Millisecond) // times have milliseconds
-	n.assign("alice", fsm.CapTokens, 1, fsm.EveryNever, fsm.Hard)
+	n.assign("alice", schema.CapTokens, 1, schema.EveryNever, schema.Hard)
 	n.post("/v1/ingest", lateEvent("e", id, `"entities":["alice"],"usage":{"input_tokens":4}`))
-	if n.usedOf("alice") != 0 || n.used(fsm.CapTokens) != 4 {
-		t.Errorf("the new budget has %d and the old one %d, want 0 and 4", n.usedOf("alice"), n.used(fsm.CapTokens))
+	if n.usedOf("alice") != 0 || n.used(schema.CapTokens) != 4 {
+		t.Errorf("the new budget has %d and the old one %d, want 0 and 4", n.usedOf("alice"), n.used(schema.CapTokens))
 	}
 }
 
 func TestTheLargerOfACallsExpiredReservationsCountsUntilItsReport(t *testing.T) {
 	for _, ttl := range []time.Duration{2 * time.Second, 5 * time.Second, 8 * time.Second} {
-		for _, node := range []fsm.NodeNum{2, 3} {
+		for _, node := range []lease.NodeNum{2, 3} {
 			onSim(t, 1000, func(t *testing.T, s *sim, num uint64) {
 				s.node(2).abandonedFor("call", 7, 5*time.Second)
 				retried := s.node(node).abandonedFor("call", 80, ttl)
@@ -158,9 +164,9 @@ func TestTheLargerOfACallsExpiredReservationsCountsUntilItsReport(t *testing.T) 
 					t.Errorf("%v on node %d: used %d, held %d; want 80 and 0", ttl, node, b.Used, b.Held)
 				}
 				now := time.Now().UnixMilli()
-				mustDo(t, s.node(1).e.Ingest(t.Context(), []IngestItem{{Event: &fsm.Event{
+				mustDo(t, s.node(1).e.Ingest(t.Context(), []IngestItem{{Event: &schema.Event{
 					Account: simAccount, ID: "call", Entities: []string{"alice"}, Reservation: retried.String(), Metadata: map[string]string{fsm.MetadataSupersedes: "held"},
-					Hash: [32]byte{1}, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 40}}, At: now, ReceivedAt: now,
+					Hash: [32]byte{1}, Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 40}}, At: now, ReceivedAt: now,
 				}}}, true))
 				if s.settle(); s.budget(num).Used != 40 {
 					t.Errorf("%v on node %d: used %d, want 40", ttl, node, s.budget(num).Used)
@@ -175,20 +181,20 @@ func TestOfTwoExpiredReservationsEachBudgetIsChargedTheLarger(t *testing.T) {
 	small := fmt.Sprintf(reserveSmall, "e")
 	large := strings.NewReplacer("small", "large", ":10}", ":9}").Replace(small)
 	for _, checks := range [][2]string{{small, large}, {large, small}} {
-		n := pricedNode(t, fsm.LatestVersion)
+		n := pricedNode(t, schema.LatestVersion)
 		first := n.checkOf(checks[0]).json["reservation"].(string)
-		n.assign("alice", fsm.CapTokens, 1_000, fsm.EveryNever, fsm.Hard) // only the second meets it
+		n.assign("alice", schema.CapTokens, 1_000, schema.EveryNever, schema.Hard) // only the second meets it
 		second := n.checkOf(checks[1]).json["reservation"].(string)
 		one := n.expire(first, "e")
 		both := n.expire(second, "e-late")
-		if n.used(fsm.CapTokens) != 10 || n.used(fsm.CapUSD) != usd(both) || (usd(both) > usd(one)) != (checks[0] == small) || usd(both) < usd(one) {
+		if n.used(schema.CapTokens) != 10 || n.used(schema.CapUSD) != usd(both) || (usd(both) > usd(one)) != (checks[0] == small) || usd(both) < usd(one) {
 			t.Errorf("%+v has replaced %+v", both, one)
 		}
 		n.verified()
 		n.post("/v1/ingest", `{"events":[{"id":"other","account":"acme","entities":["alice"],"usage":{"tokens":100}}]}`)
 		n.post("/v1/ingest", lateEvent("e", first, `"entities":["alice"],"usage":{"input_tokens":4}`))
-		if n.used(fsm.CapTokens) != 104 || n.usedOf("alice") != 104 || n.used(fsm.CapUSD) <= 0 {
-			t.Errorf("%d and %d tokens are used, want 104, for %d nano-dollars", n.used(fsm.CapTokens), n.usedOf("alice"), n.used(fsm.CapUSD))
+		if n.used(schema.CapTokens) != 104 || n.usedOf("alice") != 104 || n.used(schema.CapUSD) <= 0 {
+			t.Errorf("%d and %d tokens are used, want 104, for %d nano-dollars", n.used(schema.CapTokens), n.usedOf("alice"), n.used(schema.CapUSD))
 		}
 		n.verified()
 	}
@@ -199,8 +205,8 @@ func TestManyPairsOfReservationsThatExpireTogetherEachCountTheLarger(t *testing.
 		const pairs = 60
 		for i := range pairs {
 			ttl := 2*time.Second + time.Duration(i)*10*time.Millisecond
-			s.node(fsm.NodeNum(1+i%3)).abandonedFor(fmt.Sprint("call", i), 1, ttl)
-			s.node(fsm.NodeNum(1+(i+1)%3)).abandonedFor(fmt.Sprint("call", i), 100, ttl)
+			s.node(lease.NodeNum(1+i%3)).abandonedFor(fmt.Sprint("call", i), 1, ttl)
+			s.node(lease.NodeNum(1+(i+1)%3)).abandonedFor(fmt.Sprint("call", i), 100, ttl)
 		}
 		time.Sleep(15 * time.Second)
 		if b := s.budget(num); b.Used != 100*pairs || b.Held != 0 {
@@ -231,7 +237,7 @@ func TestAnEventThatWasAcceptedWithoutItsReservationGetsItsBudgetsWhenItReplaces
 		time.Sleep(3 * time.Second)
 		id := s.node(2).abandonedFor("call", 7, 6*time.Second)
 		time.Sleep(time.Second)
-		later, other := s.assign("alice", 1, fsm.EveryNever), s.node(3)
+		later, other := s.assign("alice", 1, schema.EveryNever), s.node(3)
 		s.settle()
 		s.cutOff(other, true)
 		mustDo(t, other.ingest("call", 5, id.String()))
@@ -252,8 +258,8 @@ func (s *sim) cutOff(nd *simNode, cut bool) {
 
 func TestALateEventIsRetriedIfItsLineCannotBeRead(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	late := fsm.Event{Account: "acme", ID: "e"}
+	n := pricedNode(t, schema.LatestVersion)
+	late := schema.Event{Account: "acme", ID: "e"}
 	if replaced, err := n.e.correctLapse(t.Context(), late); replaced || err != nil {
 		t.Errorf("without a line: %v, %v", replaced, err)
 	}
@@ -266,7 +272,7 @@ func TestALateEventIsRetriedIfItsLineCannotBeRead(t *testing.T) {
 func TestALateEventCostsWhatATimelyOneDoes(t *testing.T) {
 	t.Parallel()
 	for _, usage := range []string{`"usage":{"input_tokens":4}`, `"usage":{"tokens":4}`} {
-		n := pricedNode(t, fsm.LatestVersion)
+		n := pricedNode(t, schema.LatestVersion)
 		for _, event := range []string{"timely", "e"} {
 			id := n.checkOf(fmt.Sprintf(reserveSmall, event)).json["reservation"].(string)
 			if event == "e" {
@@ -274,7 +280,8 @@ func TestALateEventCostsWhatATimelyOneDoes(t *testing.T) {
 			}
 			n.post("/v1/ingest", lateEvent(event, id, `"entities":["alice"],`+usage))
 		}
-		if timely, late := n.line("timely"), n.line("e-late"); usd(late) != usd(timely) || n.used(fsm.CapUSD) != 2*max(0, usd(timely)) || n.used(fsm.CapTokens) != 8 {
+		if timely, late := n.line("timely"), n.line("e-late"); usd(late) != usd(timely) || n.used(schema.CapUSD) != 2*max(0, usd(timely)) ||
+			n.used(schema.CapTokens) != 8 {
 			t.Errorf("%s: %+v in time, %+v late", usage, timely, late)
 		}
 	}
@@ -326,14 +333,14 @@ func TestALateEventOfAMembersOwnKeyNeedNotNameTheEntitiesOfItsCheck(t *testing.T
 func TestTheExpiryOfALostCheckLeavesAReportedLineAlone(t *testing.T) {
 	t.Parallel()
 	for _, basis := range []string{"told", "counted", "held"} {
-		n := pricedNode(t, fsm.LatestVersion)
+		n := pricedNode(t, schema.LatestVersion)
 		lost := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
 		retried := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
 		const event = `{"events":[{"id":"e","account":"acme","entities":["alice"],"reservation":%q,"basis":%q,"usage":{"input_tokens":4},"metadata":{"provider":"p"}}]}`
 		n.post("/v1/ingest", fmt.Sprintf(event, retried, basis))
 		n.expire(lost, "e")
 		n.await("its end", func() bool { return n.e.table.count.Load() == 0 })
-		if used := n.used(fsm.CapTokens); used != 4 {
+		if used := n.used(schema.CapTokens); used != 4 {
 			t.Errorf("%s: %d tokens are used, want the 4 that were reported", basis, used)
 		}
 	}

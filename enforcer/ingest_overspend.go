@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Why an event has passed a limit, besides the causes that a gateway names.
@@ -16,7 +18,7 @@ const (
 )
 
 // OverspendCause returns why an event may have passed a limit. A gateway says so in the metadata; see client.Overrun.
-func OverspendCause(e *fsm.Event) string {
+func OverspendCause(e *schema.Event) string {
 	switch cause, _, _ := strings.Cut(e.Metadata["bursar.overrun"], " "); {
 	case cause == "input", cause == "output", cause == "tools", cause == "price":
 		return cause
@@ -46,12 +48,12 @@ type overspentBudget struct {
 }
 
 // beyondLimits returns how much of each charge of a batch was beyond a hard limit; usually nil.
-func beyondLimits(c *fsm.Changes) (beyond map[*fsm.Charge]int64) {
-	var over map[fsm.BudgetKey]int64
+func beyondLimits(c *fsm.Changes) (beyond map[*lease.Charge]int64) {
+	var over map[lease.BudgetKey]int64
 	for i := range c.Budgets {
 		if b := &c.Budgets[i]; b.Leased && !b.Open && b.Used > b.Limit {
 			if over == nil {
-				over, beyond = map[fsm.BudgetKey]int64{}, map[*fsm.Charge]int64{}
+				over, beyond = map[lease.BudgetKey]int64{}, map[*lease.Charge]int64{}
 			}
 			over[b.Key] = b.Used - b.Limit
 		}
@@ -70,7 +72,7 @@ func beyondLimits(c *fsm.Changes) (beyond map[*fsm.Charge]int64) {
 	return beyond
 }
 
-func (o *overspend) add(e *fsm.Event, charges []fsm.Charge, beyond map[*fsm.Charge]int64) {
+func (o *overspend) add(e *schema.Event, charges []lease.Charge, beyond map[*lease.Charge]int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.recent == nil {
@@ -79,7 +81,7 @@ func (o *overspend) add(e *fsm.Event, charges []fsm.Charge, beyond map[*fsm.Char
 	for i := range charges {
 		key, amount := overspentBudget{charges[i].Budget.Assignment, OverspendCause(e)}, beyond[&charges[i]]
 		if _, known := o.recent[key]; amount > 0 && (known || len(o.recent) < maxOverspentBudgets) {
-			o.recent[key] = min(o.recent[key]+amount, fsm.MaxAmount)
+			o.recent[key] = min(o.recent[key]+amount, schema.MaxAmount)
 		}
 	}
 }

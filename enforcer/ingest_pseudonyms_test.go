@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func withPseudonyms(account string) fsm.PutAccount {
@@ -18,7 +19,7 @@ func TestALineWithPseudonymsConfirmsNoGuessAndStillKnowsItsCopies(t *testing.T) 
 	body := func(user string, tokens int) string {
 		return fmt.Sprintf(`"subjects":{"end_user":%q},"usage":{"tokens":%d}`, user, tokens)
 	}
-	n, other := pricedNode(t, fsm.LatestVersion), pricedNode(t, fsm.LatestVersion)
+	n, other := pricedNode(t, schema.LatestVersion), pricedNode(t, schema.LatestVersion)
 	n.record("before", body("u-17", 1))
 	n.commit(withPseudonyms("acme"))
 	other.commit(withPseudonyms("acme"))
@@ -42,7 +43,7 @@ func TestALineWithPseudonymsConfirmsNoGuessAndStillKnowsItsCopies(t *testing.T) 
 
 func TestALateEventInheritsTheNameBehindAPseudonym(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	n.commit(withPseudonyms("acme"))
 	id := n.checkOf(`"subjects":{"end_user":"u-17"},` + fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
 	n.expire(id, "e")

@@ -10,7 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A rejected event is in no ledger, and its sender may not look at the answer. So each node keeps
@@ -53,7 +54,7 @@ type RejectedRequest struct {
 
 // NodeRejected is the RejectedReply of one node. Silent: the node did not answer.
 type NodeRejected struct {
-	Node   fsm.NodeNum
+	Node   lease.NodeNum
 	Silent bool
 	RejectedReply
 }
@@ -187,7 +188,7 @@ func (e *Enforcer) ClusterRejected(ctx context.Context, account string) []NodeRe
 }
 
 func (e *Enforcer) handleRejected(req *RejectedRequest) (*RejectedReply, error) {
-	if len(req.Account) > fsm.MaxIDBytes {
+	if len(req.Account) > schema.MaxIDBytes {
 		return nil, fmt.Errorf("an account's id of %d bytes", len(req.Account))
 	}
 	reply := e.rejections.of(req.Account)

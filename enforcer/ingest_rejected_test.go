@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // ids lists what a reply has, newest first.
@@ -93,9 +94,9 @@ func TestRejectedEventsOfAllNodes(t *testing.T) {
 	n := newSoloNode(t)
 	for i := range 2 {
 		n.commit(fsm.AdmitNode{Name: fmt.Sprint("n", i+2), Addr: "y"})
-		n.commit(fsm.BootNode{Node: fsm.NodeNum(i + 2), Boot: 1})
+		n.commit(fsm.BootNode{Node: lease.NodeNum(i + 2), Boot: 1})
 	}
-	n.peers.call = func(node fsm.NodeNum, method Method, req, reply any) error {
+	n.peers.call = func(node lease.NodeNum, method Method, req, reply any) error {
 		if method != MethodRejected || node == 3 {
 			return ErrUnreachable
 		}

@@ -4,33 +4,35 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // resolve fills in what an event charges: Chain, Unattributed, derived usage, Pricing, and the Budget
 // and Amount of its Charges. Its reservation decides (ingest_inherit.go), and without one the tree as it stands. Errors: ErrAccountNotFound,
 // *RequestError, ErrUnavailable. If it returns spenders, their defaults have to be applied, and the
 // event has to be resolved again.
-func (e *Enforcer) resolve(ev *fsm.Event) (behind []fsm.Spender, err error) {
+func (e *Enforcer) resolve(ev *schema.Event) (behind []schema.Spender, err error) {
 	sc := getScratch()
 	defer putScratch(sc)
 	err = e.resolveIn(sc, ev)
 	return sc.behind, err
 }
 
-func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
+func (e *Enforcer) resolveIn(sc *scratch, ev *schema.Event) error {
 	var call Call
 	admitted, reserved := e.reservedCall(ev, &call)
 	return e.resolveCall(sc, ev, &call, admitted, reserved)
 }
 
 // resolveCall resolves an event. If reserved, it is that of a call that was admitted at a time.
-func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted int64, reserved bool) error {
+func (e *Enforcer) resolveCall(sc *scratch, ev *schema.Event, call *Call, admitted int64, reserved bool) error {
 	cat := e.catalog.Load()
 	ap := e.account(cat, []byte(ev.Account))
 	if ap == nil {
 		return ErrAccountNotFound
 	}
-	if sc.lapsed = nil; call.lapsed && ev.Basis == fsm.Held {
+	if sc.lapsed = nil; call.lapsed && ev.Basis == schema.Held {
 		sc.lapsed = new(*call) // a copy, so that other events keep theirs off the heap
 	}
 	if reserved {
@@ -43,7 +45,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 	if ev.At < ev.ReceivedAt-minRetention && e.timeClosed(ev) {
 		return &RequestError{Field: fieldAt, Message: timeClosedDetail}
 	}
-	if len(ev.Entities) > fsm.MaxCallEntities {
+	if len(ev.Entities) > schema.MaxCallEntities {
 		return &RequestError{Field: "entities", Message: "The event names too many entities. Name fewer."}
 	}
 	if err := sc.addEventUsage(e, ev); err != nil {
@@ -62,9 +64,9 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 			continue
 		}
 		start, _ := e.m.ZoneRules().Period(t.item.terms.Cadence, admitted)
-		ev.Charges = append(ev.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
+		ev.Charges = append(ev.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
 		// Only the budgets that the call has reserved: a name that the event adds must not reach credits that have ended.
-		if mayHaveCredits := t.item.terms.Cadence.Every == fsm.EveryNever; mayHaveCredits && reserved && t.reserved {
+		if mayHaveCredits := t.item.terms.Cadence.Every == schema.EveryNever; mayHaveCredits && reserved && t.reserved {
 			ev.Charges[len(ev.Charges)-1].Admitted = admitted
 		}
 	}
@@ -72,7 +74,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 }
 
 // addEventUsage adds what an event has used, and gives the event its derived amounts and its price.
-func (sc *scratch) addEventUsage(e *Enforcer, ev *fsm.Event) error {
+func (sc *scratch) addEventUsage(e *Enforcer, ev *schema.Event) error {
 	for i := range ev.Usage {
 		if err := sc.addUsage(e, []byte(ev.Usage[i].Capability), ev.Usage[i].Amount); err != nil {
 			return err
@@ -83,8 +85,8 @@ func (sc *scratch) addEventUsage(e *Enforcer, ev *fsm.Event) error {
 		return err
 	}
 	if len(sc.usage) > given {
-		usage := append(make([]fsm.Quantity, 0, len(ev.Usage)+1), ev.Usage...)
-		ev.Usage = addQuantity(usage, fsm.CapTokens, sc.usage[given].amount)
+		usage := append(make([]schema.Quantity, 0, len(ev.Usage)+1), ev.Usage...)
+		ev.Usage = addQuantity(usage, schema.CapTokens, sc.usage[given].amount)
 	}
 	if err := e.priceEvent(ev, sc); err != nil {
 		return err
@@ -93,7 +95,7 @@ func (sc *scratch) addEventUsage(e *Enforcer, ev *fsm.Event) error {
 }
 
 // matchEvent collects the assignments that an event charges. c is the call that it settles, or empty.
-func (sc *scratch) matchEvent(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event, c *Call) error {
+func (sc *scratch) matchEvent(e *Enforcer, cat *catalog, ap *accountPlans, ev *schema.Event, c *Call) error {
 	pinned := len(c.chain) > 0
 	var checked [][]byte
 	if pinned {
@@ -142,11 +144,11 @@ const fieldAt = "at"
 // minRetention is the least age, in milliseconds, of an event whose time retention may have closed.
 // It is a day less than the shortest retention, because an event's time may lie a little after the
 // moment at which it was settled.
-const minRetention = (fsm.MinRetentionDays - 1) * 24 * 60 * 60 * 1000
+const minRetention = (schema.MinRetentionDays - 1) * 24 * 60 * 60 * 1000
 
 // timeClosed reports whether retention has closed the event's time and the ledger does not know its
 // id.
-func (e *Enforcer) timeClosed(ev *fsm.Event) (closed bool) {
+func (e *Enforcer) timeClosed(ev *schema.Event) (closed bool) {
 	e.m.View(func(v *fsm.View) { closed = v.Closed(ev.Account, ev.At) })
 	if closed {
 		_, _, known, err := e.m.Event(ev.Account, ev.ID)

@@ -13,7 +13,9 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func event(id, more string) string {
@@ -21,8 +23,10 @@ func event(id, more string) string {
 }
 
 // parsed is what the server makes of event(id, "").
-func (n *soloNode) parsed(account, id string) fsm.Event {
-	ev := fsm.Event{ID: id, Account: account, Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}, ReceivedAt: n.e.now()}
+func (n *soloNode) parsed(account, id string) schema.Event {
+	ev := schema.Event{
+		ID: id, Account: account, Entities: []string{"alice"}, Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}, ReceivedAt: n.e.now(),
+	}
 	ev.Hash, ev.At = CanonicalHash(&ev, false), ev.ReceivedAt
 	return ev
 }
@@ -54,8 +58,8 @@ func TestWrongEventsAreRejectedAlone(t *testing.T) {
 		{"time no time", event("x", `,"at":"yesterday"`), RejectTime},
 		{"time without zone", event("x", `,"at":"2026-11-22T10:00:00"`), RejectTime},
 		{"time a number", event("x", `,"at":1700000000`), RejectTime},
-		{"time in the future", event("x", fmt.Sprintf(`,"at":%q`, at(fsm.MaxFuture+time.Minute))), RejectTime},
-		{"time long past", event("x", fmt.Sprintf(`,"at":%q`, at(-fsm.MaxPast-time.Minute))), RejectTime},
+		{"time in the future", event("x", fmt.Sprintf(`,"at":%q`, at(schema.MaxFuture+time.Minute))), RejectTime},
+		{"time long past", event("x", fmt.Sprintf(`,"at":%q`, at(-schema.MaxPast-time.Minute))), RejectTime},
 		{"model no string", event("x", `,"model":1`), RejectModel},
 		{"service tier unknown", event("x", `,"service_tier":"gold"`), RejectTier},
 		{"service tier no string", event("x", `,"service_tier":1`), RejectTier},
@@ -65,7 +69,7 @@ func TestWrongEventsAreRejectedAlone(t *testing.T) {
 		{"tokens that add up to too much", `{"id":"x","account":"acme","entities":["alice"],"usage":{"input_tokens":1000000000000000000,"output_tokens":1}}`, RejectAmount},
 		{"metadata no object", event("x", `,"metadata":[]`), RejectMetadata},
 		{"metadata no string", event("x", `,"metadata":{"a":1}`), RejectMetadata},
-		{"metadata too large", event("x", `,"metadata":{"a":"`+strings.Repeat("x", fsm.MaxMetadataBytes)+`"}`), RejectMetadata},
+		{"metadata too large", event("x", `,"metadata":{"a":"`+strings.Repeat("x", schema.MaxMetadataBytes)+`"}`), RejectMetadata},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			good := "good-" + strings.ReplaceAll(tc.name, " ", "-")
@@ -97,11 +101,11 @@ func TestARetryIsADuplicateThoughAnotherBodyHasItsID(t *testing.T) {
 	batch := admitBatch(t, n.e.ship, 1)
 	claimed, _ := n.e.ship.claim(&other, batch)
 	close(batch.stored)
-	defer n.e.ship.unclaim(claimed, fsm.IDConflict)
+	defer n.e.ship.unclaim(claimed, schema.IDConflict)
 
 	it := &IngestItem{Event: &retry}
 	mustDo(t, n.e.record(t.Context(), []*IngestItem{it}, admitBatch(t, n.e.ship, 1).admission, false))
-	if it.Outcome != fsm.Duplicate || it.Code != "" {
+	if it.Outcome != schema.Duplicate || it.Code != "" {
 		t.Errorf("outcome %v, code %q", it.Outcome, it.Code)
 	}
 }
@@ -142,7 +146,7 @@ func TestAnEventCountsOnceHoweverItIsSent(t *testing.T) {
 	if a := send(strings.Replace(first, `"output_tokens":4`, `"output_tokens":5`, 1), at); !strings.Contains(a.text, `"code":"id_conflict"`) {
 		t.Error("another body:", a.text)
 	}
-	if used := n.used(fsm.CapTokens); used != 7 {
+	if used := n.used(schema.CapTokens); used != 7 {
 		t.Errorf("used %d, want 7", used)
 	}
 }
@@ -155,7 +159,7 @@ func TestDuplicatesWithinABodyCountOnce(t *testing.T) {
 	if d := cmp.Diff(want, a.text); d != "" {
 		t.Error(d)
 	}
-	if used := n.used(fsm.CapRequests); used != 2 {
+	if used := n.used(schema.CapRequests); used != 2 {
 		t.Errorf("used %d, want 2", used)
 	}
 }
@@ -176,7 +180,7 @@ func TestWithoutALeaderEventsAreKeptAndSettledLater(t *testing.T) {
 		}
 		n.stop() // they outlive the process
 		n.start()
-		n.await("the outbox is shipped", func() bool { return n.used(fsm.CapRequests) == 2 })
+		n.await("the outbox is shipped", func() bool { return n.used(schema.CapRequests) == 2 })
 		if a := n.post("/v1/ingest", events(event("e", ""), event("f", ""))); a.text != `{"accepted":0,"duplicates":2,"rejected":[],"durability":"quorum"}` {
 			t.Error(a.text)
 		}
@@ -195,7 +199,7 @@ func TestAnUnknownOutcomeIsNotCountedTwice(t *testing.T) {
 				t.Fatal(a.status, a.text)
 			}
 		}
-		if used := n.used(fsm.CapRequests); used != 5 {
+		if used := n.used(schema.CapRequests); used != 5 {
 			t.Errorf("used %d, want 5", used)
 		}
 	})
@@ -219,8 +223,8 @@ func TestConcurrentCopiesOfAnEventCountOnce(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if accepted != 20 || duplicates != 140 || n.used(fsm.CapRequests) != 20 {
-		t.Errorf("accepted %d, duplicates %d, used %d; want 20, 140, 20", accepted, duplicates, n.used(fsm.CapRequests))
+	if accepted != 20 || duplicates != 140 || n.used(schema.CapRequests) != 20 {
+		t.Errorf("accepted %d, duplicates %d, used %d; want 20, 140, 20", accepted, duplicates, n.used(schema.CapRequests))
 	}
 }
 
@@ -264,9 +268,9 @@ func TestEventsGoToTheOriginOfTheirReservation(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	n.commit(fsm.AdmitNode{Name: "n2", Addr: "y"})
-	var got []fsm.Event
-	outcome := fsm.Settled
-	n.peers.call = func(node fsm.NodeNum, method Method, req, reply any) error {
+	var got []schema.Event
+	outcome := schema.Settled
+	n.peers.call = func(node lease.NodeNum, method Method, req, reply any) error {
 		in, ok := req.(*IngestRequest)
 		if node != 2 || method != MethodIngest || !ok {
 			return ErrUnreachable
@@ -282,10 +286,10 @@ func TestEventsGoToTheOriginOfTheirReservation(t *testing.T) {
 	if a.text != `{"accepted":2,"duplicates":0,"rejected":[],"durability":"quorum"}` || len(got) != 1 || got[0].ID != "e" || got[0].Reservation != away {
 		t.Errorf("%s; forwarded %+v", a.text, got)
 	}
-	if used := n.used(fsm.CapRequests); used != 1 {
+	if used := n.used(schema.CapRequests); used != 1 {
 		t.Errorf("used %d: the forwarded event was accepted here, too", used)
 	}
-	outcome = fsm.IDConflict
+	outcome = schema.IDConflict
 	if a = n.post("/v1/ingest", events(event("g", with))); !strings.Contains(a.text, `"code":"id_conflict"`) {
 		t.Error(a.text)
 	}
@@ -302,12 +306,12 @@ func TestRejectedEventsTakeNoPlaceOfTheBacklog(t *testing.T) {
 		return n.e.ship.entering
 	}
 	kept := -1
-	n.peers.call = func(_ fsm.NodeNum, method Method, _, reply any) error {
+	n.peers.call = func(_ lease.NodeNum, method Method, _, reply any) error {
 		if method != MethodIngest {
 			return ErrUnreachable
 		}
 		kept = places()
-		reply.(*IngestReply).Results = []EventResult{{Outcome: fsm.Settled, Quorum: true}}
+		reply.(*IngestReply).Results = []EventResult{{Outcome: schema.Settled, Quorum: true}}
 		return nil
 	}
 	sent := []string{event("e", fmt.Sprintf(`,"reservation":%q`, away))}
@@ -327,20 +331,20 @@ func TestWithoutTheOriginAnEventIsAcceptedHere(t *testing.T) {
 	n := newSoloNode(t)
 	n.commit(fsm.AdmitNode{Name: "n2", Addr: "y"})
 	calls := 0
-	n.peers.call = func(fsm.NodeNum, Method, any, any) error { calls++; return ErrUnknownOutcome }
+	n.peers.call = func(lease.NodeNum, Method, any, any) error { calls++; return ErrUnknownOutcome }
 	a := n.post("/v1/ingest", events(event("e", fmt.Sprintf(`,"reservation":%q`, away))))
-	if a.text != `{"accepted":1,"duplicates":0,"rejected":[],"durability":"quorum"}` || n.used(fsm.CapRequests) != 1 || calls == 0 {
-		t.Errorf("%s, used %d, %d calls", a.text, n.used(fsm.CapRequests), calls)
+	if a.text != `{"accepted":1,"duplicates":0,"rejected":[],"durability":"quorum"}` || n.used(schema.CapRequests) != 1 || calls == 0 {
+		t.Errorf("%s, used %d, %d calls", a.text, n.used(schema.CapRequests), calls)
 	}
 }
 
 func TestForwardedEventsAreAcceptedByTheOrigin(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	req := &IngestRequest{Quorum: true, Events: []fsm.Event{n.parsed("acme", "e"), n.parsed("acme", "e"), n.parsed("gone", "x")}}
+	req := &IngestRequest{Quorum: true, Events: []schema.Event{n.parsed("acme", "e"), n.parsed("acme", "e"), n.parsed("gone", "x")}}
 	reply, err := n.e.handleIngest(t.Context(), req)
 	mustDo(t, err)
-	want := []EventResult{{Outcome: fsm.Settled, Quorum: true}, {Outcome: fsm.Duplicate, Quorum: true}, {}}
+	want := []EventResult{{Outcome: schema.Settled, Quorum: true}, {Outcome: schema.Duplicate, Quorum: true}, {}}
 	if d := cmp.Diff(want, reply.Results); d != "" {
 		t.Error(d)
 	}
@@ -350,36 +354,36 @@ func FuzzCanonicalHash(f *testing.F) {
 	f.Add("id", "acme", "alice", "tokens", int64(5), "k", "v")
 	f.Add("", "", "", "", int64(0), "", "")
 	f.Fuzz(func(t *testing.T, id, account, entity, capability string, amount int64, k, v string) {
-		base := func() *fsm.Event {
-			return &fsm.Event{
+		base := func() *schema.Event {
+			return &schema.Event{
 				ID: id, Account: account, Entities: []string{entity, "x"}, Model: "m",
-				Usage: []fsm.Quantity{{Capability: capability, Amount: amount}}, At: 1000,
+				Usage: []schema.Quantity{{Capability: capability, Amount: amount}}, At: 1000,
 				Metadata: map[string]string{k: v, "fixed": "y"},
 			}
 		}
 		want := CanonicalHash(base(), true)
 		same := base()
-		same.Node, same.ReceivedAt, same.Chain, same.Charges = 3, 99, []string{"c"}, []fsm.Charge{{Amount: 1}}
-		same.Pricing = &fsm.Pricing{Version: 7}
+		same.Node, same.ReceivedAt, same.Chain, same.Charges = 3, 99, []string{"c"}, []lease.Charge{{Amount: 1}}
+		same.Pricing = &schema.Pricing{Version: 7}
 		if CanonicalHash(same, true) != want {
 			t.Fatal("it depends on what the node adds")
 		}
-		changes := []func(*fsm.Event){
-			func(e *fsm.Event) { e.ID += "x" },
-			func(e *fsm.Event) { e.Account += "x" },
-			func(e *fsm.Event) { e.Entities = []string{entity + "x"} },
-			func(e *fsm.Event) { e.Entities = []string{"x", entity + "y"} },
-			func(e *fsm.Event) { e.Usage[0].Amount++ },
-			func(e *fsm.Event) { e.Usage = append(e.Usage, fsm.Quantity{Capability: "z"}) },
-			func(e *fsm.Event) { e.Model, e.Member = "", "m" },
-			func(e *fsm.Event) { e.Member = "m" },
-			func(e *fsm.Event) { e.Tier = price.Batch },
-			func(e *fsm.Event) { e.Key = "m" },
-			func(e *fsm.Event) { e.Reservation = "r" },
-			func(e *fsm.Event) { e.At++ },
-			func(e *fsm.Event) { e.Metadata["fixed"] = v + "z" },
-			func(e *fsm.Event) { e.Metadata[k+"new"] = v },
-			func(e *fsm.Event) { e.Metadata = nil },
+		changes := []func(*schema.Event){
+			func(e *schema.Event) { e.ID += "x" },
+			func(e *schema.Event) { e.Account += "x" },
+			func(e *schema.Event) { e.Entities = []string{entity + "x"} },
+			func(e *schema.Event) { e.Entities = []string{"x", entity + "y"} },
+			func(e *schema.Event) { e.Usage[0].Amount++ },
+			func(e *schema.Event) { e.Usage = append(e.Usage, schema.Quantity{Capability: "z"}) },
+			func(e *schema.Event) { e.Model, e.Member = "", "m" },
+			func(e *schema.Event) { e.Member = "m" },
+			func(e *schema.Event) { e.Tier = price.Batch },
+			func(e *schema.Event) { e.Key = "m" },
+			func(e *schema.Event) { e.Reservation = "r" },
+			func(e *schema.Event) { e.At++ },
+			func(e *schema.Event) { e.Metadata["fixed"] = v + "z" },
+			func(e *schema.Event) { e.Metadata[k+"new"] = v },
+			func(e *schema.Event) { e.Metadata = nil },
 		}
 		for i, change := range changes {
 			other := base()

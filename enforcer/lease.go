@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // book holds this node's slots by budget.
@@ -48,10 +49,10 @@ func newBook() *book {
 	return b
 }
 
-func (b *book) shard(key fsm.BudgetKey) *bookShard { return &b.shards[key.Assignment%bookShards] }
+func (b *book) shard(key lease.BudgetKey) *bookShard { return &b.shards[key.Assignment%bookShards] }
 
 // find returns the slot of a budget if this node has one.
-func (b *book) find(key fsm.BudgetKey) *slot {
+func (b *book) find(key lease.BudgetKey) *slot {
 	recent := &b.recent[key.Assignment%recentSlots]
 	if s := recent.Load(); s != nil && s.key == key && !s.Closed() {
 		return s
@@ -67,7 +68,7 @@ func (b *book) find(key fsm.BudgetKey) *slot {
 }
 
 // find returns the slot of a budget, or nil. sh.mu is held, as in all methods below.
-func (sh *bookShard) find(key fsm.BudgetKey) *slot {
+func (sh *bookShard) find(key lease.BudgetKey) *slot {
 	s := sh.slots[key.Assignment]
 	for s != nil && s.start != key.Start {
 		s = s.next
@@ -110,7 +111,7 @@ func (sh *bookShard) all(yield func(*slot) bool) {
 func (b *book) of(num uint64, f func(*slot)) {
 	var few [4]*slot
 	slots := few[:0]
-	sh := b.shard(fsm.BudgetKey{Assignment: num})
+	sh := b.shard(lease.BudgetKey{Assignment: num})
 	sh.mu.Lock()
 	for s := sh.slots[num]; s != nil; s = s.next {
 		slots = append(slots, s)
@@ -190,7 +191,7 @@ func (e *Enforcer) turn(m *meter, t *fsm.Terms, now int64) *slot {
 		return s
 	}
 	start, _ := e.m.ZoneRules().Period(t.Cadence, now)
-	s := e.slot(fsm.BudgetKey{Assignment: m.num, Start: start})
+	s := e.slot(lease.BudgetKey{Assignment: m.num, Start: start})
 	if s == nil {
 		return nil
 	}
@@ -204,7 +205,7 @@ func (e *Enforcer) turn(m *meter, t *fsm.Terms, now int64) *slot {
 // slot returns the slot of a budget, and makes it from the replica if there is none. It returns nil
 // if the assignment is gone. The slot may be dropped before the caller locks it; lockSlot avoids
 // that.
-func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
+func (e *Enforcer) slot(key lease.BudgetKey) *slot {
 	if s := e.book.find(key); s != nil {
 		return s
 	}
@@ -235,7 +236,7 @@ func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
 }
 
 // lockSlot returns the slot of a budget with its mu held, or nil if the assignment is gone.
-func (e *Enforcer) lockSlot(key fsm.BudgetKey) *slot {
+func (e *Enforcer) lockSlot(key lease.BudgetKey) *slot {
 	for {
 		s := e.slot(key)
 		if s == nil {
@@ -272,7 +273,7 @@ type slot struct {
 
 	urgent  atomic.Bool // the agent will look at the slot at once
 	change  int32       // its place among the changes of the batch, from 1 on; 0: none. Only the apply goroutine uses it
-	key     fsm.BudgetKey
+	key     lease.BudgetKey
 	account string
 	next    *slot // slot of another period of the assignment; guarded by the shard of the book
 
@@ -303,7 +304,7 @@ type slot struct {
 // maxCredits bounds the grants of one budget that the replica does not show yet.
 const maxCredits = 8
 
-func newSlot(key fsm.BudgetKey, end int64, account string) *slot {
+func newSlot(key lease.BudgetKey, end int64, account string) *slot {
 	s := &slot{key: key, start: key.Start, end: end, account: account, lastMoved: time.Now().UnixMilli()}
 	s.low.Store(math.MinInt64)
 	return s
@@ -320,7 +321,7 @@ func (s *slot) watch() { s.watched.Store(s.queue.len() > 0 || s.Kind() == room.T
 
 // mustReport reports whether a budget that has become hard waits for this node, which holds nothing of it outside
 // rows any more. mu is held.
-func (s *slot) mustReport(me fsm.NodeNum) bool {
+func (s *slot) mustReport(me lease.NodeNum) bool {
 	b := s.Budget()
 	return len(b.Awaited) > 0 && s.reported != b.Round && !s.holdsOutsideRows() && slices.Contains(b.Awaited, me)
 }

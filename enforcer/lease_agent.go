@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -29,7 +31,7 @@ type agent struct {
 	flight    map[uint64]*returning
 	seq       uint64 // last release sequence
 	floor     uint64 // every lower sequence has been seen applied
-	leader    fsm.NodeNum
+	leader    lease.NodeNum
 	newLeader bool // the leader has changed: releases not seen applied go out with the next part
 	stopped   bool // nothing more is asked for or given back
 
@@ -43,7 +45,7 @@ type agent struct {
 	loaded atomic.Int32  // of those, the parts with content: far from the leader, some heartbeat is always under way
 
 	// Only run uses these; see move.
-	tight     map[fsm.BudgetKey]bool
+	tight     map[lease.BudgetKey]bool
 	moveAfter time.Time
 	ticks     int
 	resting   [restTicks][]*slot // by the tick at which they are live again
@@ -53,7 +55,7 @@ type agent struct {
 // sent, and stays out until the release is seen applied, whatever the leader's answer says (rule
 // N12). The end of a reservation travels in the same way.
 type returning struct {
-	release fsm.Release
+	release schema.Release
 	ends    []hold.ID     // the reservations that are over once it is applied
 	seen    chan struct{} // closed then; nil: nobody waits
 	sentAt  time.Time
@@ -79,7 +81,7 @@ const (
 func newAgent(e *Enforcer) *agent {
 	return &agent{
 		e: e, flight: make(map[uint64]*returning), floor: 1,
-		wake: make(chan struct{}, 1), tight: map[fsm.BudgetKey]bool{}, sends: make(chan struct{}, maxSends),
+		wake: make(chan struct{}, 1), tight: map[lease.BudgetKey]bool{}, sends: make(chan struct{}, maxSends),
 	}
 }
 
@@ -195,7 +197,7 @@ func (a *agent) end(r *returning) {
 }
 
 // takeQueued adds the ends and Holds that wait to a part, as many as fit. It returns the Holds.
-func (a *agent) takeQueued(part *fsm.Part, now time.Time) (holds []holdCopy) {
+func (a *agent) takeQueued(part *schema.Part, now time.Time) (holds []holdCopy) {
 	if !a.e.begun.Load() {
 		return nil // the log would void them
 	}
@@ -217,14 +219,14 @@ func (a *agent) takeQueued(part *fsm.Part, now time.Time) (holds []holdCopy) {
 }
 
 // launch numbers a release and adds it to a part. a.mu is held.
-func (a *agent) launch(r *returning, part *fsm.Part, now time.Time) {
+func (a *agent) launch(r *returning, part *schema.Part, now time.Time) {
 	a.seq++
 	r.release.Seq, r.sentAt, a.flight[a.seq] = a.seq, now, r
 	part.Releases = append(part.Releases, r.release)
 }
 
 // lookAtUrgent looks at the slots that attend has collected, as many as fit into the part.
-func (a *agent) lookAtUrgent(part *fsm.Part, now time.Time) {
+func (a *agent) lookAtUrgent(part *schema.Part, now time.Time) {
 	a.mu.Lock()
 	slots := a.urgent
 	rest := slots[min(len(slots), maxPartAsks):]
@@ -247,7 +249,7 @@ func (a *agent) lookAtUrgent(part *fsm.Part, now time.Time) {
 
 // lookAtLive measures the rate of every slot in use and looks at the slot. An ample one without calls rests until its
 // next look or call, because a rare caller's one call would otherwise cost quietTicks visits.
-func (a *agent) lookAtLive(part *fsm.Part, now time.Time) {
+func (a *agent) lookAtLive(part *schema.Part, now time.Time) {
 	a.ticks++
 	rested := &a.resting[a.ticks%restTicks]
 	for _, s := range *rested {
@@ -362,7 +364,7 @@ func (a *agent) hasWork(s *slot, now time.Time) bool {
 }
 
 // look adds to the part what the rules say about one slot. s.mu is held.
-func (a *agent) look(s *slot, part *fsm.Part, now time.Time, urgent bool) {
+func (a *agent) look(s *slot, part *schema.Part, now time.Time, urgent bool) {
 	if s.gone || !s.Budget().Leased || !a.e.begun.Load() {
 		return
 	}
@@ -374,7 +376,7 @@ func (a *agent) look(s *slot, part *fsm.Part, now time.Time, urgent bool) {
 		return
 	}
 	if needMin, needSum, want, ok := n.ask(); ok && len(part.Asks) < maxPartAsks {
-		part.Asks = append(part.Asks, fsm.Ask{Budget: s.key, NeedMin: needMin, NeedSum: needSum, Want: want})
+		part.Asks = append(part.Asks, schema.Ask{Budget: s.key, NeedMin: needMin, NeedSum: needSum, Want: want})
 		s.asking, s.askOverdue, s.askedBy, s.unmet = true, now.Add(forEntry(a.e.peers, askAgain)), s.Index(), false
 		a.e.counters.Asks.Add(1)
 	}
@@ -396,19 +398,19 @@ func (a *agent) look(s *slot, part *fsm.Part, now time.Time, urgent bool) {
 	if s.mustReport(a.e.c.Node) {
 		s.reported = s.Budget().Round
 		a.mu.Lock()
-		a.launch(&returning{release: fsm.Release{Budget: s.key, Final: true, Gen: s.reported}}, part, now)
+		a.launch(&returning{release: schema.Release{Budget: s.key, Final: true, Gen: s.reported}}, part, now)
 		a.mu.Unlock()
 	}
 	if got := s.GiveUp(n.release()); got > 0 {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.launch(&returning{release: fsm.Release{Budget: s.key, Amount: got}}, part, now)
+		a.launch(&returning{release: schema.Release{Budget: s.key, Amount: got}}, part, now)
 		a.e.counters.Releases.Add(1)
 	}
 }
 
 // resend adds releases to the part that have not been seen applied for too long.
-func (a *agent) resend(part *fsm.Part, now time.Time, onTick bool) {
+func (a *agent) resend(part *schema.Part, now time.Time, onTick bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !onTick && !a.newLeader {
@@ -443,7 +445,7 @@ func (a *agent) seen(seq uint64) *returning {
 
 // send hands a part to the leader, credits the grants in the answer, and answers holds, which are the first
 // of the part's Holds.
-func (a *agent) send(ctx context.Context, part *fsm.Part, holds []holdCopy) {
+func (a *agent) send(ctx context.Context, part *schema.Part, holds []holdCopy) {
 	defer func() {
 		for _, h := range holds {
 			kickOn(h.tried)
@@ -473,7 +475,7 @@ func (a *agent) send(ctx context.Context, part *fsm.Part, holds []holdCopy) {
 }
 
 // granted counts a grant as credit until the replica shows it.
-func (a *agent) granted(ask fsm.Ask, g fsm.Grant, index uint64) {
+func (a *agent) granted(ask schema.Ask, g fsm.Grant, index uint64) {
 	s := a.e.book.find(g.Budget)
 	if s == nil {
 		return
@@ -494,7 +496,7 @@ func (a *agent) granted(ask fsm.Ask, g fsm.Grant, index uint64) {
 }
 
 // attendAsked looks again at slots whose ask was not answered, if checks wait for them.
-func (a *agent) attendAsked(part *fsm.Part) {
+func (a *agent) attendAsked(part *schema.Part) {
 	for i := range part.Asks {
 		s := a.e.book.find(part.Asks[i].Budget)
 		if s == nil {
@@ -514,7 +516,7 @@ func (a *agent) attendAsked(part *fsm.Part) {
 
 // heard notes which node leads. When that has changed, releases not seen applied go out again at
 // once.
-func (a *agent) heard(leader fsm.NodeNum) {
+func (a *agent) heard(leader lease.NodeNum) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if leader == a.leader {
@@ -528,10 +530,10 @@ func (a *agent) heard(leader fsm.NodeNum) {
 }
 
 // part returns an empty part of this node's present boot.
-func (e *Enforcer) part() *fsm.Part {
+func (e *Enforcer) part() *schema.Part {
 	e.agent.mu.Lock()
 	defer e.agent.mu.Unlock()
-	return &fsm.Part{Node: e.c.Node, Boot: e.boot.Load(), ReleaseFloor: e.agent.floor}
+	return &schema.Part{Node: e.c.Node, Boot: e.boot.Load(), ReleaseFloor: e.agent.floor}
 }
 
 // stop ends asking and giving back.

@@ -9,6 +9,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // batch collects what log entries do to this node. Only the apply goroutine uses it.
@@ -19,7 +21,7 @@ type batch struct {
 	// ended lists the reservations that have ended, for the journal.
 	ended []hold.ID
 	// owed lists the tight budgets that wait for this node although it has no slot for them; see owes.
-	owed []*fsm.Budget
+	owed []*lease.Budget
 	// ignored takes the changes of budgets without a slot. Nothing reads it.
 	ignored room.Change
 }
@@ -32,7 +34,7 @@ type slotChange struct {
 
 // at returns the change that is being collected for a budget. The pointer is valid until the next call of at or of.
 // A budget without a slot needs no change, because a slot that is made later reads a state that includes the batch.
-func (b *batch) at(key fsm.BudgetKey) *room.Change {
+func (b *batch) at(key lease.BudgetKey) *room.Change {
 	if s := b.e.book.find(key); s != nil {
 		return b.of(s)
 	}
@@ -162,7 +164,7 @@ func (b *batch) collect(c *fsm.Changes) {
 }
 
 // made notes that a reservation of this node has a row, which takes the place of what it has on the leases.
-func (b *batch) made(row *fsm.Reservation) {
+func (b *batch) made(row *schema.Reservation) {
 	id, ok := hold.ParseID([]byte(row.ID))
 	known := false
 	b.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
@@ -179,7 +181,7 @@ func (b *batch) made(row *fsm.Reservation) {
 }
 
 // changed brings a reservation of this node up to date with its row, as the row is at a log index.
-func (b *batch) changed(row *fsm.Reservation, index uint64) {
+func (b *batch) changed(row *schema.Reservation, index uint64) {
 	id, _ := hold.ParseID([]byte(row.ID))
 	b.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 		if r == nil {
@@ -200,7 +202,7 @@ func (b *batch) changed(row *fsm.Reservation, index uint64) {
 
 // follow gives a reservation its row's expiry. If the row includes its caller, the reservation also gets the row's
 // holds and caller. Only rows of old releases lack the caller.
-func (r *reservation) follow(sh *tableShard, row *fsm.Reservation, index uint64) {
+func (r *reservation) follow(sh *tableShard, row *schema.Reservation, index uint64) {
 	// A reservation that has left the heap, and was not extended, is waiting for the log to confirm its expiry.
 	waits := r.heap < 0 && row.Expires <= r.expires && !row.Lapsed
 	r.logged = true
@@ -253,13 +255,13 @@ func (b *batch) endSeen(end *returning, index uint64) {
 // event notes what an applied event does to this node. If this node has accepted the event, its charges are no longer
 // pending. If the event ends a reservation of this node, all holds of that are freed, whatever the event charges.
 // beyond has the part of each charge that exceeds a limit.
-func (b *batch) event(ev *fsm.EventApplied, beyond map[*fsm.Charge]int64) {
+func (b *batch) event(ev *fsm.EventApplied, beyond map[*lease.Charge]int64) {
 	e := b.e
 	// used is what the event costs of rate limits. Only the node that has accepted the event counts that.
 	var used []rate.Claim
 	own := e.ship.applied(ev)
 	if own != nil {
-		if ev.Outcome == fsm.Settled {
+		if ev.Outcome == schema.Settled {
 			used = e.limitsUsed(own.ev)
 		}
 		if beyond != nil {
@@ -363,7 +365,7 @@ func (b *batch) follow(w fsm.Witness) {
 
 // owes reports whether a tight budget waits for this node's lease or for its report. The node may never have
 // looked at the budget.
-func (e *Enforcer) owes(b *fsm.Budget) bool {
+func (e *Enforcer) owes(b *lease.Budget) bool {
 	if !e.begun.Load() || !room.IsTight(b) {
 		return false
 	}
@@ -373,9 +375,9 @@ func (e *Enforcer) owes(b *fsm.Budget) bool {
 // payDebts has the agent attend to every budget that waits for this node. It runs after a boot and after a snapshot,
 // when budgets may have become tight without an entry that this node has seen.
 func (e *Enforcer) payDebts() {
-	var owed []fsm.BudgetKey
+	var owed []lease.BudgetKey
 	e.m.View(func(v *fsm.View) {
-		v.Tight(func(b *fsm.Budget) {
+		v.Tight(func(b *lease.Budget) {
 			if e.owes(b) {
 				owed = append(owed, b.Key)
 			}
@@ -460,7 +462,7 @@ func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 // readNodes copies membership and settings from the replica.
 func (e *Enforcer) readNodes() {
 	r := &roster{}
-	staleness := fsm.DefaultMaxStaleness
+	staleness := schema.DefaultMaxStaleness
 	e.m.View(func(v *fsm.View) {
 		if set, ok := v.Settings(); ok {
 			staleness = time.Duration(set.MaxStalenessMS) * time.Millisecond
@@ -498,7 +500,7 @@ func (e *Enforcer) beginBoot(b *batch, w fsm.Witness) {
 	e.resume(b)
 	e.listGathered()
 	b.follow(w)
-	e.ship.resume(func(ev *fsm.Event) []pendingCharge { return e.pend(ev, true) }, &e.begun)
+	e.ship.resume(func(ev *schema.Event) []pendingCharge { return e.pend(ev, true) }, &e.begun)
 	close(e.begin)
 	e.payDebts()
 }

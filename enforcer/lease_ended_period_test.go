@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/invariants"
 )
 
@@ -20,12 +21,12 @@ func TestALimitCutLeavesHoldsOfAPeriodThatHasEnded(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 41)
 		defer s.close()
-		num := s.assign("team", 1000, fsm.EveryMinute)
+		num := s.assign("team", 1000, schema.EveryMinute)
 		nextMinute(50 * time.Second)
 		nd := s.node(2)
 		res := nd.mustReserve(5)
 		nextMinute(10 * time.Second)
-		s.assign("team", 10, fsm.EveryMinute)
+		s.assign("team", 10, schema.EveryMinute)
 		if nd.e.broken.Load() {
 			t.Fatalf("the node has taken itself out of service\n%s", s.state(num))
 		}
@@ -44,7 +45,7 @@ func TestALeaseMayBeTooSmallUntilTheLogHasBeenAppliedAgain(t *testing.T) {
 		for range 80 { // more than is applied at once
 			s.commit(fsm.Tick{})
 		}
-		nd.send(fsm.Part{Asks: []fsm.Ask{{Budget: s.budget(num).Key, NeedSum: 90}}})
+		nd.send(schema.Part{Asks: []schema.Ask{{Budget: s.budget(num).Key, NeedSum: 90}}})
 		s.settle()
 		nd.mustReserve(150)
 		nd.kill()
@@ -65,7 +66,7 @@ func TestANodeWhoseBooksDoNotAddUpStopsAdmitting(t *testing.T) {
 	if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":60},"reserve_ttl_ms":60000}`); a.json["allowed"] != true {
 		t.Fatal(a.text)
 	}
-	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: n.e.boot.Load(), Releases: []fsm.Release{{Seq: 99, Budget: n.tokens(), Amount: 1_000}}}}})
+	n.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: n.e.boot.Load(), Releases: []schema.Release{{Seq: 99, Budget: n.tokens(), Amount: 1_000}}}}})
 	if err := n.e.Ready(); !errors.Is(err, errBroken) {
 		t.Errorf("%v, want %v", err, errBroken)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A call that is larger than what a node keeps in hand needs room of several
@@ -14,7 +15,9 @@ func TestALargeCallGathersRoomOfEveryLevel(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 31)
 		defer s.close()
-		levels := []uint64{s.assign("alice", 2_750, fsm.EveryNever), s.assign("team", 2_800, fsm.EveryNever), s.assign(simAccount, 3_000, fsm.EveryNever)}
+		levels := []uint64{
+			s.assign("alice", 2_750, schema.EveryNever), s.assign("team", 2_800, schema.EveryNever), s.assign(simAccount, 3_000, schema.EveryNever),
+		}
 		s.node(2).mustReserve(1)
 		before := len(s.log)
 		d, err := s.node(2).check(1_800, 600_000)
@@ -35,7 +38,7 @@ func TestRoomGatheredInVainGoesBack(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 32)
 		defer s.close()
-		num := s.assign("alice", 6_000, fsm.EveryNever)
+		num := s.assign("alice", 6_000, schema.EveryNever)
 		s.node(2).mustReserve(1)
 		time.Sleep(10 * time.Second) // nothing looks at the slot on each tick any more
 		e, key := s.node(2).e, s.budget(num).Key
@@ -47,7 +50,7 @@ func TestRoomGatheredInVainGoesBack(t *testing.T) {
 		asked := e.lockSlot(key)
 		asked.askOverdue = time.Now() // the next entry stands for its ask
 		asked.mu.Unlock()
-		s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: e.boot.Load(), Asks: []fsm.Ask{{Budget: key, NeedMin: 1_801, NeedSum: 1_801}}}}})
+		s.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 2, Boot: e.boot.Load(), Asks: []schema.Ask{{Budget: key, NeedMin: 1_801, NeedSum: 1_801}}}}})
 		time.Sleep(time.Second)
 		if b := s.budget(num); b.LeaseOf(2) != 1_901 {
 			t.Errorf("%d on the lease of a node that needs 1,900 and holds 1\n%s", b.LeaseOf(2), s.state(num))

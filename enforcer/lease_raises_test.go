@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // raise raises the limit of an assignment of the simulation until some time from now.
-func (s *sim) raise(entity string, every fsm.Every, amount int64, lasts time.Duration) {
-	s.commit(fsm.RaiseLimit{Account: simAccount, Assignment: "asg_" + entity + string(every), Raise: fsm.Raise{
+func (s *sim) raise(entity string, every schema.Every, amount int64, lasts time.Duration) {
+	s.commit(fsm.RaiseLimit{Account: simAccount, Assignment: "asg_" + entity + string(every), Raise: schema.Raise{
 		ID: "rse_1", Amount: amount, Until: time.Now().Add(lasts).UnixMilli(),
 	}})
 }
@@ -24,10 +25,10 @@ func TestARaiseIsSpendableOnEveryNodeAtOnceAndToTheLastUnit(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 51)
 		defer s.close()
-		d := &driver{s: s, limit: 30, num: s.assign("team", 30, fsm.EveryNever)}
+		d := &driver{s: s, limit: 30, num: s.assign("team", 30, schema.EveryNever)}
 		d.exhaust()
 		lasts := suite.Size(5*time.Minute, time.Hour)
-		s.raise("team", fsm.EveryNever, 12, lasts)
+		s.raise("team", schema.EveryNever, 12, lasts)
 		s.settle()
 		granted := s.takeAll()
 		if granted != 12 {
@@ -77,9 +78,9 @@ func TestWhatIsCarriedOverIsSpentToTheLastUnit(t *testing.T) {
 			s := newSim(t, 3, 61)
 			defer s.close()
 			nextMinute(time.Second)
-			s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-				ID: "asg_team", Entity: "team", Capability: fsm.CapRequests, Limit: 30, Cadence: fsm.Cadence{Every: fsm.EveryMinute, Timezone: "UTC"},
-				Enforcement: fsm.Hard, Mode: fsm.Cap, CarryMax: c.most, CarryDebt: c.debt,
+			s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+				ID: "asg_team", Entity: "team", Capability: schema.CapRequests, Limit: 30, Cadence: schema.Cadence{Every: schema.EveryMinute, Timezone: "UTC"},
+				Enforcement: schema.Hard, Mode: schema.Cap, CarryMax: c.most, CarryDebt: c.debt,
 			}}}})
 			s.settle()
 			if err := s.node(2).ingest("first", int64(c.first), ""); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -16,7 +17,7 @@ const maxHoldsBudgets = 10_000
 
 // Reserved returns what this node has set aside of a budget: for reservations on its lease, and for
 // accepted events that are not settled yet.
-func (e *Enforcer) Reserved(b fsm.BudgetKey) int64 {
+func (e *Enforcer) Reserved(b lease.BudgetKey) int64 {
 	s := e.book.find(b)
 	if s == nil {
 		return 0
@@ -31,7 +32,7 @@ func (e *Enforcer) Reserved(b fsm.BudgetKey) int64 {
 
 // ClusterReserved returns what rows hold of the budgets, and what every live node has set aside. If some nodes do not
 // answer, it returns what the others say, together with the error.
-func (e *Enforcer) ClusterReserved(ctx context.Context, budgets []fsm.BudgetKey) (reserved []int64, err error) {
+func (e *Enforcer) ClusterReserved(ctx context.Context, budgets []lease.BudgetKey) (reserved []int64, err error) {
 	reserved = make([]int64, len(budgets))
 	for i, b := range budgets {
 		e.m.View(func(v *fsm.View) { reserved[i] = v.Held(b) })
@@ -63,7 +64,7 @@ func (e *Enforcer) ClusterReserved(ctx context.Context, budgets []fsm.BudgetKey)
 }
 
 // holdsOf asks one node, maxHoldsBudgets at a time.
-func (e *Enforcer) holdsOf(ctx context.Context, node fsm.NodeNum, budgets []fsm.BudgetKey) (holds []int64, err error) {
+func (e *Enforcer) holdsOf(ctx context.Context, node lease.NodeNum, budgets []lease.BudgetKey) (holds []int64, err error) {
 	for len(budgets) > 0 {
 		n := min(len(budgets), maxHoldsBudgets)
 		var reply HoldsReply
@@ -95,7 +96,7 @@ func (e *Enforcer) handleHolds(ctx context.Context, req *HoldsRequest) (*HoldsRe
 // Grantable returns how much of a hard budget this node would reserve now without a message to
 // anybody. A node that is not ready grants nothing. It changes nothing and makes no slot, so a
 // simulation can ask after every step.
-func (e *Enforcer) Grantable(key fsm.BudgetKey) (avail int64) {
+func (e *Enforcer) Grantable(key lease.BudgetKey) (avail int64) {
 	if e.Ready() != nil || e.leaving.Load() {
 		return 0
 	}

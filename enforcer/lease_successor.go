@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // A budget that moves to another billing day has a successor; see fsm/budget_successor.go. Reservations on this node's leases
 // still hold of the predecessor, until rule N14 has made them rows. The log counts those in the successor.
 
 // predecessors returns the periods that a budget has replaced, oldest first.
-func (e *Enforcer) predecessors(it *planItem) (keys []fsm.BudgetKey) {
+func (e *Enforcer) predecessors(it *planItem) (keys []lease.BudgetKey) {
 	if it.succeeds {
 		e.m.View(func(v *fsm.View) { keys = v.Predecessors(it.meter.num) })
 	}
@@ -26,7 +27,7 @@ func (e *Enforcer) firstNumber(it *planItem) uint64 {
 }
 
 // findAll returns the slots that this node has of some budgets.
-func (b *book) findAll(keys []fsm.BudgetKey) (slots []*slot) {
+func (b *book) findAll(keys []lease.BudgetKey) (slots []*slot) {
 	for _, key := range keys {
 		if s := b.find(key); s != nil {
 			slots = append(slots, s)

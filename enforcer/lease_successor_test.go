@@ -9,7 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Calls run on leases and in rows while their limit moves, beside a node that is late or restarts. Exactly the rest of
@@ -21,26 +23,28 @@ func TestABudgetThatMovesToAnotherDayKeepsItsReservations(t *testing.T) {
 			s, dice := newSim(t, 3, seed), rand.New(rand.NewPCG(seed, 0))
 			defer s.close()
 			s.skipTo(time.Now().AddDate(0, 0, 3))
-			monthly := fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}
+			monthly := schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"}
 			seats := defaultOf("user", "", 1000)
 			seats.Default.Budgets[0].Cadence = monthly
 			s.commit(seats)
 			s.commit(access.Body(access.PutPolicy{Policy: access.Policy{
-				Account: simAccount, ID: "pro", Allowance: &plan.Allowance{Capability: fsm.CapTokens, Amount: 1, Cadence: monthly},
+				Account: simAccount, ID: "pro", Allowance: &plan.Allowance{Capability: schema.CapTokens, Amount: 1, Cadence: monthly},
 			}}))
 			s.settle()
 			s.node(1).mustDecide(0, 0) // so that the default is applied
-			limit := func() (a *fsm.Assignment) {
+			limit := func() (a *schema.Assignment) {
 				s.node(1).m.View(func(v *fsm.View) { a = v.Assignments(simAccount, "alice")[0] })
 				return a
 			}
-			s.commit(fsm.RaiseLimit{Account: simAccount, Assignment: limit().ID, Raise: fsm.Raise{ID: "r", Amount: 50, Until: time.Now().Add(time.Hour).UnixMilli()}})
+			s.commit(fsm.RaiseLimit{
+				Account: simAccount, Assignment: limit().ID, Raise: schema.Raise{ID: "r", Amount: 50, Until: time.Now().Add(time.Hour).UnixMilli()},
+			})
 			s.settle()
 
 			left, calls, amounts := int64(1050), []hold.ID{}, []int64{}
 			for i := range 6 {
 				amount := 1 + dice.Int64N(40)
-				id, _ := s.node(fsm.NodeNum(1+i%3)).reserveFor(amount, []time.Duration{time.Minute, long}[i/3])
+				id, _ := s.node(lease.NodeNum(1+i%3)).reserveFor(amount, []time.Duration{time.Minute, long}[i/3])
 				left, calls, amounts = left-amount, append(calls, id), append(amounts, amount)
 			}
 			odd, before := s.node(2), limit().Num

@@ -4,20 +4,21 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestTheIndexOfSlotsAgreesWithAMap(t *testing.T) {
-	b, want, rng := newBook(), map[fsm.BudgetKey]*slot{}, rand.New(rand.NewPCG(1, 1))
+	b, want, rng := newBook(), map[lease.BudgetKey]*slot{}, rand.New(rand.NewPCG(1, 1))
 	for step := range 2000 {
-		key := fsm.BudgetKey{Assignment: 1 + rng.Uint64N(2)*recentSlots, Start: rng.Int64N(2)} // all in one place of the index
+		key := lease.BudgetKey{Assignment: 1 + rng.Uint64N(2)*recentSlots, Start: rng.Int64N(2)} // all in one place of the index
 		if got := b.find(key); got != want[key] {
 			t.Fatalf("step %d: found %p for %v, want %p", step, got, key, want[key])
 		}
 		switch s := want[key]; {
 		case s == nil:
-			s = newSlot(key, fsm.Forever, "acme")
-			s.Open(1, fsm.Budget{Key: key}, 1, &fsm.Roster{})
+			s = newSlot(key, schema.Forever, "acme")
+			s.Open(1, lease.Budget{Key: key}, 1, &lease.Roster{})
 			b.shard(key).add(s)
 			want[key] = s
 		case rng.IntN(3) == 0:
@@ -28,18 +29,20 @@ func TestTheIndexOfSlotsAgreesWithAMap(t *testing.T) {
 }
 
 func TestASlotThatTheTickPassesOverWouldAskForNothing(t *testing.T) {
-	rng, r, passed := rand.New(rand.NewPCG(2, 2)), &roster{Shares: fsm.DefaultShares, Live: []fsm.NodeNum{1}, Version: uint8(fsm.Version4)}, 0
+	rng, r, passed := rand.New(rand.NewPCG(2, 2)), &roster{Shares: schema.DefaultShares, Live: []lease.NodeNum{1}, Version: uint8(schema.Version4)}, 0
 	for range 2000 {
-		s, lease := newSlot(fsm.BudgetKey{}, fsm.Forever, "acme"), rng.Int64N(1<<rng.IntN(20))
-		s.Open(1, fsm.Budget{Limit: 1 << 30, Avg: rng.Int64N(1 << rng.IntN(20)), Leased: true, Leases: []fsm.Lease{{Node: 1, Amount: lease}}}, 1, &r.Roster)
-		s.slice = fsm.MaxAmount
+		s, leased := newSlot(lease.BudgetKey{}, schema.Forever, "acme"), rng.Int64N(1<<rng.IntN(20))
+		s.Open(1, lease.Budget{
+			Limit: 1 << 30, Avg: rng.Int64N(1 << rng.IntN(20)), Leased: true, Leases: []lease.Lease{{Node: 1, Amount: leased}},
+		}, 1, &r.Roster)
+		s.slice = schema.MaxAmount
 		if s.rate = rng.Int64N(1 << rng.IntN(20)); !s.wellStocked() {
 			continue
 		}
 		passed++
 		n := s.numbers(r, s.askOverdue, 0, false)
 		if _, _, want, asks := n.ask(); asks {
-			t.Fatalf("a lease of %d is ample at %d a second, but rule N11 asks for %d", lease, s.rate, want)
+			t.Fatalf("a lease of %d is ample at %d a second, but rule N11 asks for %d", leased, s.rate, want)
 		}
 	}
 	if passed == 0 {

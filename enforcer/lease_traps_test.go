@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The traps that the simulation of the protocol found, by their numbers.
@@ -18,9 +19,9 @@ func TestTrap2TightLevelsDoNotDeadlock(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 2)
 		defer s.close()
-		d := &driver{s: s, limit: 200, num: s.assign("team", 200, fsm.EveryNever)}
-		s.assign("alice", 200, fsm.EveryNever)
-		s.assign(simAccount, 200, fsm.EveryNever)
+		d := &driver{s: s, limit: 200, num: s.assign("team", 200, schema.EveryNever)}
+		s.assign("alice", 200, schema.EveryNever)
+		s.assign(simAccount, 200, schema.EveryNever)
 		d.load(48, 3*time.Second, s.anyUp, s.sizes(3))
 		d.exhaust()
 		d.report(t)
@@ -31,7 +32,7 @@ func TestTrap3ANewPeriodIsNoStampede(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 3)
 		defer s.close()
-		s.assign("team", 100_000, fsm.EveryMinute)
+		s.assign("team", 100_000, schema.EveryMinute)
 		for _, nd := range s.nodes {
 			nd.mustReserve(1)
 		}
@@ -52,7 +53,7 @@ func TestTrap4AReleaseOfTheBootBeforeIsVoid(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 4)
 		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
+		num := s.assign("team", 1_000, schema.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(1)
 		boot := nd.e.boot.Load()
@@ -61,7 +62,7 @@ func TestTrap4AReleaseOfTheBootBeforeIsVoid(t *testing.T) {
 		nd.awaitReady()
 		res := nd.mustReserve(90)
 		// The message that the crash left behind arrives only now.
-		s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: boot, ReleaseFloor: 1, Releases: []fsm.Release{
+		s.commit(fsm.Reconcile{Parts: []schema.Part{{Node: 2, Boot: boot, ReleaseFloor: 1, Releases: []schema.Release{
 			{Seq: 1, Budget: s.budget(num).Key, Amount: 99},
 		}}}})
 		s.settle()
@@ -78,7 +79,7 @@ func TestTrap6WhatARowDidNotUseIsRoomOnceThatIsAnswered(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 6)
 		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
+		num := s.assign("team", 10, schema.EveryNever)
 		if err := s.node(1).ingest("warm", 1, ""); err != nil { // lines of 1 put the threshold above what is left
 			t.Fatal(err)
 		}
@@ -108,7 +109,7 @@ func TestTrap7RoomThatReturnsIsSeenByEveryNodeAtOnce(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 7)
 		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
+		num := s.assign("team", 10, schema.EveryNever)
 		s.tighten(num)
 		res := s.node(1).mustReserve(10)
 		for _, nd := range s.nodes {
@@ -136,7 +137,7 @@ func TestTrap8IdleSlicesStayWhereTheyAre(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 8)
 		defer s.close()
-		num := s.assign("team", 10_000, fsm.EveryNever)
+		num := s.assign("team", 10_000, schema.EveryNever)
 		nd := s.node(3)
 		for range 300 {
 			nd.mustReserve(1)
@@ -162,7 +163,7 @@ func TestTrap10WithoutALeaderNothingIsRefusedWithoutProof(t *testing.T) {
 			inSim(t, func(t *testing.T) {
 				s := newSim(t, 3, seed)
 				defer s.close()
-				num := s.assign("team", 400, fsm.EveryNever)
+				num := s.assign("team", 400, schema.EveryNever)
 				d := &driver{s: s, limit: 400, num: num}
 				go func() {
 					time.Sleep(300 * time.Millisecond)
@@ -182,7 +183,7 @@ func TestANodeThatLostTheClusterDecidesUntilTheBoundAndComesBack(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 11)
 		defer s.close()
-		s.assign("team", 10_000, fsm.EveryNever)
+		s.assign("team", 10_000, schema.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(1)
 		s.mu.Lock()
@@ -215,7 +216,7 @@ func TestDrainGivesEverythingBackButWhatIsReserved(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 12)
 		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
+		num := s.assign("team", 1_000, schema.EveryNever)
 		nd := s.node(2)
 		res := nd.mustReserve(7)
 		if err := nd.ingest("evt-1", 5, nd.mustReserve(5)); err != nil {
@@ -251,7 +252,7 @@ func TestRepeatsOfReleaseAndExtendAreAnsweredAlike(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 2, 13)
 		defer s.close()
-		s.assign("team", 1_000, fsm.EveryNever)
+		s.assign("team", 1_000, schema.EveryNever)
 		a, b := s.node(1), s.node(2)
 		id, _ := hold.ParseID([]byte(a.mustReserve(7)))
 		for _, nd := range []*simNode{a, b, a} {
@@ -294,7 +295,7 @@ func TestTheLastUnitIsReachedFromOneNode(t *testing.T) {
 			inSim(t, func(t *testing.T) {
 				s := newSim(t, 3, 14)
 				defer s.close()
-				num := s.assign("team", limit, fsm.EveryNever)
+				num := s.assign("team", limit, schema.EveryNever)
 				admitted := int64(0)
 				for range 20 * limit {
 					d, err := s.node(3).check(1, 600_000)
@@ -317,8 +318,8 @@ func TestTheLastUnitIsReachedFromOneNode(t *testing.T) {
 func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
 	onSim(t, 1_000, func(t *testing.T, s *sim, _ uint64) {
 		nd := s.node(2)
-		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
-			reply, err := nd.deliver(ctx, &fsm.Part{})
+		nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
+			reply, err := nd.deliver(ctx, &schema.Part{})
 			if err == nil && len(part.Asks) > 0 {
 				reply.Index, reply.Grants = reply.Commit, []fsm.Grant{{Budget: part.Asks[0].Budget}}
 			}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -176,7 +177,7 @@ func (e *Enforcer) keepHouse(ctx context.Context) {
 	for {
 		every := expireEvery
 		if e.table.empty() {
-			every = fsm.MinReserveTTL / 2 // no new one expires sooner
+			every = schema.MinReserveTTL / 2 // no new one expires sooner
 		}
 		select {
 		case <-ctx.Done():
@@ -319,13 +320,13 @@ const (
 )
 
 // CheckDir reads the reservations and the outbox in the data directory of a stopped node, without
-// changing it. Its error wraps fsm.ErrFormat. Other trouble is left to Open, which can say more.
+// changing it. Its error wraps schema.ErrFormat. Other trouble is left to Open, which can say more.
 func CheckDir(fs vfs.FS, dataDir string, log *slog.Logger) error {
 	for _, err := range []error{
 		journal.CheckDir(fs, fs.PathJoin(dataDir, journalDir)),
 		checkOutbox(fs, fs.PathJoin(dataDir, outboxDir), log),
 	} {
-		if errors.Is(err, fsm.ErrFormat) {
+		if errors.Is(err, schema.ErrFormat) {
 			return err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestACallThatWasGivenUpIsNotChargedAfterACrashOfTheMachine(t *testing.T) {
@@ -19,7 +19,7 @@ func TestACallThatWasGivenUpIsNotChargedAfterACrashOfTheMachine(t *testing.T) {
 			inSim(t, func(t *testing.T) {
 				s := newSim(t, 3, 72)
 				defer s.close()
-				num := s.assign("team", 100, fsm.EveryNever)
+				num := s.assign("team", 100, schema.EveryNever)
 				nd := s.node(2)
 				id := nd.abandoned("evt", 7)
 				restarted(nd) // makes the journal durable
@@ -70,7 +70,7 @@ func TestNothingIsExtendedPastTheWatermarkOfACrash(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 76)
 		defer s.close()
-		s.assign("team", 100, fsm.EveryNever)
+		s.assign("team", 100, schema.EveryNever)
 		nd := s.node(2)
 		id, _ := nd.reserveFor(6, time.Minute)
 		restarted(nd) // makes the journal durable
@@ -112,7 +112,7 @@ func TestAStartListsAnEventWhoseIDIsTakenAsRejected(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 81)
 		defer s.close()
-		s.assign("team", 100, fsm.EveryNever)
+		s.assign("team", 100, schema.EveryNever)
 		nd := s.node(2)
 		nd.set(&nd.shut, true)
 		mustDo(t, nd.ingest("evt", 6, ""))
@@ -132,7 +132,7 @@ func TestAfterACrashOfTheMachineEventsDrawOnNothing(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 24)
 		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
+		num := s.assign("team", 1_000, schema.EveryNever)
 		s.node(1).reserveFor(50, time.Minute)
 		s.node(1).powerCut(0)
 		s.elect(3)
@@ -158,7 +158,7 @@ func TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 45)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(5)
 		nd.powerCut(0)
@@ -180,7 +180,7 @@ func TestACallThatIsSlowerThanAStopTakesNoLeaseThatWasGivenBack(t *testing.T) {
 		mustDo(t, nd.e.Drain(t.Context()))
 		c := &Call{
 			Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: 60_000,
-			Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: 10}},
+			Usage: []Usage{{Capability: []byte(schema.CapRequests), Amount: 10}},
 		}
 		d, sc := new(Decision), getScratch()
 		defer putScratch(sc)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -43,7 +44,7 @@ func (e *Enforcer) Leave(ctx context.Context) error {
 // keptEarly is what the entry of Leave keeps of the leases.
 type keptEarly struct {
 	once    sync.Once
-	amounts []fsm.Keep
+	amounts []schema.Keep
 }
 
 // givingBack reports whether Leave is under way.
@@ -136,8 +137,8 @@ func (e *Enforcer) handOver(ctx context.Context) {
 }
 
 // keep closes every slot's room and returns what is still set aside.
-func (e *Enforcer) keep() []fsm.Keep {
-	var keep []fsm.Keep
+func (e *Enforcer) keep() []schema.Keep {
+	var keep []schema.Keep
 	e.book.each(func(s *slot) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -145,7 +146,7 @@ func (e *Enforcer) keep() []fsm.Keep {
 			return
 		}
 		if held := s.Drain(); held > 0 {
-			keep = append(keep, fsm.Keep{Budget: s.key, Amount: held})
+			keep = append(keep, schema.Keep{Budget: s.key, Amount: held})
 		}
 	})
 	return keep

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An event that waits for the origin of its reservation has passed the gate of
@@ -17,7 +17,7 @@ func TestEventThatWaitedForItsOriginIsNotTakenAfterADrain(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		origin, stopping := s.node(3), s.node(2)
 		d, err := origin.check(1, 60_000)
 		if err != nil || !d.Allowed {

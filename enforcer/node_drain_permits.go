@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -47,7 +48,7 @@ func (e *Enforcer) listPermits(c *fsm.DrainNode) {
 
 // stoppingOrigins returns the nodes that are stopping or have stopped, and whose permits these events may free. This node is
 // one of them until its next boot.
-func (e *Enforcer) stoppingOrigins(items []*IngestItem) (nodes []fsm.NodeNum) {
+func (e *Enforcer) stoppingOrigins(items []*IngestItem) (nodes []lease.NodeNum) {
 	stopping := e.roster.Load().stopping
 	if len(stopping) == 0 {
 		return nil
@@ -82,7 +83,7 @@ func (e *Enforcer) onlyOriginKnows(id hold.ID) bool {
 
 // awaitStopped waits for the last entry of nodes that are stopping and no longer answer, so that the caller's next call finds its
 // permit free (rule R11).
-func (e *Enforcer) awaitStopped(ctx context.Context, nodes ...fsm.NodeNum) {
+func (e *Enforcer) awaitStopped(ctx context.Context, nodes ...lease.NodeNum) {
 	until := time.Now().Add(afar(e.peers, handBackWait))
 	for _, node := range nodes {
 		for r := e.roster.Load(); slices.Contains(r.stopping, node) && slices.Contains(r.Live, node); r = e.roster.Load() {

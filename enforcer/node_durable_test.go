@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What must be durable, or applied, before anybody is told.
@@ -20,7 +21,7 @@ func TestNothingIsDecidedBeforeTheBootIsApplied(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 21)
 		defer s.close()
-		s.assign("team", 1_000, fsm.EveryNever)
+		s.assign("team", 1_000, schema.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(1)
 		nd.kill()
@@ -79,7 +80,7 @@ func TestAnAcceptedEventSurvivesAPowerCut(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 22)
 		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
+		num := s.assign("team", 1_000, schema.EveryNever)
 		nd := s.node(2)
 		s.elect(0)
 		if err := nd.ingest("evt", 7, ""); err != nil {

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The origin of a reservation is cut off, another node accepts the event that settles it,
@@ -26,7 +27,7 @@ func TestWhatExpiresIsRoomOnlyOnceTheLogUpToThenIsSeen(t *testing.T) {
 // spent or held then.
 func cutOff(t *testing.T, s *sim, ttl time.Duration) (num uint64, origin *simNode, id hold.ID) {
 	t.Helper()
-	num = s.assign("team", 100, fsm.EveryNever)
+	num = s.assign("team", 100, schema.EveryNever)
 	origin, other := s.node(2), s.node(3)
 	origin.set(&origin.cut, true)
 	origin.set(&origin.late, true)
@@ -110,7 +111,7 @@ func TestWhatExpiredWhileCutOffIsRoomAfterwards(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 62)
 		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
+		num := s.assign("team", 10, schema.EveryNever)
 		origin := s.node(2)
 		_, expires := origin.reserveFor(10, 2*time.Second)
 		origin.set(&origin.cut, true)
@@ -126,7 +127,7 @@ func TestWhatExpiredWhileCutOffIsRoomAfterwards(t *testing.T) {
 // A restart must not bring a released reservation back to life: it would hold its room, and then be charged.
 func TestAReleaseOutlivesARestart(t *testing.T) {
 	for _, ttl := range []time.Duration{time.Minute, time.Hour} {
-		for _, leader := range []fsm.NodeNum{1, 0} {
+		for _, leader := range []lease.NodeNum{1, 0} {
 			onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 				nd := s.node(2)
 				id := nd.abandonedFor("evt", 7, ttl)

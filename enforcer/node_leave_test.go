@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestANodeThatLeavesHasNoLeaseWhileItsCallsGoOn(t *testing.T) {
@@ -113,7 +114,7 @@ func TestAStaleNodeExtendsNothingOnItsLease(t *testing.T) {
 		nd := s.node(2)
 		id, _ := nd.reserveFor(5, time.Minute)
 		nd.set(&nd.cut, true)
-		time.Sleep(fsm.DefaultMaxStaleness + time.Second)
+		time.Sleep(schema.DefaultMaxStaleness + time.Second)
 		reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 60_000})
 		if err == nil || UnavailableReason(err) != "stale" {
 			t.Errorf("%+v, %v", reply, err)
@@ -138,7 +139,7 @@ func TestASlowLeaderIsNotTakenForAnAbsentOne(t *testing.T) {
 		const commit = 2 * time.Second
 		nd := s.node(2)
 		s.slowCommit.Store(int64(commit))
-		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+		nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 			if len(part.Holds)+len(part.Asks)+len(part.Releases) > 0 {
 				time.Sleep(commit)
 			}
@@ -186,7 +187,7 @@ func TestTheEventsOfAReplacedNodeCountOnce(t *testing.T) {
 		if err := s.node(3).ingest("e0", 10, ids[0].String()); err != nil { // its caller has sent it again
 			t.Fatal(err)
 		}
-		nd.sendThrough(func(context.Context, *fsm.Part) (*ReconcileReply, error) { return nil, ErrNoLeader })
+		nd.sendThrough(func(context.Context, *schema.Part) (*ReconcileReply, error) { return nil, ErrNoLeader })
 
 		toFirst := func(ctx context.Context, m Method, req, reply any) error { return nd.Call(ctx, 1, m, req, reply) }
 		cutOff, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // View reads this node's replica. It may be stale unless the node is Ready.
@@ -16,7 +17,7 @@ func (e *Enforcer) View(read func(*fsm.View)) { e.m.View(read) }
 // Index is the log index of the state that this node decides on.
 func (e *Enforcer) Index() uint64 { return e.applied.Load() }
 
-// Propose commits a command in this node's name. An *fsm.Error says that it was rejected. After any
+// Propose commits a command in this node's name. An *schema.Error says that it was rejected. After any
 // other error its outcome is not known.
 func (e *Enforcer) Propose(ctx context.Context, body fsm.Body) error {
 	propose := e.propose.Load()
@@ -55,10 +56,10 @@ func (e *Enforcer) Figures() Figures {
 }
 
 // Token returns the token with a secret, expired or not.
-func (e *Enforcer) Token(secret []byte) (fsm.Token, bool) {
+func (e *Enforcer) Token(secret []byte) (schema.Token, bool) {
 	digest := sha256.Sum256(secret)
 	if own := e.c.OwnToken; own != ([sha256.Size]byte{}) && subtle.ConstantTimeCompare(own[:], digest[:]) == 1 {
-		return fsm.Token{ID: "gateway", Role: fsm.RoleService}, true
+		return schema.Token{ID: "gateway", Role: schema.RoleService}, true
 	}
 	return e.tokens.find(e.m, digest)
 }
@@ -68,7 +69,7 @@ func (e *Enforcer) Token(secret []byte) (fsm.Token, bool) {
 // so anonymous callers cannot fill it.
 type tokenCache struct {
 	mu    sync.RWMutex
-	known map[[sha256.Size]byte]fsm.Token
+	known map[[sha256.Size]byte]schema.Token
 	round uint64 // how often the cache was emptied
 }
 
@@ -83,7 +84,7 @@ func (c *tokenCache) forget() {
 }
 
 // find returns the token with the digest.
-func (c *tokenCache) find(m *fsm.Machine, digest [sha256.Size]byte) (fsm.Token, bool) {
+func (c *tokenCache) find(m *fsm.Machine, digest [sha256.Size]byte) (schema.Token, bool) {
 	c.mu.RLock()
 	t, ok := c.known[digest]
 	round := c.round
@@ -99,7 +100,7 @@ func (c *tokenCache) find(m *fsm.Machine, digest [sha256.Size]byte) (fsm.Token, 
 	// A look-up by digest gives nothing away about the secret. The constant-time comparison keeps
 	// that true if the look-up changes.
 	if !ok || subtle.ConstantTimeCompare(t.Digest[:], digest[:]) != 1 {
-		return fsm.Token{}, false
+		return schema.Token{}, false
 	}
 	c.keep(t, round)
 	return t, true
@@ -107,14 +108,14 @@ func (c *tokenCache) find(m *fsm.Machine, digest [sha256.Size]byte) (fsm.Token, 
 
 // keep remembers a token that was read in a round. If the cache was emptied since, the token may
 // have been read before the change, and is not kept.
-func (c *tokenCache) keep(t fsm.Token, round uint64) {
+func (c *tokenCache) keep(t schema.Token, round uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.round != round {
 		return
 	}
 	if c.known == nil || len(c.known) >= maxCachedTokens {
-		c.known = make(map[[sha256.Size]byte]fsm.Token)
+		c.known = make(map[[sha256.Size]byte]schema.Token)
 	}
 	c.known[t.Digest] = t
 }

@@ -9,12 +9,14 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What restarts, crashes of machines, snapshots and removals do to reservations.
 
 // away stops nodes until a time. With cut, their machines lose all that was not synced.
-func (s *sim) away(until time.Time, cut bool, nums ...fsm.NodeNum) {
+func (s *sim) away(until time.Time, cut bool, nums ...lease.NodeNum) {
 	for _, n := range nums {
 		if cut {
 			s.node(n).powerCut(0)
@@ -31,7 +33,7 @@ func (s *sim) away(until time.Time, cut bool, nums ...fsm.NodeNum) {
 }
 
 // cutPower crashes the machines of nodes, and waits until they are ready again.
-func (s *sim) cutPower(nums ...fsm.NodeNum) {
+func (s *sim) cutPower(nums ...lease.NodeNum) {
 	s.away(time.Now(), true, nums...)
 	for _, n := range nums {
 		s.node(n).awaitReadyFor(75 * time.Second)
@@ -141,7 +143,8 @@ func TestARowKeepsTheGrowthThatACrashTook(t *testing.T) {
 		nd.mustGrow(id, 1, 50)
 		s.cutPower(2)
 		s.wantRoom(num, 44)
-		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{reqs(5)}, Step: 2}); err == nil && s.budget(num).Held < 61 {
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []schema.Quantity{reqs(5)}, Step: 2}); err == nil &&
+			s.budget(num).Held < 61 {
 			t.Errorf("its caller believes in 61: %+v\n%s", reply, s.state(num))
 		}
 		mustDo(t, nd.ingest("e", 55, id.String()))
@@ -275,7 +278,7 @@ func TestAnIncompleteRowWhoseGrowthACrashTookNeverGrowsAgain(t *testing.T) {
 		s := newSim(t, 3, 1)
 		s.incompleteRows = true
 		defer s.close()
-		num, nd := s.assign("team", 100, fsm.EveryNever), s.node(2)
+		num, nd := s.assign("team", 100, schema.EveryNever), s.node(2)
 		id, _ := nd.reserveFor(6, long)
 		restarted(nd) // makes the journal durable
 		nd.mustGrow(id, 1, 50)
@@ -283,7 +286,7 @@ func TestAnIncompleteRowWhoseGrowthACrashTookNeverGrowsAgain(t *testing.T) {
 		nd.mustExtend(id, 2*long)
 		restarted(nd)
 		nd.awaitReady()
-		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{reqs(5)}, Step: 2}); !errors.Is(err, errFixed) {
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []schema.Quantity{reqs(5)}, Step: 2}); !errors.Is(err, errFixed) {
 			t.Errorf("%+v, %v; want %v", reply, err, errFixed)
 		}
 		s.wantRoom(num, 44)

@@ -4,6 +4,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // After a restart the replica may be older than the journal, and a snapshot does not say what has ended on
@@ -31,7 +32,7 @@ func (e *Enforcer) restoreTable(restored journal.State) {
 // resume builds the slots from table and replica. It runs in Applied, when the replica has everything
 // that earlier boots have done.
 func (e *Enforcer) resume(b *batch) {
-	var rows map[string]*fsm.Reservation
+	var rows map[string]*schema.Reservation
 	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
 	ended := e.endedOf(rows)
 	e.table.each(func(sh *tableShard, r *reservation) {
@@ -53,7 +54,7 @@ func (e *Enforcer) resume(b *batch) {
 }
 
 // restore makes a restored reservation what its row says. The journal may lack an extension or a growth.
-func (r *reservation) restore(sh *tableShard, row *fsm.Reservation) {
+func (r *reservation) restore(sh *tableShard, row *schema.Reservation) {
 	if r.logged, r.sent = true, true; r.expires == journal.Over {
 		return
 	}
@@ -83,7 +84,7 @@ func (e *Enforcer) restoreOnLease(r *reservation) {
 
 // takeUpRows deals with rows of this node that the journal lacks. If the journal is whole, no caller was told
 // of them (rule N7).
-func (e *Enforcer) takeUpRows(rows map[string]*fsm.Reservation) {
+func (e *Enforcer) takeUpRows(rows map[string]*schema.Reservation) {
 	var failed error
 	for _, row := range rows {
 		id, ok := hold.ParseID([]byte(row.ID))
@@ -111,7 +112,7 @@ func (e *Enforcer) takeUpRows(rows map[string]*fsm.Reservation) {
 
 // review finds what the entries that a snapshot has replaced did to this node's reservations.
 func (e *Enforcer) review(b *batch, index uint64) {
-	var rows map[string]*fsm.Reservation
+	var rows map[string]*schema.Reservation
 	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
 	ended := e.endedOf(rows)
 	e.table.each(func(sh *tableShard, r *reservation) {
@@ -126,7 +127,7 @@ func (e *Enforcer) review(b *batch, index uint64) {
 }
 
 // endedOf returns the reservations of the table whose end the log has. One that cannot be looked up lives on.
-func (e *Enforcer) endedOf(rows map[string]*fsm.Reservation) map[hold.ID]bool {
+func (e *Enforcer) endedOf(rows map[string]*schema.Reservation) map[hold.ID]bool {
 	accounts := map[hold.ID]string{}
 	e.table.each(func(_ *tableShard, r *reservation) {
 		if r.account == "" { // an older journal has it for another node

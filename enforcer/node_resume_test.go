@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A node whose machine has crashed gives nothing back until its watermark has
@@ -14,7 +15,7 @@ func TestNodePaysItsDebtsOnceItsWatermarkHasPassed(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		back := s.node(2)
 		back.kill()
 		back.start()
@@ -37,13 +38,13 @@ func TestNodePaysWhatItOwesOfAPeriodThatHasNotBegun(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryMinute)
+		num := s.assign("team", 100, schema.EveryMinute)
 		time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(55 * time.Second)))
 		behind, ahead := s.node(2), s.node(3)
 		behind.set(&behind.late, true)
-		s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-			ID: "asg_teamminute", Entity: "team", Capability: fsm.CapRequests, Limit: 15,
-			Cadence: fsm.Cadence{Every: fsm.EveryMinute, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+		s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+			ID: "asg_teamminute", Entity: "team", Capability: schema.CapRequests, Limit: 15,
+			Cadence: schema.Cadence{Every: schema.EveryMinute, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 		}}}})
 		time.Sleep(500 * time.Millisecond) // the others have paid: nothing will touch that budget any more
 		behind.catchUpBySnapshot(ahead)

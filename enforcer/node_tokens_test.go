@@ -3,12 +3,12 @@ package enforcer
 import (
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestATokenReadBeforeAChangeIsNotKeptAfterIt(t *testing.T) {
 	var c tokenCache
-	tok := fsm.Token{ID: "tok_1", Digest: [32]byte{1}}
+	tok := schema.Token{ID: "tok_1", Digest: [32]byte{1}}
 	c.keep(tok, 0)
 	if len(c.known) != 1 {
 		t.Fatal("not kept")

@@ -7,10 +7,12 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// Below fsm.OldestServingVersion a node does not begin its boot. So it decides no call, and it neither ships its outbox
+// Below schema.OldestServingVersion a node does not begin its boot. So it decides no call, and it neither ships its outbox
 // nor ends a reservation of its journal. Both wait on disk until the leader has raised the version.
 //
 // This file also has what the enforcer does with reservations that older releases have left in the journal:
@@ -19,14 +21,14 @@ import (
 //     the log ends the reservation, or at its own watermark. An on_expiry event that is recorded later finds nothing held there.
 //   - A row without its caller is extended only by its own node. If that node is removed, it ends 30 s after its expiry.
 
-// errClusterTooOld is why a node is not ready, and takes no events, below fsm.OldestServingVersion.
-var errClusterTooOld = fmt.Errorf("%w: %s", errStarting, fsm.AwaitsUpgrade)
+// errClusterTooOld is why a node is not ready, and takes no events, below schema.OldestServingVersion.
+var errClusterTooOld = fmt.Errorf("%w: %s", errStarting, schema.AwaitsUpgrade)
 
 // isTooOld reports whether the cluster must be upgraded before it serves. A new node knows no version yet.
 func (e *Enforcer) isTooOld() bool { return e.roster.Load().version != 0 && !e.serves() }
 
 func (e *Enforcer) serves() bool {
-	return e.roster.Load().version >= cmp.Or(e.c.OldestVersion, fsm.OldestServingVersion)
+	return e.roster.Load().version >= cmp.Or(e.c.OldestVersion, schema.OldestServingVersion)
 }
 
 // awaitServingVersion waits until the replica shows OldestServingVersion or a later one, or ctx ends.
@@ -41,7 +43,7 @@ func (e *Enforcer) awaitServingVersion(ctx context.Context) error {
 
 // restoreHolders says on which node each hold of a restored reservation is, and marks a reservation that spans nodes.
 // Up to release 0.2.0, a node could hold a part of another node's reservation, and the journal may still have such a part.
-func (r *reservation) restoreHolders(self fsm.NodeNum) {
+func (r *reservation) restoreHolders(self lease.NodeNum) {
 	r.spansNodes = r.id.Node != self
 	for i := range r.holds {
 		h := &r.holds[i]

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A caller that asks for a quorum is answered once its events are in the log. The outbox would add a sync and nothing
@@ -14,7 +14,7 @@ import (
 // out the lease that the event has drawn on, and then the event arrives in the log.
 //
 // The invariants: no answer rests on an event that is neither applied nor in the outbox (secure). And the log takes
-// an unwritten event only during the boot that has sent it (fsm.Part.Fenced).
+// an unwritten event only during the boot that has sent it (schema.Part.Fenced).
 
 // unwrittenEvents are the events of a shipBatch that were queued without a write to the outbox.
 type unwrittenEvents struct {
@@ -31,11 +31,11 @@ func (e *Enforcer) maySkipOutbox() bool {
 // queueUnwritten is store without the write. The shipments are of one batch, and none of them is undrawn.
 func (s *shipper) queueUnwritten(shipments []*shipment) {
 	for together := range slices.Chunk(shipments, maxRecordEvents) { // the sizes bound parts and the backlog
-		events := make([]*fsm.Event, len(together))
+		events := make([]*schema.Event, len(together))
 		for i, sh := range together {
 			events[i] = sh.ev
 		}
-		size := fsm.BlockBytes(events) / len(together)
+		size := schema.BlockBytes(events) / len(together)
 		for _, sh := range together {
 			sh.size = size
 		}

@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // withholdEvents keeps a node's parts with events from the leader, without a word. It returns a function that lets
 // later parts through, and returns those that were kept.
-func (nd *simNode) withholdEvents() (end func() []fsm.Part) {
+func (nd *simNode) withholdEvents() (end func() []schema.Part) {
 	var mu sync.Mutex
-	var kept []fsm.Part
-	nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+	var kept []schema.Part
+	nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 		if len(part.Events) == 0 {
 			return nd.deliver(ctx, part)
 		}
@@ -25,7 +26,7 @@ func (nd *simNode) withholdEvents() (end func() []fsm.Part) {
 		kept = append(kept, *part)
 		return nil, ErrUnknownOutcome
 	})
-	return func() []fsm.Part {
+	return func() []schema.Part {
 		nd.sendThrough(nil)
 		mu.Lock()
 		defer mu.Unlock()
@@ -36,8 +37,9 @@ func (nd *simNode) withholdEvents() (end func() []fsm.Part) {
 // ingestRequests records an event of alice, and reports whether a quorum has it.
 func (nd *simNode) ingestRequests(id string, amount int64, quorum bool) (bool, error) {
 	now := time.Now().UnixMilli()
-	items := []IngestItem{{Event: &fsm.Event{
-		Account: simAccount, ID: id, Entities: []string{"alice"}, At: now, ReceivedAt: now, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: amount}},
+	items := []IngestItem{{Event: &schema.Event{
+		Account: simAccount, ID: id, Entities: []string{"alice"}, At: now, ReceivedAt: now,
+		Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: amount}},
 	}}}
 	err := nd.now().Ingest(context.Background(), items, quorum)
 	return items[0].Quorum, err
@@ -51,14 +53,14 @@ func (nd *simNode) outboxRecords() int {
 
 func TestOnlyAnEventThatAQuorumAcknowledgesSkipsTheOutbox(t *testing.T) {
 	for _, c := range []struct {
-		version fsm.Version
+		version schema.Version
 		quorum  bool
 		writes  uint64
-	}{{fsm.OldestServingVersion, true, 0}, {fsm.OldestServingVersion, false, 1}} {
+	}{{schema.OldestServingVersion, true, 0}, {schema.OldestServingVersion, false, 1}} {
 		inSim(t, func(t *testing.T) {
 			s := newSimAt(t, 3, 1, c.version)
 			defer s.close()
-			num, nd := s.assign("team", 1_000, fsm.EveryNever), s.node(2)
+			num, nd := s.assign("team", 1_000, schema.EveryNever), s.node(2)
 			settled, err := nd.ingestRequests("evt", 7, c.quorum)
 			time.Sleep(time.Second)
 			if writes, used := nd.e.ship.outbox.next.Load(), s.budget(num).Used; err != nil || settled != c.quorum || writes != c.writes || used != 7 {

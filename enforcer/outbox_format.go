@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // outboxVersion is the first byte of an outbox record that this program writes.
@@ -19,22 +19,22 @@ var errOutboxFormat = errors.New("the outbox cannot be read")
 
 // appendOutboxEvents appends the value of a record.
 func appendOutboxEvents(value []byte, entries []*outboxEntry) []byte {
-	events := make([]*fsm.Event, len(entries))
+	events := make([]*schema.Event, len(entries))
 	for i, e := range entries {
 		events[i] = e.ev
 	}
-	return fsm.AppendEvents(append(value, outboxVersion), events)
+	return schema.AppendEvents(append(value, outboxVersion), events)
 }
 
 // decodeOutboxEvents returns the events of a record, at least one.
-func decodeOutboxEvents(value []byte) (events []fsm.Event, err error) {
+func decodeOutboxEvents(value []byte) (events []schema.Event, err error) {
 	if len(value) == 0 {
 		return nil, fmt.Errorf("%w: it is empty", errOutboxFormat)
 	}
 	if !slices.Contains(readableOutboxVersions, value[0]) {
-		return nil, fmt.Errorf("%w: %w", errOutboxFormat, fsm.UnknownFormat("a record", value[0]))
+		return nil, fmt.Errorf("%w: %w", errOutboxFormat, schema.UnknownFormat("a record", value[0]))
 	}
-	if events, err = fsm.DecodeEvents(value[1:]); err != nil {
+	if events, err = schema.DecodeEvents(value[1:]); err != nil {
 		return nil, fmt.Errorf("%w: %w", errOutboxFormat, err)
 	}
 	return events, nil

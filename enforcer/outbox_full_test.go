@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -35,7 +35,7 @@ func TestFullOutboxChild(t *testing.T) {
 	}))
 	box, _, err := openOutbox(full, dir, slog.New(slog.NewTextHandler(os.Stdout, nil)))
 	if err == nil {
-		err = box.add([]*outboxEntry{{ev: &fsm.Event{Account: "acme", ID: "e2"}}})
+		err = box.add([]*outboxEntry{{ev: &schema.Event{Account: "acme", ID: "e2"}}})
 	}
 	t.Fatalf("the process goes on: %v", err)
 }
@@ -52,7 +52,7 @@ func testFullOutbox(t *testing.T, files string) {
 	const within = 30 * time.Second // a child that hangs is killed
 	dir := t.TempDir()
 	box, _, err := openOutbox(vfs.Default, dir, quiet)
-	mustDo(t, err, box.add([]*outboxEntry{{ev: &fsm.Event{Account: "acme", ID: "e1"}}}), box.close())
+	mustDo(t, err, box.add([]*outboxEntry{{ev: &schema.Event{Account: "acme", ID: "e1"}}}), box.close())
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
 	child := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestFullOutboxChild$")

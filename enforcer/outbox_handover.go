@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -19,8 +19,8 @@ import (
 
 // OutboxRequest has events of a removed node's outbox.
 type OutboxRequest struct {
-	Drawn   []fsm.Event `msgpack:"d,omitempty"`
-	Undrawn []fsm.Event `msgpack:"u,omitempty"` // see ingest_early.go
+	Drawn   []schema.Event `msgpack:"d,omitempty"`
+	Undrawn []schema.Event `msgpack:"u,omitempty"` // see ingest_early.go
 }
 
 // AnyMember has some member of the cluster answer a request. A removed node's replica may not know any.
@@ -132,7 +132,7 @@ func (s *shipper) forget(shipments []*shipment) error {
 		if sh.late {
 			s.garbage = append(s.garbage, sh.outboxEntry)
 		} else if !sh.done {
-			s.finish(sh, fsm.Duplicate)
+			s.finish(sh, schema.Duplicate)
 		}
 	}
 	s.mu.Unlock()

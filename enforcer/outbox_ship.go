@@ -12,6 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // shipper carries accepted events from this node's disk into the log. An event passes these states:
@@ -28,13 +30,13 @@ import (
 type shipper struct {
 	log           *slog.Logger
 	peers         Peers
-	node          fsm.NodeNum
-	boot          func() *fsm.Part                      // returns an empty part of the present boot
+	node          lease.NodeNum
+	boot          func() *schema.Part                   // returns an empty part of the present boot
 	index         func() uint64                         // returns the log index that the replica has applied
 	begun         func() bool                           // reports whether the boot has begun, so events may be sent
 	catchUpTo     func(context.Context, time.Time) bool // applies all that was committed by then, if it can
 	draw          func(*shipment) error
-	applyDefaults func(context.Context, map[string][]fsm.Spender) bool // see awaitDefaultsOf
+	applyDefaults func(context.Context, map[string][]schema.Spender) bool // see awaitDefaultsOf
 	refused       func([]*shipment)
 	outbox        *outbox
 	fs            vfs.FS
@@ -98,7 +100,7 @@ type shipment struct {
 	// acknowledged: this node has acknowledged it before it was in the ledger
 	acknowledged bool
 	late         bool // it is in shipper.late
-	outcome      fsm.EventOutcome
+	outcome      schema.EventOutcome
 	waiters      []*ackWaiter
 }
 
@@ -148,16 +150,16 @@ type shipConfig struct {
 	log           *slog.Logger
 	fs            vfs.FS
 	dir           string
-	node          fsm.NodeNum
+	node          lease.NodeNum
 	peers         Peers
-	boot          func() *fsm.Part
+	boot          func() *schema.Part
 	index         func() uint64
 	begun         func() bool
 	catchUpTo     func(context.Context, time.Time) bool // applies all that was committed by then, if it can
 	draw          func(*shipment) error                 // draws an undrawn event
-	applyDefaults func(context.Context, map[string][]fsm.Spender) bool
-	knownAs       func(*fsm.Event) (fsm.EventOutcome, error) // looks an event up in the ledger; 0: its id is new
-	refused       func([]*shipment)                          // is told of acknowledged events that the ledger has refused; may be nil
+	applyDefaults func(context.Context, map[string][]schema.Spender) bool
+	knownAs       func(*schema.Event) (schema.EventOutcome, error) // looks an event up in the ledger; 0: its id is new
+	refused       func([]*shipment)                                // is told of acknowledged events that the ledger has refused; may be nil
 }
 
 // openShipper opens the outbox and takes up its events, without those that the replica has already.
@@ -186,7 +188,7 @@ func openShipper(c shipConfig) (*shipper, error) {
 			return nil, errors.Join(err, box.close())
 		}
 		sh := &shipment{outboxEntry: e, key: key, taken: now, stored: true, restored: true}
-		if outcome == fsm.IDConflict {
+		if outcome == schema.IDConflict {
 			sh.done, sh.outcome = true, outcome
 			s.settled = append(s.settled, sh) // it may have been acknowledged, so complete has to tell
 		}
@@ -214,7 +216,7 @@ func openShipper(c shipConfig) (*shipper, error) {
 
 // claim takes the id of an event that was admitted with b. If the id is taken already, it returns
 // the shipment that has it.
-func (s *shipper) claim(ev *fsm.Event, b *shipBatch) (mine, other *shipment) {
+func (s *shipper) claim(ev *schema.Event, b *shipBatch) (mine, other *shipment) {
 	key := eventKey{ev.Account, ev.ID}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -233,7 +235,7 @@ func (s *shipper) claim(ev *fsm.Event, b *shipBatch) (mine, other *shipment) {
 
 // unclaim gives back an id whose event was not stored. outcome is what became of the event. 0 is an
 // error, which callers that wait for the batch find there.
-func (s *shipper) unclaim(sh *shipment, outcome fsm.EventOutcome) {
+func (s *shipper) unclaim(sh *shipment, outcome schema.EventOutcome) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.finish(sh, outcome)
@@ -287,7 +289,7 @@ func (s *shipper) watch(shipments []*shipment) <-chan struct{} {
 }
 
 // has reports whether an event of this id is on its way from here.
-func (s *shipper) has(ev *fsm.Event) bool {
+func (s *shipper) has(ev *schema.Event) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.events[eventKey{ev.Account, ev.ID}] != nil
@@ -295,7 +297,7 @@ func (s *shipper) has(ev *fsm.Event) bool {
 
 // result returns the outcome of a shipment for an answer. 0: it has not been seen applied yet, and
 // this node alone acknowledges it.
-func (s *shipper) result(sh *shipment) fsm.EventOutcome {
+func (s *shipper) result(sh *shipment) schema.EventOutcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sh.acknowledged = sh.acknowledged || sh.outcome == 0
@@ -319,8 +321,8 @@ func (s *shipper) applied(ev *fsm.EventApplied) *shipment {
 		return nil // an earlier event under this id, which the replica applies again after a crash
 	}
 	outcome := ev.Outcome
-	if outcome == fsm.Duplicate && (sh.sends > 1 || sh.restored) {
-		outcome = fsm.Settled // a duplicate of its own earlier copy
+	if outcome == schema.Duplicate && (sh.sends > 1 || sh.restored) {
+		outcome = schema.Settled // a duplicate of its own earlier copy
 	}
 	s.finish(sh, outcome)
 	s.settled = append(s.settled, sh)
@@ -340,7 +342,7 @@ func (s *shipper) announceSettled(now time.Time) (unheard []*shipment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sh := range s.settled {
-		if s.refused != nil && (sh.acknowledged || sh.restored) && sh.outcome != fsm.Settled && sh.outcome != fsm.Duplicate && !sh.late {
+		if s.refused != nil && (sh.acknowledged || sh.restored) && sh.outcome != schema.Settled && sh.outcome != schema.Duplicate && !sh.late {
 			unheard = append(unheard, sh)
 		}
 		if !sh.parked {
@@ -358,7 +360,7 @@ func (s *shipper) announceSettled(now time.Time) (unheard []*shipment) {
 }
 
 // finish notes the outcome of an event and takes it off the list. s.mu is held.
-func (s *shipper) finish(sh *shipment, outcome fsm.EventOutcome) {
+func (s *shipper) finish(sh *shipment, outcome schema.EventOutcome) {
 	s.unlink(sh)
 	if sh.done, sh.outcome = true, outcome; sh.stored {
 		s.bytes -= int64(sh.size)
@@ -389,7 +391,7 @@ func (s *shipper) postpone(sh *shipment) bool {
 }
 
 // resume has the slots count the events from before the boot, and sets begun in the same step.
-func (s *shipper) resume(pend func(*fsm.Event) []pendingCharge, begun *atomic.Bool) {
+func (s *shipper) resume(pend func(*schema.Event) []pendingCharge, begun *atomic.Bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for sh := s.oldest; sh != nil; sh = sh.newer {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestParkedEventsAreKeptAndHoldUpNoOther(t *testing.T) {
@@ -18,7 +18,7 @@ func TestParkedEventsAreKeptAndHoldUpNoOther(t *testing.T) {
 		st := openShipTest(t, fs)
 		var parked []*shipment
 		for i := range maxParked + 1 {
-			sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: fmt.Sprint("old-", i), ReceivedAt: 1}, admitBatch(t, st.s, 1))
+			sh, _ := st.s.claim(&schema.Event{Account: "acme", ID: fmt.Sprint("old-", i), ReceivedAt: 1}, admitBatch(t, st.s, 1))
 			if got, want := st.s.tryPark(sh), i < maxParked; got != want {
 				t.Fatalf("event %d is parked: %t, want %t", i, got, want)
 			} else if got {
@@ -60,7 +60,7 @@ func TestParkedEventsAreKeptAndHoldUpNoOther(t *testing.T) {
 			time.Sleep(2 * parkAfterPasses * resendAfter)
 			wantHarmless("after a restart")
 			for _, sh := range parked {
-				if !st.see(sh.ev.ID, fsm.Settled) {
+				if !st.see(sh.ev.ID, schema.Settled) {
 					t.Fatalf("%s is gone", sh.ev.ID)
 				}
 			}
@@ -78,7 +78,7 @@ func TestARemovedNodeHandsItsParkedEventsOverToo(t *testing.T) {
 		defer func() { mustDo(t, st.s.close()) }()
 		var all []*shipment
 		for _, id := range []string{"new", "old"} {
-			sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: id, ReceivedAt: 1}, admitBatch(t, st.s, 1))
+			sh, _ := st.s.claim(&schema.Event{Account: "acme", ID: id, ReceivedAt: 1}, admitBatch(t, st.s, 1))
 			all = append(all, sh)
 		}
 		if !st.s.tryPark(all[1]) {

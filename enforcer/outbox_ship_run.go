@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -62,7 +62,7 @@ func (s *shipper) send(ctx context.Context, parts *sync.WaitGroup) bool {
 		return false
 	}
 	part := s.boot()
-	part.Events = make([]fsm.Event, len(batch))
+	part.Events = make([]schema.Event, len(batch))
 	for i, sh := range batch {
 		part.Events[i] = *sh.ev
 		part.Fenced = part.Fenced || sh.batch != nil && sh.batch.unwritten != nil

@@ -22,6 +22,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // shipTest is a shipper whose leader the test plays.
@@ -29,14 +31,14 @@ type shipTest struct {
 	s *shipper
 
 	mu     sync.Mutex
-	parts  []*fsm.Part
+	parts  []*schema.Part
 	answer func(try int) (uint64, error) // log index or error of the try-th part
 	index  uint64                        // of the replica
 	heard  time.Time                     // a leader
 	silent bool                          // it is not heard any more
 }
 
-func (st *shipTest) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileReply, error) {
+func (st *shipTest) Reconcile(_ context.Context, part *schema.Part) (*ReconcileReply, error) {
 	st.mu.Lock()
 	st.parts = append(st.parts, part)
 	try, answer := len(st.parts), st.answer
@@ -45,7 +47,9 @@ func (st *shipTest) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileRepl
 	return &ReconcileReply{Index: index}, err
 }
 
-func (st *shipTest) Call(context.Context, fsm.NodeNum, Method, any, any) error { return ErrUnreachable }
+func (st *shipTest) Call(context.Context, lease.NodeNum, Method, any, any) error {
+	return ErrUnreachable
+}
 
 func (st *shipTest) Rates(context.Context, *rate.Report) (*rate.Answer, error) {
 	return nil, ErrNoLeader
@@ -76,22 +80,22 @@ func (st *shipTest) sent() (parts, events int) {
 
 // openShipTest opens a shipper on a replica whose ledger has the events that are known.
 func openShipTest(t *testing.T, fs vfs.FS, known ...string) *shipTest {
-	ledger := map[string]fsm.EventOutcome{}
+	ledger := map[string]schema.EventOutcome{}
 	for _, id := range known {
-		ledger[id] = fsm.Duplicate
+		ledger[id] = schema.Duplicate
 	}
 	return openShipTestOn(t, fs, ledger)
 }
 
-func openShipTestOn(t *testing.T, fs vfs.FS, ledger map[string]fsm.EventOutcome) *shipTest {
+func openShipTestOn(t *testing.T, fs vfs.FS, ledger map[string]schema.EventOutcome) *shipTest {
 	st := &shipTest{answer: func(int) (uint64, error) { return 1, nil }, index: 10}
 	s, err := openShipper(shipConfig{
 		log: quiet, fs: fs, dir: "outbox", node: 1, peers: st,
-		boot:      func() *fsm.Part { return &fsm.Part{Node: 1, Boot: 5} },
+		boot:      func() *schema.Part { return &schema.Part{Node: 1, Boot: 5} },
 		index:     func() uint64 { st.mu.Lock(); defer st.mu.Unlock(); return st.index },
 		begun:     func() bool { return true },
 		catchUpTo: func(context.Context, time.Time) bool { return true },
-		knownAs:   func(ev *fsm.Event) (fsm.EventOutcome, error) { return ledger[ev.ID], nil },
+		knownAs:   func(ev *schema.Event) (schema.EventOutcome, error) { return ledger[ev.ID], nil },
 	})
 	mustDo(t, err)
 	st.s = s
@@ -112,7 +116,7 @@ func (st *shipTest) put(t *testing.T, ids ...string) []*shipment {
 	b := admitBatch(t, st.s, len(ids))
 	var shs []*shipment
 	for _, id := range ids {
-		sh, other := st.s.claim(&fsm.Event{Account: "acme", ID: id, ReceivedAt: 1}, b)
+		sh, other := st.s.claim(&schema.Event{Account: "acme", ID: id, ReceivedAt: 1}, b)
 		if other != nil {
 			t.Fatal(id, other)
 		}
@@ -123,7 +127,7 @@ func (st *shipTest) put(t *testing.T, ids ...string) []*shipment {
 	return shs
 }
 
-func (st *shipTest) see(id string, outcome fsm.EventOutcome) bool {
+func (st *shipTest) see(id string, outcome schema.EventOutcome) bool {
 	ok := st.s.applied(&fsm.EventApplied{Account: "acme", ID: id, Node: 1, Outcome: outcome}) != nil
 	st.s.complete()
 	return ok
@@ -160,7 +164,7 @@ func TestShippingStartsAtOnce(t *testing.T) {
 			if _, events := st.sent(); events != 4 {
 				t.Errorf("not sent again after %v unseen: %d events", resendAfter, events)
 			}
-			if !st.see("a", fsm.Duplicate) || !st.see("b", fsm.Duplicate) || st.see("b", fsm.Duplicate) {
+			if !st.see("a", schema.Duplicate) || !st.see("b", schema.Duplicate) || st.see("b", schema.Duplicate) {
 				t.Error("seen is not taken for its own")
 			}
 			time.Sleep(2 * time.Second)
@@ -258,7 +262,7 @@ func TestALargeEventTravelsAlone(t *testing.T) {
 		b := admitBatch(t, st.s, 3)
 		var shs []*shipment
 		for i := range 3 {
-			sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: fmt.Sprint(i), Model: strings.Repeat("x", maxPartBytes/2+i)}, b)
+			sh, _ := st.s.claim(&schema.Event{Account: "acme", ID: fmt.Sprint(i), Model: strings.Repeat("x", maxPartBytes/2+i)}, b)
 			shs = append(shs, sh)
 		}
 		mustDo(t, st.s.store(shs))
@@ -275,12 +279,12 @@ func TestALargeEventTravelsAlone(t *testing.T) {
 // After a crash the replica applies the first event again, and the outbox has only the second.
 func TestAnEarlierEventUnderItsIDDoesNotSettleAnother(t *testing.T) {
 	st := openShipTest(t, vfs.NewMem())
-	earlier := fsm.EventApplied{Account: "acme", ID: "a", Hash: st.put(t, "a")[0].ev.Hash, Node: 1, Outcome: fsm.Settled}
+	earlier := fsm.EventApplied{Account: "acme", ID: "a", Hash: st.put(t, "a")[0].ev.Hash, Node: 1, Outcome: schema.Settled}
 	earlier.Hash[0]++
 	if st.s.applied(&earlier) != nil {
 		t.Error("an event is acknowledged because one with another body is in the ledger")
 	}
-	if !st.see("a", fsm.IDConflict) {
+	if !st.see("a", schema.IDConflict) {
 		t.Error("its own outcome is not taken")
 	}
 }
@@ -291,7 +295,7 @@ func TestARestoredEventWhoseIDIsTakenIsToldOf(t *testing.T) {
 	st := openShipTest(t, fs)
 	st.put(t, "same", "other")
 	mustDo(t, st.s.close())
-	st = openShipTestOn(t, fs, map[string]fsm.EventOutcome{"same": fsm.Duplicate, "other": fsm.IDConflict})
+	st = openShipTestOn(t, fs, map[string]schema.EventOutcome{"same": schema.Duplicate, "other": schema.IDConflict})
 	var told []string
 	st.s.refused = func(unheard []*shipment) {
 		for _, sh := range unheard {
@@ -309,7 +313,7 @@ func TestOfTwoRestoredEventsWithOneIDTheLaterIsSent(t *testing.T) {
 	fs := vfs.NewMem()
 	st := openShipTest(t, fs)
 	st.put(t, "a")
-	st.see("a", fsm.TooOld)
+	st.see("a", schema.TooOld)
 	later := st.put(t, "a")[0].record.seq
 	mustDo(t, st.s.outbox.close())
 	if queue := openShipTest(t, fs).s.queue; len(queue) != 1 || queue[0].record.seq != later {
@@ -320,14 +324,14 @@ func TestOfTwoRestoredEventsWithOneIDTheLaterIsSent(t *testing.T) {
 func TestOnlyItsOwnCopySettlesAnEvent(t *testing.T) {
 	st := openShipTest(t, vfs.NewMem())
 	sh := st.put(t, "a")[0]
-	if st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 2, Outcome: fsm.Settled}) != nil {
+	if st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 2, Outcome: schema.Settled}) != nil {
 		t.Error("another node's copy was taken for its own")
 	}
-	if st.s.applied(&fsm.EventApplied{Account: "other", ID: "a", Node: 1, Outcome: fsm.Settled}) != nil {
+	if st.s.applied(&fsm.EventApplied{Account: "other", ID: "a", Node: 1, Outcome: schema.Settled}) != nil {
 		t.Error("another account's event was taken for its own")
 	}
 	seen := st.s.watch([]*shipment{sh})
-	own := st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 1, Outcome: fsm.IDConflict})
+	own := st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 1, Outcome: schema.IDConflict})
 	if own != sh {
 		t.Fatal("its own was not found")
 	}
@@ -338,7 +342,7 @@ func TestOnlyItsOwnCopySettlesAnEvent(t *testing.T) {
 	}
 	st.s.complete()
 	<-seen
-	if got := st.s.result(sh); got != fsm.IDConflict {
+	if got := st.s.result(sh); got != schema.IDConflict {
 		t.Errorf("outcome %d", got)
 	}
 	<-st.s.watch([]*shipment{sh}) // of what is done: at once
@@ -366,16 +370,16 @@ func TestARefusalThatNoAnswerTellsIsReported(t *testing.T) {
 			t.Fatalf("outcome %d before any", got)
 		}
 	}
-	for i, outcome := range []fsm.EventOutcome{fsm.Settled, fsm.Duplicate, fsm.TooOld, fsm.IDConflict, fsm.Dropped, fsm.TooOld} {
+	for i, outcome := range []schema.EventOutcome{schema.Settled, schema.Duplicate, schema.TooOld, schema.IDConflict, schema.Dropped, schema.TooOld} {
 		st.s.applied(&fsm.EventApplied{Account: "acme", ID: all[i].ev.ID, Node: 1, Outcome: outcome})
 	}
 	st.s.complete()
 	st.s.complete()
 	<-seen
-	if got := st.s.result(all[5]); got != fsm.TooOld {
+	if got := st.s.result(all[5]); got != schema.TooOld {
 		t.Errorf("who waited is told %d", got)
 	}
-	want := []string{fmt.Sprint("old ", fsm.TooOld), fmt.Sprint("conflict ", fsm.IDConflict), fmt.Sprint("gone ", fsm.Dropped)}
+	want := []string{fmt.Sprint("old ", schema.TooOld), fmt.Sprint("conflict ", schema.IDConflict), fmt.Sprint("gone ", schema.Dropped)}
 	if !slices.Equal(heard, want) {
 		t.Errorf("reported %q, want %q", heard, want)
 	}
@@ -398,7 +402,7 @@ func TestARestartTakesUpWhatIsNotSettled(t *testing.T) {
 	st := openShipTest(t, fs)
 	st.put(t, "a")
 	st.put(t, "b", "c", "d")
-	st.see("a", fsm.Settled)
+	st.see("a", schema.Settled)
 	mustDo(t, st.s.close())
 	st = openShipTest(t, fs, "c") // the replica has c, although nobody was told
 	pending := map[string]bool{}
@@ -463,7 +467,7 @@ func TestOutboxChild(t *testing.T) {
 		wg.Go(func() {
 			for i := c; ; i += 4 {
 				id := fmt.Sprintf("%d-%d", os.Getpid(), i)
-				if err := box.add([]*outboxEntry{{ev: &fsm.Event{Account: "acme", ID: id}}}); err != nil {
+				if err := box.add([]*outboxEntry{{ev: &schema.Event{Account: "acme", ID: id}}}); err != nil {
 					fmt.Println("failed", err)
 					return
 				}

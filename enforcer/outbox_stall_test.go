@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestANodeIsStalledOnlyWhileEventsWaitAndNoneIsRecorded(t *testing.T) {
@@ -29,10 +29,10 @@ func TestANodeIsStalledOnlyWhileEventsWaitAndNoneIsRecorded(t *testing.T) {
 				expect(stalledAfter-time.Second, false, "during an election")
 				expect(3*time.Second, true, "while events are refused")
 				for i := range 3 {
-					st.see(fmt.Sprint("b", i), fsm.Settled)
+					st.see(fmt.Sprint("b", i), schema.Settled)
 					expect(stalledAfter/2, false, "while a backlog is recorded")
 				}
-				st.see("a", fsm.Settled)
+				st.see("a", schema.Settled)
 				expect(time.Minute, false, "afterwards")
 			})
 		})

@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -21,11 +23,11 @@ type Peers interface {
 	// Reconcile hands a part to the leader, which commits it and answers with the grants for
 	// part.Asks and part.Holds, in order. Many calls may run at once. ErrNoLeader: the part was not committed.
 	// ErrUnknownOutcome: it may be in the log. An empty part is a heartbeat and is not logged.
-	Reconcile(ctx context.Context, part *fsm.Part) (*ReconcileReply, error)
+	Reconcile(ctx context.Context, part *schema.Part) (*ReconcileReply, error)
 
 	// Call sends a request to the enforcer of another node and decodes its answer into reply.
 	// Requests and replies are the structs in this file.
-	Call(ctx context.Context, node fsm.NodeNum, method Method, req, reply any) error
+	Call(ctx context.Context, node lease.NodeNum, method Method, req, reply any) error
 
 	// Rates hands a report on rate limits to the leader, which answers it from memory.
 	Rates(ctx context.Context, r *rate.Report) (*rate.Answer, error)
@@ -74,9 +76,9 @@ var (
 
 // ReconcileReply is the leader's answer to a part.
 type ReconcileReply struct {
-	Index  uint64      `msgpack:"i"` // log index at which the part was applied; 0: a heartbeat
-	Grants []fsm.Grant `msgpack:"g,omitempty"`
-	Leader fsm.NodeNum `msgpack:"l"`
+	Index  uint64        `msgpack:"i"` // log index at which the part was applied; 0: a heartbeat
+	Grants []fsm.Grant   `msgpack:"g,omitempty"`
+	Leader lease.NodeNum `msgpack:"l"`
 	// Commit covers everything that was committed anywhere until Age before the request was sent.
 	// Age is how long ago the leader was last proven to lead.
 	Commit uint64        `msgpack:"c"`
@@ -113,17 +115,17 @@ type KeepRatesRequest struct {
 
 // ExtendRequest and ReleaseRequest forward a caller's request to the reservation's origin.
 type ExtendRequest struct {
-	Reservation string         `msgpack:"r"`
-	Account     string         `msgpack:"a"` // the account that the caller's token covers; empty: all
-	TTLMS       int64          `msgpack:"t"`
-	Add         []fsm.Quantity `msgpack:"q,omitempty"` // the amounts by which the hold is to grow
-	Step        uint32         `msgpack:"s,omitempty"` // the caller's number for this growth; 0: none
-	As          *CallPart      `msgpack:"p,omitempty"` // by which the hold is priced from now on; without usage
-	Parts       []CallPart     `msgpack:"m,omitempty"` // that replace the call's
-	Remove      []fsm.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink
-	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer
-	Wait        int64          `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
-	Estimate    string         `msgpack:"e,omitempty"` // that replaces the call's when it grows
+	Reservation string            `msgpack:"r"`
+	Account     string            `msgpack:"a"` // the account that the caller's token covers; empty: all
+	TTLMS       int64             `msgpack:"t"`
+	Add         []schema.Quantity `msgpack:"q,omitempty"` // the amounts by which the hold is to grow
+	Step        uint32            `msgpack:"s,omitempty"` // the caller's number for this growth; 0: none
+	As          *CallPart         `msgpack:"p,omitempty"` // by which the hold is priced from now on; without usage
+	Parts       []CallPart        `msgpack:"m,omitempty"` // that replace the call's
+	Remove      []schema.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink
+	Begun       bool              `msgpack:"b,omitempty"` // the reservation stands no longer
+	Wait        int64             `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
+	Estimate    string            `msgpack:"e,omitempty"` // that replaces the call's when it grows
 
 	forwarded bool // it has come through another node
 }
@@ -148,8 +150,8 @@ type ReleaseRequest struct {
 
 // ReleaseReply answers ReleaseRequest with the amounts that were freed, by capability.
 type ReleaseReply struct {
-	Code     string         `msgpack:"c,omitempty"`
-	Released []fsm.Quantity `msgpack:"r,omitempty"`
+	Code     string            `msgpack:"c,omitempty"`
+	Released []schema.Quantity `msgpack:"r,omitempty"`
 	// Pending says that the leader lacks the reservation's permits, so the caller has to ask again. It is no error,
 	// because a node that forwards a release takes any error for a silent origin.
 	Pending bool `msgpack:"p,omitempty"`
@@ -158,8 +160,8 @@ type ReleaseReply struct {
 // IngestRequest forwards events to the node that made their reservations. They are validated and
 // resolved, except for how their charges are drawn.
 type IngestRequest struct {
-	Events []fsm.Event `msgpack:"e"`
-	Quorum bool        `msgpack:"q"` // wait until they are applied
+	Events []schema.Event `msgpack:"e"`
+	Quorum bool           `msgpack:"q"` // wait until they are applied
 }
 
 // IngestReply has the outcome of each event, in order.
@@ -169,16 +171,16 @@ type IngestReply struct {
 
 // EventResult is the outcome of one event on a node.
 type EventResult struct {
-	Outcome fsm.EventOutcome `msgpack:"o"`           // Settled also stands for accepted
-	Quorum  bool             `msgpack:"q"`           // it is on the disks of a majority
-	Busy    bool             `msgpack:"b,omitempty"` // the node has no room for it, and no other node knows its reservation
+	Outcome schema.EventOutcome `msgpack:"o"`           // Settled also stands for accepted
+	Quorum  bool                `msgpack:"q"`           // it is on the disks of a majority
+	Busy    bool                `msgpack:"b,omitempty"` // the node has no room for it, and no other node knows its reservation
 }
 
 // HoldsRequest asks what a node has set aside of budgets. The node answers once it has applied the
 // log up to Index.
 type HoldsRequest struct {
-	Index   uint64          `msgpack:"i,omitempty"`
-	Budgets []fsm.BudgetKey `msgpack:"b"` // at most maxHoldsBudgets
+	Index   uint64            `msgpack:"i,omitempty"`
+	Budgets []lease.BudgetKey `msgpack:"b"` // at most maxHoldsBudgets
 }
 
 // HoldsReply answers with pending + held amounts, in the order asked.
@@ -188,7 +190,7 @@ type HoldsReply struct {
 
 // Handle answers a request of another node's enforcer. It returns an error if the request cannot be
 // decoded or the method is not known.
-func (e *Enforcer) Handle(ctx context.Context, _ fsm.NodeNum, method Method, body []byte) ([]byte, error) {
+func (e *Enforcer) Handle(ctx context.Context, _ lease.NodeNum, method Method, body []byte) ([]byte, error) {
 	switch method {
 	case MethodExtend:
 		return answer(body, func(req *ExtendRequest) (*ExtendReply, error) {

@@ -20,8 +20,10 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
@@ -39,13 +41,13 @@ type soloPeers struct {
 	rates    fakeRates
 
 	// call answers requests to other nodes; nil: they cannot be reached.
-	call func(node fsm.NodeNum, method Method, req, reply any) error
+	call func(node lease.NodeNum, method Method, req, reply any) error
 }
 
 func (p *soloPeers) apply(body fsm.Body) (fsm.Outcome, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	cmd := &fsm.Command{At: time.Now().UnixMilli(), Leader: 1, Body: body, Actor: fsm.Actor{Type: "node", ID: "n1"}}
+	cmd := &fsm.Command{At: time.Now().UnixMilli(), Leader: 1, Body: body, Actor: schema.Actor{Type: "node", ID: "n1"}}
 	if _, hot := body.(fsm.Reconcile); !hot {
 		cmd.ID = fmt.Sprintf("cmd-%d", p.index+1)
 	}
@@ -64,7 +66,7 @@ func (p *soloPeers) apply(body fsm.Body) (fsm.Outcome, error) {
 	return out[0], nil
 }
 
-func (p *soloPeers) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileReply, error) {
+func (p *soloPeers) Reconcile(_ context.Context, part *schema.Part) (*ReconcileReply, error) {
 	if !p.leader.Load() {
 		return nil, ErrNoLeader
 	}
@@ -75,7 +77,7 @@ func (p *soloPeers) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileRepl
 	}
 	p.parts.Add(1)
 	p.lastBoot.Store(part.Boot)
-	out, err := p.apply(fsm.Reconcile{Parts: []fsm.Part{*part}})
+	out, err := p.apply(fsm.Reconcile{Parts: []schema.Part{*part}})
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +91,7 @@ func (p *soloPeers) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileRepl
 	return reply, nil
 }
 
-func (p *soloPeers) Call(_ context.Context, node fsm.NodeNum, method Method, req, reply any) error {
+func (p *soloPeers) Call(_ context.Context, node lease.NodeNum, method Method, req, reply any) error {
 	if p.call == nil {
 		return ErrUnreachable
 	}
@@ -100,7 +102,7 @@ func (p *soloPeers) Rates(_ context.Context, r *rate.Report) (*rate.Answer, erro
 	if !p.leader.Load() {
 		return nil, ErrNoLeader
 	}
-	return p.rates.answer(r, []fsm.NodeNum{1}), nil
+	return p.rates.answer(r, []lease.NodeNum{1}), nil
 }
 
 // fakeRates is the leader's half of the rate limits.
@@ -120,7 +122,7 @@ func (f *fakeRates) begin() {
 	f.leader = rate.NewLeader(f.term, 0)
 }
 
-func (f *fakeRates) answer(r *rate.Report, live []fsm.NodeNum) *rate.Answer {
+func (f *fakeRates) answer(r *rate.Report, live []lease.NodeNum) *rate.Answer {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.leader == nil {
@@ -143,7 +145,7 @@ func (p *soloPeers) HeardLeader() time.Time { return time.Unix(0, p.heard.Load()
 
 // soloNode is one node with its data plane, over disks that outlive it.
 type soloNode struct {
-	version  fsm.Version // with which its cluster begins; 0: the latest
+	version  schema.Version // with which its cluster begins; 0: the latest
 	t        testing.TB
 	dir      string
 	fs       vfs.FS
@@ -166,27 +168,27 @@ const (
 // newSoloNode starts a node with the account acme, its chain acme ← team ← alice,
 // another account, and a hard budget of 1000 tokens a month and 100 requests a
 // day on the team.
-func newSoloNode(t testing.TB) *soloNode { return newSoloNodeAt(t, fsm.LatestVersion) }
+func newSoloNode(t testing.TB) *soloNode { return newSoloNodeAt(t, schema.LatestVersion) }
 
 // newSoloNodeAt returns a node whose cluster is at a version.
-func newSoloNodeAt(t testing.TB, version fsm.Version) *soloNode {
+func newSoloNodeAt(t testing.TB, version schema.Version) *soloNode {
 	testclock.SameDay(20 * time.Second)
 	n := &soloNode{t: t, dir: t.TempDir(), fs: vfs.NewMem(), version: version}
 	n.start()
 	t.Cleanup(func() { n.stop() })
 	n.commit(fsm.PutAccount{ID: "acme"})
 	n.commit(fsm.PutAccount{ID: "other"})
-	n.commit(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}}})
-	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+	n.commit(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team"}, {ID: "user"}}})
+	n.commit(fsm.PutEntities{Account: "acme", Items: []schema.Entity{
 		{ID: "team", Type: "team"}, {ID: "alice", Type: "user", Parent: "team"},
 	}})
-	n.assign("team", fsm.CapTokens, 1000, fsm.EveryMonth, fsm.Hard)
-	n.assign("team", fsm.CapRequests, 100, fsm.EveryDay, fsm.Hard)
-	for id, tok := range map[string]fsm.Token{
-		tokenAll:   {Role: fsm.RoleService},
-		tokenAcme:  {Role: fsm.RoleService, Account: "acme"},
-		tokenRoot:  {Role: fsm.RoleRoot},
-		tokenAdmin: {Role: fsm.RoleAdmin},
+	n.assign("team", schema.CapTokens, 1000, schema.EveryMonth, schema.Hard)
+	n.assign("team", schema.CapRequests, 100, schema.EveryDay, schema.Hard)
+	for id, tok := range map[string]schema.Token{
+		tokenAll:   {Role: schema.RoleService},
+		tokenAcme:  {Role: schema.RoleService, Account: "acme"},
+		tokenRoot:  {Role: schema.RoleRoot},
+		tokenAdmin: {Role: schema.RoleAdmin},
 	} {
 		tok.ID, tok.Name, tok.Digest = "tok_"+id, id, sha256.Sum256([]byte(id))
 		n.commit(fsm.PutToken{Token: tok})
@@ -194,10 +196,10 @@ func newSoloNodeAt(t testing.TB, version fsm.Version) *soloNode {
 	return n
 }
 
-func (n *soloNode) assign(entity, capability string, limit int64, every fsm.Every, enf fsm.Enforcement) {
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+func (n *soloNode) assign(entity, capability string, limit int64, every schema.Every, enf schema.Enforcement) {
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
 		ID: "asg_" + entity + capability, Entity: entity, Capability: capability, Limit: limit,
-		Cadence: fsm.Cadence{Every: every, Timezone: "UTC"}, Enforcement: enf, Mode: fsm.Cap,
+		Cadence: schema.Cadence{Every: every, Timezone: "UTC"}, Enforcement: enf, Mode: schema.Cap,
 	}}}})
 }
 
@@ -222,7 +224,10 @@ func (n *soloNode) start() {
 	n.peers.heard.Store(time.Now().UnixNano())
 	c := Config{Name: "n1", Node: 1, DataDir: filepath.Join(n.dir, "data"), FS: n.fs, Logger: quiet}
 	if n.peers.index == 0 {
-		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: cmp.Or(n.version, fsm.LatestVersion)})
+		n.commit(fsm.Init{
+			ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(),
+			Version: cmp.Or(n.version, schema.LatestVersion),
+		})
 		n.commit(fsm.AdmitNode{Name: "n1", Addr: "x"})
 	}
 	if n.e, err = Open(c, m, n.peers); err != nil {
@@ -345,10 +350,10 @@ func mustDo(t testing.TB, errs ...error) {
 }
 
 // tokens returns the team's present budget of tokens.
-func (n *soloNode) tokens() (key fsm.BudgetKey) {
+func (n *soloNode) tokens() (key lease.BudgetKey) {
 	n.m.View(func(v *fsm.View) {
 		for _, a := range v.Assignments("acme", "team") {
-			if a.Capability == fsm.CapTokens {
+			if a.Capability == schema.CapTokens {
 				key.Assignment = a.Num
 				key.Start, _ = period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // If a call names a model and gives no usd, its usd is derived from the price book. A check uses
@@ -16,12 +17,12 @@ import (
 
 // pricing is an edition of the price book, which says in which time it is in force.
 type pricing struct {
-	fsm.PriceEdition
+	schema.PriceEdition
 	book *price.Book // may be nil
 }
 
 // fieldUSD names the derived amount in errors.
-const fieldUSD = "usage." + fsm.CapUSD
+const fieldUSD = "usage." + schema.CapUSD
 
 // pricesAt returns the prices in force at a time (Unix milliseconds). The present ones are cached;
 // others are read from the store. Errors: ErrUnavailable.
@@ -76,7 +77,7 @@ func (e *Enforcer) priceCall(c *Call, sc *scratch) error {
 
 // priceEvent adds what an event's usage cost at its time, and by which version and terms. If the
 // node that forwarded the event has priced it, it keeps that price.
-func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
+func (e *Enforcer) priceEvent(ev *schema.Event, sc *scratch) error {
 	if !ev.Extended() && (ev.Model == "" || ev.Pricing != nil || sc.find(unitUSD) >= 0) {
 		return nil
 	}
@@ -94,14 +95,14 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 		ev.Usage, ev.Pricing, ev.Billing = priced.Usage, priced.Pricing, priced.Billing
 		e.alertIfStandIn(ev)
 	}
-	if i := slices.IndexFunc(ev.Usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD }); i >= 0 {
+	if i := slices.IndexFunc(ev.Usage, func(q schema.Quantity) bool { return q.Capability == schema.CapUSD }); i >= 0 {
 		sc.set(unitUSD, ev.Usage[i].Amount)
 	}
 	return nil
 }
 
 // Cost returns the usd that an event gets if it is recorded now, or nil if it has no price. Errors: ErrUnavailable.
-func (e *Enforcer) Cost(ev fsm.Event) (*int64, error) {
+func (e *Enforcer) Cost(ev schema.Event) (*int64, error) {
 	ev.At = cmp.Or(ev.At, e.now())
 	p, err := e.pricesAt(ev.At)
 	if err != nil {
@@ -109,15 +110,15 @@ func (e *Enforcer) Cost(ev fsm.Event) (*int64, error) {
 	}
 	pricer := e.pricer(p)
 	isPriced := pricer.Price(&ev) == nil
-	at := slices.IndexFunc(ev.Usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
+	at := slices.IndexFunc(ev.Usage, func(q schema.Quantity) bool { return q.Capability == schema.CapUSD })
 	if !isPriced || at < 0 {
 		return nil, nil
 	}
 	return &ev.Usage[at].Amount, nil
 }
 
-func (e *Enforcer) pricer(p *pricing) fsm.Pricer {
-	return fsm.Pricer{
+func (e *Enforcer) pricer(p *pricing) schema.Pricer {
+	return schema.Pricer{
 		Book: p.book, Version: p.Version, Revision: p.Revision,
 		Decimals: func(id string) uint8 { return e.decimals([]byte(id)) },
 	}
@@ -149,5 +150,7 @@ func (e *Enforcer) decimals(capability []byte) (n uint8) {
 }
 
 func errCost() error {
-	return &RequestError{Field: fieldUSD, Message: fmt.Sprintf("The call's cost, calculated from its model's price, is more than %d nano-dollars. Check the amounts in its usage.", fsm.MaxAmount)}
+	return &RequestError{
+		Field: fieldUSD, Message: fmt.Sprintf("The call's cost, calculated from its model's price, is more than %d nano-dollars. Check the amounts in its usage.", schema.MaxAmount),
+	}
 }

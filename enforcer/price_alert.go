@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -48,12 +48,12 @@ func (e *Enforcer) alertIfUnpriced(account string, x *Refusal) {
 }
 
 // alertIfStandIn queues the alert for an event that a stand-in has priced.
-func (e *Enforcer) alertIfStandIn(ev *fsm.Event) {
+func (e *Enforcer) alertIfStandIn(ev *schema.Event) {
 	if ev.Pricing == nil || ev.Billing == nil || !slices.Contains(ev.Pricing.Doubts, price.MarkStandIn) {
 		return
 	}
-	whole := fsm.CallPart{Model: ev.Model, Conditions: ev.Billing.Conditions, Pricing: ev.Pricing}
-	for _, p := range append([]fsm.CallPart{whole}, ev.Parts()...) {
+	whole := schema.CallPart{Model: ev.Model, Conditions: ev.Billing.Conditions, Pricing: ev.Pricing}
+	for _, p := range append([]schema.CallPart{whole}, ev.Parts()...) {
 		borrows := p.Pricing != nil && slices.ContainsFunc(p.Pricing.Names, modelname.IsStandIn)
 		if borrows && e.priceAlerts.isNews(ev.Account, p.Model, e.now()) {
 			details := map[string]string{"model": p.Model, "stand_in": p.Pricing.Model, "fix": "bursar prices refresh --now"}
@@ -63,7 +63,7 @@ func (e *Enforcer) alertIfStandIn(ev *fsm.Event) {
 }
 
 func (e *Enforcer) queuePriceAlert(account string, details map[string]string) {
-	alert := &fsm.Alert{Event: fsm.EventPriceMissing, Account: account, Target: details["model"]}
+	alert := &schema.Alert{Event: schema.EventPriceMissing, Account: account, Target: details["model"]}
 	alert.Details, _ = json.Marshal(details) // strings can be encoded
 	select {
 	case e.firstRefusals.queue <- firstRefusal{unpriced: alert}:
@@ -71,6 +71,6 @@ func (e *Enforcer) queuePriceAlert(account string, details map[string]string) {
 	}
 }
 
-func (e *Enforcer) raisePriceAlert(ctx context.Context, a *fsm.Alert) {
+func (e *Enforcer) raisePriceAlert(ctx context.Context, a *schema.Alert) {
 	_ = e.Propose(ctx, notice.Body(notice.Command{Report: &notice.Report{Alert: *a}})) // a refusal in the next hour raises it again
 }

@@ -3,8 +3,8 @@ package enforcer
 import (
 	"fmt"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -90,7 +90,7 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 			sum.nano, sum.dearest = nano, n
 		}
 	}
-	if sum.nano > fsm.MaxAmount {
+	if sum.nano > schema.MaxAmount {
 		return sum, errCost()
 	}
 	return sum, nil
@@ -113,7 +113,7 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	for i := range p.Usage {
 		e.quantity(&q, p.Usage[i].Capability, p.Usage[i].Amount)
 	}
-	if total, given := givenOf(p.Usage, fsm.CapTokens); given {
+	if total, given := givenOf(p.Usage, schema.CapTokens); given {
 		q.SetTotal(total)
 	}
 	c := &p.Conditions
@@ -137,7 +137,7 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	return cost, err
 }
 
-func usdOf(usage []Usage) (nano int64, given bool) { return givenOf(usage, fsm.CapUSD) }
+func usdOf(usage []Usage) (nano int64, given bool) { return givenOf(usage, schema.CapUSD) }
 
 func givenOf(usage []Usage, capability string) (amount int64, given bool) {
 	for i := range usage {
@@ -174,8 +174,8 @@ func (e *Enforcer) addParts(c *Call, sc *scratch) error {
 			if at := sc.find(u.unit); at >= 0 {
 				u.amount = saturate.Add(u.amount, sc.usage[at].amount)
 			}
-			if u.amount > fsm.MaxAmount {
-				return &RequestError{Field: "parts", Message: fmt.Sprintf("The call's parts must add up to at most %d of each metric.", fsm.MaxAmount)}
+			if u.amount > schema.MaxAmount {
+				return &RequestError{Field: "parts", Message: fmt.Sprintf("The call's parts must add up to at most %d of each metric.", schema.MaxAmount)}
 			}
 			sc.set(u.unit, u.amount)
 		}

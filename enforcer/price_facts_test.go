@@ -3,12 +3,12 @@ package enforcer
 import (
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestGatewaysGetBuiltInAndImportedFacts(t *testing.T) {
 	t.Parallel()
-	n := newSoloNodeAt(t, fsm.OldestServingVersion)
+	n := newSoloNodeAt(t, schema.OldestServingVersion)
 	put := prices(t, `{"claude-sonnet-4-5":{"input_cost_per_token":1e-6,"max_output_tokens":777}}`, 0)
 	n.commit(put)
 	a := n.post("/v1/gateway/facts", `{"account":"acme","ids":["mine/claude-sonnet-4-5","claude-sonnet-4-5"]}`)

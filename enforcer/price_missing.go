@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so a misspelled name passes any limit.
@@ -51,7 +51,7 @@ func (e *Enforcer) judgeUnpriced(c *Call, d *Decision, sc *scratch, now int64) (
 		}
 		row := t.row(e)
 		// Another provider may have no budget, so a gateway decides about a provider's.
-		isLeftToGateway := len(c.Provider) > 0 && row.Assignment.Spender().SubjectName() == fsm.SubjectProvider
+		isLeftToGateway := len(c.Provider) > 0 && row.Assignment.Spender().SubjectName() == schema.SubjectProvider
 		if !d.AllowUnpriced && !isLeftToGateway {
 			d.Code, d.Detail = CodeModelUnpriced, asSentences(whyUnpriced(c, d, &p, cost, counted))
 			return true, nil

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func warnsOfUnpriced(a response) bool {
@@ -30,7 +30,7 @@ func TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget(t *testing.T) 
 		`"model":"small","parts":[{"usage":{"search_queries":1}}],` + tenAndOne: false,
 		tenAndOne: false,
 	}
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	for more, want := range unpriced {
 		a := n.checkOf(more)
 		namesRemedy := a.code() == "model_unpriced" && strings.Contains(a.text, "An owner can allow unpriced models in a policy.")
@@ -58,8 +58,8 @@ func TestAnUnpricedModelIsWarnedOfOrRefusedUnderAHardDollarBudget(t *testing.T) 
 func TestAnUnpricedModelPassesWhereNoHardBudgetCountsItsCost(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.assign("team", fsm.CapTokens, 1_000, fsm.EveryMonth, fsm.Hard)
-	n.assign("team", fsm.CapUSD, 10_000, fsm.EveryMonth, fsm.Soft)
+	n.assign("team", schema.CapTokens, 1_000, schema.EveryMonth, schema.Hard)
+	n.assign("team", schema.CapUSD, 10_000, schema.EveryMonth, schema.Soft)
 	n.policies(map[string][]string{"strict": {"acme"}}, access.Policy{ID: "strict", RefuseUnpriced: true})
 	if a := n.checkOf(`"model":"gpt4o",` + tenAndOne); a.code() != "ok" || strings.Contains(a.text, "model_unpriced") {
 		t.Error(a.text)
@@ -68,7 +68,7 @@ func TestAnUnpricedModelPassesWhereNoHardBudgetCountsItsCost(t *testing.T) {
 
 func TestAPolicyThatOnlyObservesAllowsNoUnpricedCall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
+	n := pricedNode(t, schema.LatestVersion)
 	n.policies(map[string][]string{"trial": {"acme"}}, access.Policy{ID: "trial", Observe: true, AllowUnpriced: true})
 	if a := n.checkOf(`"model":"gpt4o"`); a.code() != "model_unpriced" {
 		t.Error(a.text)
@@ -77,8 +77,10 @@ func TestAPolicyThatOnlyObservesAllowsNoUnpricedCall(t *testing.T) {
 
 func TestARateLimitDoesNotHideTheBudgetsOfTheCallThatHasUsedItUp(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.LatestVersion)
-	n.policies(map[string][]string{"slow": {"acme"}}, access.Policy{ID: "slow", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "day"}}})
+	n := pricedNode(t, schema.LatestVersion)
+	n.policies(map[string][]string{"slow": {"acme"}}, access.Policy{
+		ID: "slow", RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: 1, Every: "day"}},
+	})
 	for _, want := range []string{"ok", "rate_limited"} {
 		if a := n.checkOf(`"model":"small",` + tenAndOne); a.code() != want {
 			t.Fatalf("%s, want %s", a.text, want)
@@ -102,7 +104,7 @@ func TestAStandInLendsItsPriceAndNothingElse(t *testing.T) {
 		"model_unpriced": {{Strict: true}},
 	} {
 		for _, p := range policies {
-			n := pricedNode(t, fsm.LatestVersion)
+			n := pricedNode(t, schema.LatestVersion)
 			p.ID = "p"
 			n.policies(map[string][]string{"p": {"acme"}}, p)
 			if a := n.checkOf(call); a.code() != want || warnsOfUnpriced(a) || p.Strict != strings.Contains(a.text, "does not use the provider's fallback prices.\"") {
@@ -110,7 +112,7 @@ func TestAStandInLendsItsPriceAndNothingElse(t *testing.T) {
 			}
 		}
 	}
-	if (fsm.Models{"own"}).Lists("new", &fsm.Conditions{PriceAs: []string{"~>cloud/own"}}) {
+	if (schema.Models{"own"}).Lists("new", &schema.Conditions{PriceAs: []string{"~>cloud/own"}}) {
 		t.Error("the relative's budget counts the call")
 	}
 }

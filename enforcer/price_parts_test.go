@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // lineup has prices in whole nano-dollars a token, for input and output: small 1 and 2, and twice that
@@ -27,16 +27,16 @@ const (
 	advisor   = `"parts":[{"model":"large","usage":{"input_tokens":5,"output_tokens":2}}]` // 90
 )
 
-func pricedNode(t *testing.T, version fsm.Version) *soloNode {
+func pricedNode(t *testing.T, version schema.Version) *soloNode {
 	n := newSoloNodeAt(t, version)
 	n.commit(prices(t, lineup, 0))
-	n.assign("team", fsm.CapTokens, 1_000_000, fsm.EveryMonth, fsm.Hard)
-	n.assign("team", fsm.CapUSD, 10_000, fsm.EveryMonth, fsm.Hard)
+	n.assign("team", schema.CapTokens, 1_000_000, schema.EveryMonth, schema.Hard)
+	n.assign("team", schema.CapUSD, 10_000, schema.EveryMonth, schema.Hard)
 	return n
 }
 
 // record ingests an event and returns its line.
-func (n *soloNode) record(id, more string) fsm.Line {
+func (n *soloNode) record(id, more string) schema.Line {
 	n.t.Helper()
 	if a := n.post("/v1/ingest", events(event(id, ","+more))); a.json["accepted"] != 1.0 {
 		n.t.Fatalf("%s: %s", id, a.text)
@@ -63,7 +63,7 @@ func (n *soloNode) verified() {
 
 func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	type want struct {
 		USD                          int64
 		Model, Requested, PriceModel string
@@ -92,7 +92,7 @@ func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 			want{USD: 120, Model: "large", PriceModel: "large", Uncertain: []string{"price.speed.fast", "usage.foo"}, Reported: 2}},
 		{"an event as older programs send it is only unpriced", `"model":"new",` + tenAndOne, want{USD: -1, Model: "new"}},
 	} {
-		before := n.used(fsm.CapUSD)
+		before := n.used(schema.CapUSD)
 		l := n.record(fmt.Sprint("e", i), tc.more)
 		got := want{USD: usd(l), Model: l.Event.Model}
 		if p := l.Event.Pricing; p != nil {
@@ -102,16 +102,19 @@ func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 			got.Requested, got.Uncertain, got.Reported = b.Requested, b.Uncertain, len(b.Reported)
 		}
 		for _, p := range l.Event.Parts() {
-			got.Parts = append(got.Parts, usd(fsm.Line{Event: fsm.Event{Usage: p.Usage}}))
+			got.Parts = append(got.Parts, usd(schema.Line{Event: schema.Event{Usage: p.Usage}}))
 		}
 		if diff := cmp.Diff(tc.want, got, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tc.name, diff)
 		}
-		if charged := n.used(fsm.CapUSD) - before; charged != max(0, tc.want.USD) {
+		if charged := n.used(schema.CapUSD) - before; charged != max(0, tc.want.USD) {
 			t.Errorf("%s: the budget was charged %d, want %d", tc.name, charged, tc.want.USD)
 		}
 	}
-	want0 := []fsm.Quantity{{Capability: "input_tokens", Amount: 15}, {Capability: "output_tokens", Amount: 3}, {Capability: "tokens", Amount: 18}, {Capability: "usd", Amount: 102}}
+	want0 := []schema.Quantity{
+		{Capability: "input_tokens", Amount: 15}, {Capability: "output_tokens", Amount: 3}, {Capability: "tokens", Amount: 18},
+		{Capability: "usd", Amount: 102},
+	}
 	if diff := cmp.Diff(want0, n.line("e0").Event.Usage); diff != "" {
 		t.Errorf("the sum (-want +got):\n%s", diff)
 	}
@@ -123,7 +126,7 @@ func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 
 func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	for i, tc := range []struct {
 		more                string
 		uncertain, unpriced bool
@@ -143,7 +146,7 @@ func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
 
 func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	const base = `"model":"small","usage":{"usd":1}`
 	for i, more := range []string{
 		`"member":null`, `"price_as":["x"]`, `"served_model":"x"`, `"speed":"x"`, `"region":"x"`, `"size":"x"`, `"quality":"x"`, `"price_factor":"2"`,
@@ -166,7 +169,7 @@ func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 
 func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	many := func(item string, count int) string { return strings.TrimSuffix(strings.Repeat(item+",", count), ",") }
 	const most = `{"model":"m","usage":{"input_tokens":1000000000000000000}}`
 	for more, want := range map[string]string{
@@ -196,7 +199,7 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 
 func TestAReservationCoversTheDearestModelAndThePartsOnTop(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	a := n.checkOf(`"model":"small",` + tenAndOne + `,"alternatives":[{"model":"large"},{"model":"small-2026-01-02"}],` + advisor +
 		`,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`)
 	if got := n.heldUSD(); got != 120+90 || a.json["remaining"].(map[string]any)["tokens"] != 1_000_000.0-18 {
@@ -208,14 +211,14 @@ func TestAReservationCoversTheDearestModelAndThePartsOnTop(t *testing.T) {
 	if a := n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,"add":{"output_tokens":10}}`); n.heldUSD() != 210+200 {
 		t.Fatalf("after a restart and a growth %d is held, want 410: %s", n.heldUSD(), a.text)
 	}
-	if l := n.expire(id, "lost"); usd(l) != 410 || l.Event.Model != "large" || len(l.Event.Parts()) != 2 || l.Event.Basis != fsm.Held {
+	if l := n.expire(id, "lost"); usd(l) != 410 || l.Event.Model != "large" || len(l.Event.Parts()) != 2 || l.Event.Basis != schema.Held {
 		t.Errorf("on expiry: %+v", l.Event)
 	}
 	n.verified()
 }
 
 // expire ends a reservation's time, and returns the line of its event.
-func (n *soloNode) expire(text, event string) fsm.Line {
+func (n *soloNode) expire(text, event string) schema.Line {
 	n.t.Helper()
 	id, _ := hold.ParseID([]byte(text))
 	n.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
@@ -228,7 +231,7 @@ func (n *soloNode) expire(text, event string) fsm.Line {
 
 func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	id := n.checkOf(`"model":"small","usage":{"input_tokens":2000},"reserve_ttl_ms":60000`).json["reservation"].(string)
 	for _, step := range []struct {
 		name, more, code string
@@ -251,7 +254,7 @@ func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
 
 func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	n.policies(map[string][]string{"cheap": {"alice"}, "gateway": {"team"}, "trial": {"acme"}},
 		blocks("cheap", "large"), access.Policy{ID: "gateway", AllowUnpriced: true, Models: access.Lists{Allow: []string{"small*"}}},
 		access.Policy{ID: "trial", Observe: true, RefuseUnpricedTools: true})
@@ -275,7 +278,7 @@ func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 
 func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	for more, want := range map[string]string{
 		`"price_as":["cloud/own"],` + advisor:                       "1290 true cloud/own <nil> <nil> <nil>",
 		`"service_tier":"ultrafast"`:                                "12 false small service_tier small ultrafast",
@@ -292,7 +295,7 @@ func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 }
 
 func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	n.policies(map[string][]string{"cheap": {"alice"}}, blocks("cheap", "huge"))
 	ctx := n.request(`{"account":"acme","entities":["alice"],"model":"small","price_as":["a/small","b/small"],"speed":"fast","region":"us",
 		"size":"1024x1024","quality":"hd","price_factor":"0.85","alternatives":[{"model":"large","service_tier":"flex"}],` + tenAndOne + "," + advisor + "}")
@@ -310,7 +313,7 @@ func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
 
 func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[fsm.Version]int64{fsm.OldestServingVersion: 10, fsm.LatestVersion: 10} {
+	for version, want := range map[schema.Version]int64{schema.OldestServingVersion: 10, schema.LatestVersion: 10} {
 		n := pricedNode(t, version)
 		n.commit(prices(t, `{"painter": {"output_cost_per_image": 1e-07, "output_cost_per_image_token": 1e-09}}`, 0))
 		const image = `"model":"painter","usage":{"output_images":1,"output_image_tokens":10}`
@@ -322,7 +325,9 @@ func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
 }
 
 func TestOutboxRecordsOfEveryReleaseAreRead(t *testing.T) {
-	entries := []*outboxEntry{{ev: &fsm.Event{ID: "c", Subjects: fsm.Subjects("a:1\n")}}, {ev: &fsm.Event{ID: "b", Billing: &fsm.Billing{Stated: true}}}}
+	entries := []*outboxEntry{
+		{ev: &schema.Event{ID: "c", Subjects: schema.Subjects("a:1\n")}}, {ev: &schema.Event{ID: "b", Billing: &schema.Billing{Stated: true}}},
+	}
 	value := appendOutboxEvents(nil, entries)
 	for version, isRead := range map[byte]bool{0: false, 1: true, 2: true, 3: false, 4: true, 5: true, 6: true, value[0]: true, value[0] + 1: false} {
 		value[0] = version
@@ -335,7 +340,7 @@ func TestOutboxRecordsOfEveryReleaseAreRead(t *testing.T) {
 
 func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	n.policies(map[string][]string{"lenient": {"alice"}, "capped": {"team"}},
 		access.Policy{ID: "lenient", AllowUnpriced: true}, access.Policy{ID: "capped", Strict: true})
 	a := n.checkOf(`"model":"small"`)
@@ -346,7 +351,7 @@ func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
 
 func TestARefusalSaysThatAPolicyWantsFullHolds(t *testing.T) {
 	t.Parallel()
-	n := pricedNode(t, fsm.OldestServingVersion)
+	n := pricedNode(t, schema.OldestServingVersion)
 	n.policies(map[string][]string{"full": {"team"}}, access.Policy{ID: "full", FullHold: true})
 	if a := n.checkOf(`"usage":{"usd":10001}`); a.json["allowed"] != false || a.json["holds"] != "full" {
 		t.Error(a.text)

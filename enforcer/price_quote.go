@@ -3,9 +3,9 @@ package enforcer
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/price/listing"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Quotation is what usage costs, in nano-dollars.
@@ -54,7 +54,7 @@ func (e *Enforcer) Quote(c *Call) (Quotation, error) {
 	}
 	out := Quotation{Complete: true, Version: p.Version}
 	all := *c // a quote is by the price book, whatever usd the call gives
-	all.Usage = slices.DeleteFunc(slices.Clone(c.Usage), func(u Usage) bool { return string(u.Capability) == fsm.CapUSD })
+	all.Usage = slices.DeleteFunc(slices.Clone(c.Usage), func(u Usage) bool { return string(u.Capability) == schema.CapUSD })
 	own := true
 	sum, err := e.costOf(&all, func(part CallPart, cost price.Cost) {
 		if own {

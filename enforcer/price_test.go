@@ -11,7 +11,9 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // gpt is a price map of one model: $2.50 and $10 a million tokens, half for what
@@ -34,9 +36,9 @@ func prices(t testing.TB, data string, effectiveAt int64) fsm.PutPrices {
 }
 
 // line returns the ledger line of an event.
-func (n *soloNode) line(id string) fsm.Line {
+func (n *soloNode) line(id string) schema.Line {
 	n.t.Helper()
-	lines, _, err := n.m.ListLedger(context.Background(), "acme", fsm.LedgerFilter{EventID: id}, 0, 1)
+	lines, _, err := n.m.ListLedger(context.Background(), "acme", ledger.Filter{EventID: id}, 0, 1)
 	if err != nil || len(lines) != 1 {
 		n.t.Fatalf("line of %s: %v, %v", id, lines, err)
 	}
@@ -44,9 +46,9 @@ func (n *soloNode) line(id string) fsm.Line {
 }
 
 // usd is the amount of a line; -1: it has none.
-func usd(l fsm.Line) int64 {
+func usd(l schema.Line) int64 {
 	for _, q := range l.Event.Usage {
-		if q.Capability == fsm.CapUSD {
+		if q.Capability == schema.CapUSD {
 			return q.Amount
 		}
 	}
@@ -57,7 +59,7 @@ func TestCheckWithAModelIsPriced(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))
-	n.assign("alice", fsm.CapUSD, 6_000_000, fsm.EveryMonth, fsm.Hard)
+	n.assign("alice", schema.CapUSD, 6_000_000, schema.EveryMonth, schema.Hard)
 	check := func(more string) response {
 		return n.post("/v1/check", `{"account":"acme","entities":["alice"],`+more+`}`)
 	}
@@ -104,7 +106,7 @@ func TestOutputThatMayBeReasoningIsHeldAtTheHigherPrice(t *testing.T) {
 	for reasoning, want := range map[string]float64{"2e-05": 4_000_000, "1e-06": 5_000_000} {
 		n := newSoloNode(t)
 		n.commit(prices(t, strings.Replace(gpt, "2e-05", reasoning, 1), 0))
-		n.assign("alice", fsm.CapUSD, 6_000_000, fsm.EveryMonth, fsm.Hard)
+		n.assign("alice", schema.CapUSD, 6_000_000, schema.EveryMonth, schema.Hard)
 		a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"gpt","usage":{"output_tokens":100,"reasoning_tokens":100},"reserve_ttl_ms":60000}`)
 		if remaining, _ := a.json["remaining"].(map[string]any); remaining["usd"] != want {
 			t.Errorf("with reasoning at $%s: %s, want %v left", reasoning, a.text, want)
@@ -125,9 +127,9 @@ func TestAMakersBudgetCountsItsModelsUnderEveryName(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))
-	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-		ID: "asg_maker", Entity: "alice", Capability: fsm.CapRequests, Limit: 2, Models: fsm.Models{"openai/*"},
-		Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+		ID: "asg_maker", Entity: "alice", Capability: schema.CapRequests, Limit: 2, Models: schema.Models{"openai/*"},
+		Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 	}}}})
 	for names, want := range map[string]string{
 		`"model":"gpt"`: "exceeds_limit", `"model":"gpt-2026-12-01"`: "exceeds_limit", `"model":"prod","price_as":["gpt"]`: "exceeds_limit",
@@ -143,7 +145,7 @@ func TestReservationInUSDIsSettledByWhatWasUsed(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))
-	n.assign("team", fsm.CapUSD, 6_000_000, fsm.EveryMonth, fsm.Hard)
+	n.assign("team", schema.CapUSD, 6_000_000, schema.EveryMonth, schema.Hard)
 	a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"gpt","usage":{"input_tokens":0,"output_tokens":500},"reserve_ttl_ms":60000}`)
 	if a.code() != "ok" || fmt.Sprint(a.json["remaining"]) != "map[tokens:500 usd:1e+06]" {
 		t.Fatal(a.text)
@@ -153,7 +155,7 @@ func TestReservationInUSDIsSettledByWhatWasUsed(t *testing.T) {
 		t.Fatal(b.text)
 	}
 	n.post("/v1/ingest", events(event("e", fmt.Sprintf(`,"model":"gpt","usage":{"input_tokens":80,"output_tokens":40},"reservation":%q`, a.json["reservation"]))))
-	if got := n.used(fsm.CapUSD); got != 600_000 {
+	if got := n.used(schema.CapUSD); got != 600_000 {
 		t.Fatalf("used %d, want 600000", got)
 	}
 	b = n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"gpt","usage":{"input_tokens":0,"output_tokens":101}}`)
@@ -202,21 +204,23 @@ func TestEventIsPricedByTheVersionOfItsTime(t *testing.T) {
 func TestADuplicateUnderNewPricesIsADuplicate(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.assign("team", fsm.CapUSD, 6_000_000, fsm.EveryMonth, fsm.Hard)
+	n.assign("team", schema.CapUSD, 6_000_000, schema.EveryMonth, schema.Hard)
 	n.commit(prices(t, gpt, 0))
 	same := events(event("e", `,"model":"gpt","usage":{"input_tokens":8,"output_tokens":4}`))
 	n.post("/v1/ingest", same)
 	n.commit(prices(t, dearer, time.Now().UnixMilli()))
 	a := n.post("/v1/ingest", same)
-	if a.json["duplicates"] != float64(1) || n.used(fsm.CapUSD) != 60_000 || n.line("e").Event.Pricing.Version != 1 {
-		t.Fatalf("%s, used %d, %+v", a.text, n.used(fsm.CapUSD), n.line("e").Event.Pricing)
+	if a.json["duplicates"] != float64(1) || n.used(schema.CapUSD) != 60_000 || n.line("e").Event.Pricing.Version != 1 {
+		t.Fatalf("%s, used %d, %+v", a.text, n.used(schema.CapUSD), n.line("e").Event.Pricing)
 	}
 }
 
 func TestWhatHasNoPriceIsMarked(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{{ID: "output_images", Unit: "image"}, {ID: "reasoning_tokens", Unit: "token"}, {ID: "smiles", Unit: "smile"}}})
+	n.commit(fsm.PutCapabilities{Items: []schema.Capability{
+		{ID: "output_images", Unit: "image"}, {ID: "reasoning_tokens", Unit: "token"}, {ID: "smiles", Unit: "smile"},
+	}})
 	n.commit(prices(t, gpt, 0))
 	for _, tc := range []struct {
 		name, more string
@@ -257,15 +261,15 @@ func TestForwardedEventKeepsItsPrice(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))
-	for _, pricing := range []*fsm.Pricing{{Version: 9, Model: "gpt"}, {Version: 9, Unpriced: true}} {
-		ev := &fsm.Event{Account: "acme", ID: "e", Entities: []string{"alice"}, Model: "gpt", At: time.Now().UnixMilli(), Pricing: pricing,
-			Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 5}}}
+	for _, pricing := range []*schema.Pricing{{Version: 9, Model: "gpt"}, {Version: 9, Unpriced: true}} {
+		ev := &schema.Event{Account: "acme", ID: "e", Entities: []string{"alice"}, Model: "gpt", At: time.Now().UnixMilli(), Pricing: pricing,
+			Usage: []schema.Quantity{{Capability: schema.CapInputTokens, Amount: 5}}}
 		if !pricing.Unpriced {
-			ev.Usage = append(ev.Usage, fsm.Quantity{Capability: fsm.CapUSD, Amount: 77})
+			ev.Usage = append(ev.Usage, schema.Quantity{Capability: schema.CapUSD, Amount: 77})
 		}
 		want := *ev
 		mustDo(t, n.e.resolveIn(getScratch(), ev))
-		if got := usd(fsm.Line{Event: *ev}); ev.Pricing != pricing || got != usd(fsm.Line{Event: want}) {
+		if got := usd(schema.Line{Event: *ev}); ev.Pricing != pricing || got != usd(schema.Line{Event: want}) {
 			t.Errorf("usd %d by %+v, want it as it came: %+v", got, ev.Pricing, want)
 		}
 	}
@@ -293,7 +297,7 @@ func TestScheduledPricesBeginWithoutAnEntry(t *testing.T) {
 func TestSecondsHaveTheDecimalsOfTheirCapability(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
-	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{{ID: "input_seconds", Unit: "second", Decimals: 3}}})
+	n.commit(fsm.PutCapabilities{Items: []schema.Capability{{ID: "input_seconds", Unit: "second", Decimals: 3}}})
 	n.commit(prices(t, `{"whisper": {"input_cost_per_second": 0.0002833333333333333}}`, 0))
 	n.post("/v1/ingest", events(event("e", `,"model":"whisper","usage":{"input_seconds":1500}`)))
 	if got := usd(n.line("e")); got != 425_000 {
@@ -307,14 +311,15 @@ func TestPricedCallsAllocateNothing(t *testing.T) {
 	}
 	s := newSim(t, 1, 1)
 	defer s.close()
-	s.deep(3, fsm.CapTokens, fsm.CapUSD)
+	s.deep(3, schema.CapTokens, schema.CapUSD)
 	s.commit(prices(t, gpt, 0))
 	s.commit(access.Body(access.PutPolicy{Policy: access.Policy{Account: simAccount, ID: "lenient", Default: true, AllowUnpriced: true}}))
 	s.settle()
 	e := s.node(1).e
 	var d Decision
 	for _, model := range []string{"gpt", "unheard-of"} {
-		c := callFor([]string{"l3"}, 0, fsm.Quantity{Capability: fsm.CapInputTokens, Amount: 100}, fsm.Quantity{Capability: fsm.CapOutputTokens, Amount: 10})
+		c := callFor([]string{"l3"}, 0, schema.Quantity{Capability: schema.CapInputTokens, Amount: 100},
+			schema.Quantity{Capability: schema.CapOutputTokens, Amount: 10})
 		c.Model = []byte(model)
 		n := testing.AllocsPerRun(500, func() {
 			d.Reset()

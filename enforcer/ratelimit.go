@@ -11,8 +11,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
 )
 
@@ -40,7 +40,7 @@ func (e *Enforcer) limitersOf(p *access.Policy, to string, per access.Per) []lim
 	}
 	for i := range p.RateLimits {
 		r, l := &p.RateLimits[i], &all[i]
-		l.rule, l.unit, l.per, l.request = r, e.units.number(r.Capability), per, r.Capability == fsm.CapRequests
+		l.rule, l.unit, l.per, l.request = r, e.units.number(r.Capability), per, r.Capability == schema.CapRequests
 		if r.Per != "" {
 			l.per = r.Per
 		}
@@ -142,7 +142,7 @@ type claimed struct {
 
 // limitsUsed is what a recorded event costs of rate limits, beyond the requests that its check counted. Without a
 // live reservation, one that is older than a limit's period costs nothing of that limit.
-func (e *Enforcer) limitsUsed(ev *fsm.Event) (used []rate.Claim) {
+func (e *Enforcer) limitsUsed(ev *schema.Event) (used []rate.Claim) {
 	sc := getScratch()
 	defer putScratch(sc)
 	cat := e.catalog.Load()

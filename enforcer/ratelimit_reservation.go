@@ -8,7 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxCallLimits bounds the rate limits that apply to one call.
@@ -49,7 +49,7 @@ func (r *rates) untie(ties []hold.Tie, used []rate.Claim) (report uint64) {
 }
 
 // maySettleLive reports whether an event's reservation is live. Of another node's, only that node may know.
-func (e *Enforcer) maySettleLive(ev *fsm.Event) (may bool) {
+func (e *Enforcer) maySettleLive(ev *schema.Event) (may bool) {
 	id, named := namedReservation(ev)
 	if r := e.roster.Load(); named && id.Node != e.c.Node {
 		return slices.Contains(r.Live, id.Node) || slices.Contains(r.Dead, id.Node) || slices.Contains(r.stopping, id.Node)

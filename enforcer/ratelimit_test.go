@@ -8,8 +8,9 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // limited has a node decide a call of alice that limits count, and returns what it decided.
@@ -17,7 +18,7 @@ func (nd *simNode) limited(ttl int64, limits ...rate.Limit) (*Decision, error) {
 	e, d := nd.now(), new(Decision)
 	c := &Call{
 		Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: ttl,
-		Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}},
+		Usage: []Usage{{Capability: []byte(schema.CapRequests), Amount: 1}},
 	}
 	if err := e.Ready(); err != nil {
 		return d, err
@@ -53,7 +54,7 @@ func TestAPermitComesBackHoweverItsCallEnds(t *testing.T) {
 		permits := rate.Limit{Burst: 2, Version: 1}
 		take := func(n int) string {
 			t.Helper()
-			d, err := s.node(fsm.NodeNum(n)).limited(60_000, permits)
+			d, err := s.node(lease.NodeNum(n)).limited(60_000, permits)
 			if err != nil || !d.Allowed {
 				t.Fatalf("node %d: %+v, %v", n, d, err)
 			}
@@ -151,11 +152,11 @@ func TestCallsWithTwoRateLimitsAllocateNothing(t *testing.T) {
 	}
 	s := newSim(t, 1, 1)
 	defer s.close()
-	s.deep(5, fsm.CapRequests, fsm.CapTokens)
+	s.deep(5, schema.CapRequests, schema.CapTokens)
 	const plenty = 1 << 40
 	s.commit(access.Body(access.PutPolicy{Policy: access.Policy{ID: "fast", Account: simAccount, RateLimits: []access.RateLimit{
-		{Capability: fsm.CapRequests, Limit: plenty, Every: "second", Burst: plenty},
-		{Capability: fsm.CapTokens, Limit: plenty, Every: "minute", Burst: plenty},
+		{Capability: schema.CapRequests, Limit: plenty, Every: "second", Burst: plenty},
+		{Capability: schema.CapTokens, Limit: plenty, Every: "minute", Burst: plenty},
 	}}}))
 	s.commit(access.Body(access.BindPolicy{Account: simAccount, ID: "fast", Entities: []string{"l5"}}))
 	s.settle()

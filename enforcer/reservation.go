@@ -9,7 +9,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/enforcer/room"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // reservation is an amount that is held from admission until the real cost is known.
@@ -44,7 +45,7 @@ type reservation struct {
 	// movedAt is when the reservation was last sent to the log to become a row, in Unix milliseconds.
 	movedAt int64
 
-	// change identifies the latest change of the row (see fsm.Hold), and index is the log index at which it was read.
+	// change identifies the latest change of the row (see schema.Hold), and index is the log index at which it was read.
 	change uint64
 	index  uint64
 	// step is the highest number that the caller has given to a growth. A repeated growth is recognized by it.
@@ -75,7 +76,7 @@ type holdOf struct {
 }
 
 // holdIn returns the hold of a budget, and adds an empty one if there is none.
-func holdIn(holds *[]holdOf, key fsm.BudgetKey) *holdOf {
+func holdIn(holds *[]holdOf, key lease.BudgetKey) *holdOf {
 	i := slices.IndexFunc(*holds, func(h holdOf) bool { return h.Budget == key })
 	if i < 0 {
 		i = len(*holds)
@@ -129,7 +130,7 @@ type ending struct {
 	// settled is set if an event has settled the reservation. A release then finds nothing left.
 	settled bool
 	// released has the amounts that a release has freed.
-	released []fsm.Quantity
+	released []schema.Quantity
 	// chain is that of a reservation that has expired. Its event may still come, and keeps its customer.
 	chain chain
 	// report numbers the rate report that returns the permits and refunds to the leader. It is 0 if there is none.
@@ -151,7 +152,7 @@ const (
 type table struct {
 	// boot, node and seq make up new ids. seq is the latest sequence number that was used.
 	boot atomic.Uint32
-	node fsm.NodeNum
+	node lease.NodeNum
 	seq  atomic.Uint64
 	// count is the number of reservations in all shards.
 	count  atomic.Int64
@@ -174,7 +175,7 @@ type tableShard struct {
 	reusable []*reservation
 }
 
-func newTable(node fsm.NodeNum, untie func([]hold.Tie, []rate.Claim) uint64) *table {
+func newTable(node lease.NodeNum, untie func([]hold.Tie, []rate.Claim) uint64) *table {
 	t := &table{node: node, untie: untie}
 	for i := range t.shards {
 		t.shards[i].byID = make(map[hold.ID]*reservation)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // cancellation reports a key's call as cancelled, or asks about it, and returns whether it counts as cancelled.
@@ -22,7 +22,7 @@ func (n *soloNode) cancellation(key, call, more string) bool {
 func TestNodesPassOnTheCancellationsOfCallsThatMayWait(t *testing.T) {
 	t.Parallel()
 	const cancel, ask = `"cancel":true`, `"age_ms":50000`
-	for _, version := range []fsm.Version{fsm.OldestServingVersion, fsm.LatestVersion} {
+	for _, version := range []schema.Version{schema.OldestServingVersion, schema.LatestVersion} {
 		n := newSoloNodeAt(t, version)
 		for i, id := range []string{"key_waits", "key_other", "key_never"} {
 			n.commit(makeKey("acme", "team", id, byte(i+1)))

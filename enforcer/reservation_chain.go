@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // chain is where in the tree a reservation was granted. Its growths and its event concern these entities,
@@ -61,7 +61,7 @@ func (sc *scratch) pinChain(e *Enforcer) chain {
 
 // chainOfLine returns the chain that a ledger line has charged. A line leaves out child keys, which never move, and
 // does not say which assignments came later. Errors: ErrAccountNotFound, and those of addKey.
-func (e *Enforcer) chainOfLine(ev *fsm.Event) (chain, error) {
+func (e *Enforcer) chainOfLine(ev *schema.Event) (chain, error) {
 	sc, cat := getScratch(), e.catalog.Load()
 	defer putScratch(sc)
 	ap := e.account(cat, []byte(ev.Account))

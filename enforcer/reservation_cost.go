@@ -3,7 +3,7 @@ package enforcer
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -11,7 +11,7 @@ import (
 // grows, and when it is recorded on expiry.
 
 // maxHeldUsage bounds the capabilities of a reservation that has grown.
-const maxHeldUsage = fsm.MaxCallUsage + 1 // and usd
+const maxHeldUsage = schema.MaxCallUsage + 1 // and usd
 
 // growCall makes c the whole call that a reservation is for, once it has grown. Its holds are then the difference
 // to what it holds already. So it has the prices of a long context if the call has, and many small steps cost
@@ -35,7 +35,7 @@ func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
 	added := *c
 	held.Parts, added.Parts, added.Usage = nil, nil, sumUsage(nil, req.Add)
 	c.Usage = sumUsage(held.Usage, req.Add)
-	derived := []string{fsm.CapTokens, fsm.CapUSD}
+	derived := []string{schema.CapTokens, schema.CapUSD}
 	for _, d := range e.derivations() {
 		derived = append(derived, d.ID)
 	}
@@ -71,7 +71,7 @@ func (e *Enforcer) sumGiven(grown *Call, capability string, halves ...*Call) err
 		if err != nil {
 			return err
 		}
-		grown.Usage = sumUsage(grown.Usage, []fsm.Quantity{{Capability: capability, Amount: amount}})
+		grown.Usage = sumUsage(grown.Usage, []schema.Quantity{{Capability: capability, Amount: amount}})
 	}
 	return nil
 }
@@ -79,11 +79,11 @@ func (e *Enforcer) sumGiven(grown *Call, capability string, halves ...*Call) err
 // derivedAmount returns the tokens, the cost or the credits of one half of a grown call, which does not name them.
 func (e *Enforcer) derivedAmount(c, grown *Call, capability string) (int64, error) {
 	switch capability {
-	case fsm.CapTokens:
-		input, _ := givenOf(c.Usage, fsm.CapInputTokens)
-		output, _ := givenOf(c.Usage, fsm.CapOutputTokens)
+	case schema.CapTokens:
+		input, _ := givenOf(c.Usage, schema.CapInputTokens)
+		output, _ := givenOf(c.Usage, schema.CapOutputTokens)
 		return saturate.Add(input, output), nil
-	case fsm.CapUSD:
+	case schema.CapUSD:
 		cost, err := e.costOf(c, nil)
 		return cost.nano, err
 	}
@@ -96,7 +96,7 @@ func (e *Enforcer) derivedAmount(c, grown *Call, capability string) (int64, erro
 }
 
 // sumUsage returns the amounts of a call with more, ascending by capability.
-func sumUsage(us []Usage, more []fsm.Quantity) []Usage {
+func sumUsage(us []Usage, more []schema.Quantity) []Usage {
 	sum := slices.Clone(us)
 	for _, q := range more {
 		u := Usage{Capability: []byte(q.Capability), Amount: q.Amount}
@@ -112,10 +112,10 @@ func sumUsage(us []Usage, more []fsm.Quantity) []Usage {
 
 // heldBy gives an event what a reservation holds: the usage of its call by the most expensive model, and
 // its parts.
-func (e *Enforcer) heldBy(c *Call, ev *fsm.Event) {
+func (e *Enforcer) heldBy(c *Call, ev *schema.Event) {
 	cost, _ := e.costOf(c, nil) // without prices the call's own model counts, and the event is priced later
 	own := c.candidate(cost.dearest).Stored()
-	ev.Model, ev.Tier, ev.Usage, ev.Billing = own.Model, own.Tier, own.Usage, &fsm.Billing{Conditions: own.Conditions}
+	ev.Model, ev.Tier, ev.Usage, ev.Billing = own.Model, own.Tier, own.Usage, &schema.Billing{Conditions: own.Conditions}
 	for n := len(c.Alternatives); n < c.others(); n++ {
 		ev.Billing.Parts = append(ev.Billing.Parts, c.other(n).Stored())
 	}
@@ -123,16 +123,16 @@ func (e *Enforcer) heldBy(c *Call, ev *fsm.Event) {
 }
 
 // Stored returns a part in the form of an event, which does not point into the request.
-func (p CallPart) Stored() fsm.CallPart {
+func (p CallPart) Stored() schema.CallPart {
 	c := &p.Conditions
-	out := fsm.CallPart{Model: string(p.Model), Tier: p.Tier, Conditions: fsm.Conditions{
+	out := schema.CallPart{Model: string(p.Model), Tier: p.Tier, Conditions: schema.Conditions{
 		Speed: string(c.Speed), Region: string(c.Region), Size: string(c.Size), Quality: string(c.Quality), Factor: c.Factor,
 	}}
 	for _, name := range c.PriceAs {
 		out.Conditions.PriceAs = append(out.Conditions.PriceAs, string(name))
 	}
 	for _, u := range p.Usage {
-		out.Usage = append(out.Usage, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
+		out.Usage = append(out.Usage, schema.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 	}
 	return out
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // grant completes a call that fits. If the call reserves, everything is taken from the leases already, and
@@ -50,7 +52,7 @@ func (e *Enforcer) reserve(c *Call, d *Decision, sc *scratch, ap *accountPlans, 
 }
 
 // record returns the reservation of a call. It points into sc.
-func (sc *scratch) record(e *Enforcer, c *Call, id hold.ID, ap *accountPlans, now int64, node fsm.NodeNum) journal.Reservation {
+func (sc *scratch) record(e *Enforcer, c *Call, id hold.ID, ap *accountPlans, now int64, node lease.NodeNum) journal.Reservation {
 	sc.keepCaller(e, c, now)
 	sc.holds = sc.holds[:0]
 	for i := range sc.targets {
@@ -92,12 +94,12 @@ func (e *Enforcer) announce(rec *journal.Reservation, d *Decision) error {
 }
 
 // originOf returns the node that made a reservation.
-func (e *Enforcer) originOf(id hold.ID) (node fsm.NodeNum, self bool) {
+func (e *Enforcer) originOf(id hold.ID) (node lease.NodeNum, self bool) {
 	return id.Node, id.Node == e.c.Node
 }
 
 // ownReservation returns the reservation that an event settles, if this node has made it.
-func (e *Enforcer) ownReservation(ev *fsm.Event) (id hold.ID, own bool) {
+func (e *Enforcer) ownReservation(ev *schema.Event) (id hold.ID, own bool) {
 	id, ok := hold.ParseID([]byte(ev.Reservation))
 	return id, ok && id.Node == e.c.Node
 }

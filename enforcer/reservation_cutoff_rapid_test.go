@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
@@ -22,7 +23,7 @@ const callersLimit = 10
 type plannedCall struct {
 	Amount    int64
 	Expires   bool // meanwhile
-	SettledAt fsm.NodeNum
+	SettledAt lease.NodeNum
 	Released  bool // also if it was settled
 }
 
@@ -30,7 +31,7 @@ var plannedCalls = rapid.Custom(func(t *rapid.T) plannedCall {
 	return plannedCall{
 		Amount:    rapid.Int64Range(1, 3).Draw(t, "amount"),
 		Expires:   rapid.Bool().Draw(t, "expires"),
-		SettledAt: rapid.SampledFrom([]fsm.NodeNum{0, 1, 3}).Draw(t, "settled at"),
+		SettledAt: rapid.SampledFrom([]lease.NodeNum{0, 1, 3}).Draw(t, "settled at"),
 		Released:  rapid.Bool().Draw(t, "released"),
 	}
 })
@@ -40,12 +41,12 @@ var plannedCalls = rapid.Custom(func(t *rapid.T) plannedCall {
 type cutOffPlan struct {
 	Leads                                      bool // node 2 leads until it is cut off
 	Calls                                      []plannedCall
-	TakersBefore, TakersCutOff, TakersWhenBack []fsm.NodeNum
+	TakersBefore, TakersCutOff, TakersWhenBack []lease.NodeNum
 }
 
 func TestCallersOfACutOffOriginGetExactlyTheLimit(t *testing.T) {
 	notShort(t)
-	takers := rapid.SliceOfN(rapid.SampledFrom([]fsm.NodeNum{2, 1, 3}), 1, 3)
+	takers := rapid.SliceOfN(rapid.SampledFrom([]lease.NodeNum{2, 1, 3}), 1, 3)
 	seeded.Small(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		plan := cutOffPlan{
@@ -68,9 +69,9 @@ func (p cutOffPlan) play(t *testing.T) (got int64) {
 	const short = 5 * time.Second
 	s := newSim(t, 3, 67)
 	defer s.close()
-	s.assign("team", callersLimit, fsm.EveryNever)
+	s.assign("team", callersLimit, schema.EveryNever)
 	origin := s.node(2)
-	take := func(takers []fsm.NodeNum, settle bool) {
+	take := func(takers []lease.NodeNum, settle bool) {
 		for _, n := range takers {
 			for got <= callersLimit {
 				d, err := s.node(n).check(1, maxLocalTTL)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -82,16 +83,16 @@ const (
 // expireAbandoned ends the expired rows of nodes that are not live, and records their events on expiry. One node
 // does it for the cluster; if two do, each row still ends once.
 func (e *Enforcer) expireAbandoned(ctx context.Context, now int64) {
-	var rows []*fsm.Reservation
+	var rows []*schema.Reservation
 	orphans := false
 	e.m.View(func(v *fsm.View) { rows, orphans = v.Abandoned(now), v.HasOrphans(now) })
 	if live := e.roster.Load().Live; len(live) == 0 || live[0] != e.c.Node || e.Ready() != nil || !e.hasLeaderContact() {
 		return
 	}
 	e.m.View(func(v *fsm.View) {
-		rows = slices.DeleteFunc(rows, func(row *fsm.Reservation) bool {
+		rows = slices.DeleteFunc(rows, func(row *schema.Reservation) bool {
 			if v.Node(row.Node).Drained { // its outbox was empty, so only clocks matter
-				return now < row.Expires+fsm.MaxClockSkew.Milliseconds()
+				return now < row.Expires+schema.MaxClockSkew.Milliseconds()
 			}
 			return now < row.Expires+abandonedAfter.Milliseconds()
 		})
@@ -114,7 +115,7 @@ func (e *Enforcer) expireAbandoned(ctx context.Context, now int64) {
 // node of such a row is not live. Otherwise the rows are about to end.
 func (e *Enforcer) refusedByExpired(targets []target, via route) (byExpired, nodeIsDown bool) {
 	now, live := e.now(), e.roster.Load().Live
-	isExpired := func(row *fsm.Reservation) bool {
+	isExpired := func(row *schema.Reservation) bool {
 		expired := row.Expires <= now && row.Caller != ""
 		nodeIsDown = nodeIsDown || expired && !slices.Contains(live, row.Node)
 		return expired
@@ -156,7 +157,7 @@ func (a *agent) endUnhurried(ids []hold.ID) {
 }
 
 // sendExpiries queues the gathered expiries if they are due. part has what the agent's look at the slots has decided.
-func (a *agent) sendExpiries(part *fsm.Part, now time.Time) {
+func (a *agent) sendExpiries(part *schema.Part, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.expired) == 0 {

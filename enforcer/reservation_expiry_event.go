@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a gateway reserves, makes a call, and its machine is lost. The call was billed, and
@@ -33,7 +34,7 @@ func (e *Enforcer) lapseOwn(ctx context.Context, ids []hold.ID) {
 		return
 	}
 	for _, id := range ids {
-		e.lapsed(&IngestItem{Event: &fsm.Event{Reservation: id.String()}})
+		e.lapsed(&IngestItem{Event: &schema.Event{Reservation: id.String()}})
 	}
 }
 
@@ -59,17 +60,17 @@ func (e *Enforcer) lapse(ctx context.Context, ids []hold.ID) {
 }
 
 // lapsedEvent returns the event of a reservation that has lapsed; nil: an event has settled it since.
-func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
+func (e *Enforcer) lapsedEvent(id hold.ID) (ev *schema.Event) {
 	var c Call
 	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 		if r != nil && r.lapsed && r.event == "" {
-			ev = &fsm.Event{Account: r.account, Reservation: id.String(), Basis: fsm.Held, ReceivedAt: e.now()}
+			ev = &schema.Event{Account: r.account, Reservation: id.String(), Basis: schema.Held, ReceivedAt: e.now()}
 			ev.At = slices.Clone(r.caller).read(&c)
 		}
 	})
 	if id.Node != e.c.Node {
 		if row := e.row(id); row != nil {
-			ev = &fsm.Event{Account: row.Account, Reservation: row.ID, Basis: fsm.Held, ReceivedAt: e.now()}
+			ev = &schema.Event{Account: row.Account, Reservation: row.ID, Basis: schema.Held, ReceivedAt: e.now()}
 			ev.At = caller(row.Caller).read(&c)
 		}
 	}
@@ -80,7 +81,7 @@ func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
 	ev.ID, ev.Key, ev.Member = string(c.OnExpiry), string(c.key), string(c.Member)
 	ev.Subjects = c.Subjects
 	if len(c.Estimate) > 0 {
-		ev.Metadata = map[string]string{fsm.MetadataEstimate: string(c.Estimate)}
+		ev.Metadata = map[string]string{schema.MetadataEstimate: string(c.Estimate)}
 		for _, d := range e.derivations() { // a batch reserves its credits by name
 			c.Usage = slices.DeleteFunc(c.Usage, func(u Usage) bool { return d.FromCost != nil && string(u.Capability) == d.ID })
 		}
@@ -96,7 +97,7 @@ func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
 // lapsed ends a reservation whose event is void, and has another try made of one that was not accepted.
 func (e *Enforcer) lapsed(it *IngestItem) {
 	id, _ := hold.ParseID([]byte(it.Event.Reservation))
-	over := id.Node != e.c.Node && (it.Code != "" || it.Outcome != fsm.Settled)
+	over := id.Node != e.c.Node && (it.Code != "" || it.Outcome != schema.Settled)
 	if id.Node != e.c.Node && it.Code != "" {
 		e.agent.end(e.endOf(id, it.Event.Account))
 	}
@@ -138,19 +139,19 @@ func (e *Enforcer) mergeLapse(ctx context.Context, it *IngestItem) {
 }
 
 // isReported reports whether a line has surely come from its caller. An event on expiry has no metadata but Bursar's own.
-func isReported(line *fsm.Event) bool {
+func isReported(line *schema.Event) bool {
 	for name := range line.Metadata {
 		if !strings.HasPrefix(name, "bursar.") {
 			return true
 		}
 	}
-	return line.Basis != fsm.Held
+	return line.Basis != schema.Held
 }
 
 // hasAllOf reports whether a has at least each amount and each charge of b.
-func hasAllOf(a, b *fsm.Event) bool {
+func hasAllOf(a, b *schema.Event) bool {
 	for _, q := range b.Usage {
-		if q.Amount > 0 && !slices.ContainsFunc(a.Usage, func(o fsm.Quantity) bool { return o.Capability == q.Capability && o.Amount >= q.Amount }) {
+		if q.Amount > 0 && !slices.ContainsFunc(a.Usage, func(o schema.Quantity) bool { return o.Capability == q.Capability && o.Amount >= q.Amount }) {
 			return false
 		}
 	}
@@ -163,12 +164,12 @@ func hasAllOf(a, b *fsm.Event) bool {
 }
 
 // chargeOf returns the index of an event's charge to a budget, or −1.
-func chargeOf(ev *fsm.Event, budget fsm.BudgetKey) int {
-	return slices.IndexFunc(ev.Charges, func(c fsm.Charge) bool { return c.Budget == budget })
+func chargeOf(ev *schema.Event, budget lease.BudgetKey) int {
+	return slices.IndexFunc(ev.Charges, func(c lease.Charge) bool { return c.Budget == budget })
 }
 
 // mostOf returns a, with each amount and charge that is larger in b.
-func mostOf(a, b *fsm.Event) fsm.Event {
+func mostOf(a, b *schema.Event) schema.Event {
 	most := *a
 	if hasAllOf(a, b) {
 		return most
@@ -181,7 +182,7 @@ func mostOf(a, b *fsm.Event) fsm.Event {
 	for _, c := range b.Charges {
 		if at := chargeOf(a, c.Budget); at >= 0 {
 			most.Charges[at].Amount = max(most.Charges[at].Amount, c.Amount)
-		} else if len(most.Charges) < fsm.MaxCallAssignments {
+		} else if len(most.Charges) < schema.MaxCallAssignments {
 			most.Charges = append(most.Charges, c)
 		}
 	}

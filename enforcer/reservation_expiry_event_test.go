@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // abandoned has a node reserve for a call that nobody will report, and returns the reservation.
@@ -20,7 +21,7 @@ func (nd *simNode) abandonedFor(event string, amount int64, ttl time.Duration) h
 	d := new(Decision)
 	c := &Call{
 		Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: ttl.Milliseconds(), OnExpiry: []byte(event),
-		Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: amount}},
+		Usage: []Usage{{Capability: []byte(schema.CapRequests), Amount: amount}},
 	}
 	if err := nd.e.Check(context.Background(), c, d); err != nil || !d.Allowed {
 		nd.s.t.Fatalf("%+v, %v", d, err)
@@ -34,7 +35,7 @@ func TestWhatWasHeldIsRecordedWhenNobodyReports(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 11)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		lost, told, other := s.node(2).abandoned("lost", 5), s.node(2).abandoned("told", 7), s.node(2).abandoned("other", 11)
 		if reply := s.node(3).grow(lost, 1, 2); reply.ExpiresAt == 0 {
 			t.Fatalf("%+v", reply)
@@ -63,7 +64,7 @@ func TestWhatWasHeldIsRecordedWhenNobodyReports(t *testing.T) {
 			t.Error("the caller's event was recorded beside the node's")
 		}
 		_ = other
-		lines, _, err := s.node(1).m.ListLedger(context.Background(), simAccount, fsm.LedgerFilter{Basis: "held"}, 0, 10)
+		lines, _, err := s.node(1).m.ListLedger(context.Background(), simAccount, ledger.Filter{Basis: "held"}, 0, 10)
 		if err != nil || len(lines) != 1 || lines[0].Event.ID != "lost" || lines[0].Event.Reservation != lost.String() {
 			t.Errorf("held are %+v, %v", lines, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 func TestExpiriesThatNobodyWaitsForShareAnEntry(t *testing.T) {
@@ -27,7 +28,7 @@ func TestExpiriesThatNobodyWaitsForShareAnEntry(t *testing.T) {
 // The whole budget is on one node's lease, in a reservation that has just expired.
 func TestNoCallWaitsForGatheredExpiries(t *testing.T) {
 	for name, c := range map[string]struct {
-		node fsm.NodeNum
+		node lease.NodeNum
 		ttl  int64
 	}{"a check on that node": {2, 0}, "a reservation on that node": {2, 60_000}, "a reservation on another": {3, 60_000}} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -127,7 +128,7 @@ func untilCurrent(e *Enforcer, req *ExtendRequest, change func() (ExtendReply, e
 
 // extend makes a change. A refusal leaves all as it was.
 func (e *Enforcer) extend(ctx context.Context, g *growth, req *ExtendRequest) (reply ExtendReply, err error) {
-	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), fsm.MaxReserveTTL.Milliseconds())
+	ttl := min(max(req.TTLMS, schema.MinReserveTTL.Milliseconds()), schema.MaxReserveTTL.Milliseconds())
 	g.rec, g.wait = g.was, req.Wait
 	g.rec.Expires = max(g.rec.Expires, e.now()+ttl)
 	g.sent = g.sent || e.outlivesCarry(g.rec.Holds, g.rec.Expires)
@@ -417,7 +418,7 @@ func (e *Enforcer) change(g *growth, targets []target, f func(*tableShard, *rese
 		switch {
 		case r == nil || !r.live(0):
 			err = errOver
-		case len(r.holds)+len(targets) > fsm.MaxHoldBudgets:
+		case len(r.holds)+len(targets) > schema.MaxHoldBudgets:
 			err = fmt.Errorf("%w: the reservation spans too many budgets", ErrOverloaded)
 		default:
 			err = f(sh, r)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAHoldGrowsAsFarAsThereIsRoom(t *testing.T) {
@@ -86,7 +88,7 @@ func (nd *simNode) mustGrow(id hold.ID, step uint32, add int64) {
 
 func (nd *simNode) grow(id hold.ID, step uint32, add int64) ExtendReply {
 	nd.s.t.Helper()
-	req := &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: add}}, Step: step}
+	req := &ExtendRequest{TTLMS: 60_000, Add: []schema.Quantity{{Capability: schema.CapRequests, Amount: add}}, Step: step}
 	for try := 0; ; try++ {
 		reply, err := nd.e.Extend(nd.s.t.Context(), id, req)
 		if err == nil {
@@ -103,11 +105,11 @@ func TestWhatARowHasGrownByOutlivesAllProcesses(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 7)
 		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
+		num := s.assign("team", 10, schema.EveryNever)
 		id, _ := s.node(2).reserveFor(6, long)
 		s.node(3).mustGrow(id, 1, 3)
 		s.node(3).mustGrow(id, 1, 3) // the same
-		for _, n := range []fsm.NodeNum{1, 2} {
+		for _, n := range []lease.NodeNum{1, 2} {
 			s.node(n).kill()
 			s.node(n).start()
 			s.node(n).awaitReady()
@@ -148,7 +150,7 @@ func TestWhatAHoldHasGrownByOutlivesTheProcess(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 10)
 		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("team", 100, schema.EveryNever)
 		id, _ := hold.ParseID([]byte(s.node(2).mustReserve(1)))
 		s.node(2).mustGrow(id, 1, 8)
 		s.node(2).kill()

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/gather"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/saturate"
@@ -33,28 +35,28 @@ const (
 // gatheredRows finds the marked rows of a budget, without a look at all rows.
 type gatheredRows struct {
 	mu    sync.Mutex
-	until map[fsm.BudgetKey]map[string]int64 // by the row's id: when its call is too old for its settlement to wait
+	until map[lease.BudgetKey]map[string]int64 // by the row's id: when its call is too old for its settlement to wait
 }
 
-func isMarked(row *fsm.Reservation) bool {
+func isMarked(row *schema.Reservation) bool {
 	return row != nil && hasFlag(row.Caller, callerGathers)
 }
 
 // add notes a row that was made or has changed.
-func (g *gatheredRows) add(row *fsm.Reservation) {
+func (g *gatheredRows) add(row *schema.Reservation) {
 	if !isMarked(row) {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.until == nil {
-		g.until = map[fsm.BudgetKey]map[string]int64{}
+		g.until = map[lease.BudgetKey]map[string]int64{}
 	}
 	for _, h := range row.Holds {
 		if g.until[h.Budget] == nil {
 			g.until[h.Budget] = map[string]int64{}
 		}
-		g.until[h.Budget][row.ID] = row.Admitted + (gather.MaxAge + fsm.MaxClockSkew).Milliseconds()
+		g.until[h.Budget][row.ID] = row.Admitted + (gather.MaxAge + schema.MaxClockSkew).Milliseconds()
 	}
 }
 
@@ -71,7 +73,7 @@ func (g *gatheredRows) sweep(now int64) {
 }
 
 // leaveRoom reports whether a budget would have an amount without its marked rows, other than the asking call's own.
-func (g *gatheredRows) leaveRoom(v *fsm.View, budget fsm.BudgetKey, amount int64, own string, now int64) bool {
+func (g *gatheredRows) leaveRoom(v *fsm.View, budget lease.BudgetKey, amount int64, own string, now int64) bool {
 	a := v.AssignmentByNum(budget.Assignment)
 	if a == nil {
 		return false

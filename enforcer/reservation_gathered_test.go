@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/gather"
 )
 
@@ -34,7 +34,7 @@ func TestARefusalWaitsOnlyForRowsWhoseSettlementsMayWait(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSim(t, func(t *testing.T) {
-				n := newSoloNodeAt(t, fsm.LatestVersion)
+				n := newSoloNodeAt(t, schema.LatestVersion)
 				granted := n.post("/v1/check", tokenCheck(c.reserves, asGatewaysCall)).json
 				time.Sleep(time.Second + c.after)
 				if c.grows > 0 {
@@ -59,7 +59,7 @@ func TestARefusalWaitsOnlyForRowsWhoseSettlementsMayWait(t *testing.T) {
 
 func TestWaitingForSettlementsIsBounded(t *testing.T) {
 	inSim(t, func(t *testing.T) {
-		n := newSoloNodeAt(t, fsm.LatestVersion)
+		n := newSoloNodeAt(t, schema.LatestVersion)
 		growMarked := fmt.Sprintf("/v1/reservations/%s/extend", n.post("/v1/check", tokenCheck(50, asGatewaysCall)).json["reservation"])
 		grow := fmt.Sprintf("/v1/reservations/%s/extend", n.post("/v1/check", tokenCheck(100, `,"reserve_ttl_ms":120000`)).json["reservation"])
 		list := `{"checks":[` + strings.Repeat(tokenCheck(900, "")+",", 49) + tokenCheck(900, "") + `]}`

@@ -8,7 +8,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/checkid"
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: the response to a check is lost. Nobody knows its reservation, which keeps its amount from the retry.
@@ -40,9 +41,9 @@ type ReleaseCheckRequest struct {
 
 // ReleaseCheckReply answers ReleaseCheckRequest.
 type ReleaseCheckReply struct {
-	Found    bool           `msgpack:"f,omitempty"` // the node has made a reservation for the check
-	Pending  bool           `msgpack:"p,omitempty"` // an amount may still be held, and the nodes go on releasing it
-	Released []fsm.Quantity `msgpack:"r,omitempty"` // the most of each capability that one reservation held
+	Found    bool              `msgpack:"f,omitempty"` // the node has made a reservation for the check
+	Pending  bool              `msgpack:"p,omitempty"` // an amount may still be held, and the nodes go on releasing it
+	Released []schema.Quantity `msgpack:"r,omitempty"` // the most of each capability that one reservation held
 }
 
 // CheckReleased reports whether the caller has released a check, which is then not to be decided.
@@ -67,7 +68,7 @@ func (e *Enforcer) hasReservation(id hold.ID) (has bool) {
 // ReleaseCheck frees what a check has reserved on any node.
 func (e *Enforcer) ReleaseCheck(ctx context.Context, req *ReleaseCheckRequest) ReleaseCheckReply {
 	roster := e.roster.Load()
-	others := slices.DeleteFunc(slices.Concat(roster.Live, roster.Dead), func(n fsm.NodeNum) bool { return n == e.c.Node })
+	others := slices.DeleteFunc(slices.Concat(roster.Live, roster.Dead), func(n lease.NodeNum) bool { return n == e.c.Node })
 	replies := make(chan ReleaseCheckReply, len(others))
 	found := new(atomic.Bool)
 	for _, node := range others {
@@ -93,7 +94,7 @@ func (e *Enforcer) ReleaseCheck(ctx context.Context, req *ReleaseCheckRequest) R
 
 // releaseCheckAt asks another node until it answers, or until the check has been found elsewhere. It sends the result of
 // the first try to first.
-func (e *Enforcer) releaseCheckAt(node fsm.NodeNum, req *ReleaseCheckRequest, found *atomic.Bool, first chan<- ReleaseCheckReply) {
+func (e *Enforcer) releaseCheckAt(node lease.NodeNum, req *ReleaseCheckRequest, found *atomic.Bool, first chan<- ReleaseCheckReply) {
 	ask := func() (reply ReleaseCheckReply, answered bool) {
 		ctx, cancel := context.WithTimeout(context.Background(), forwardWait)
 		defer cancel()

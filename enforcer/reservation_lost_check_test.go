@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/checkid"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -18,7 +18,7 @@ func TestAReservationIsReleasedByTheIDOfItsCheck(t *testing.T) {
 	half := `{"account":"acme","entities":["alice"],"usage":{"tokens":50},"reserve_ttl_ms":60000}`
 	for path, body := range map[string]string{"/v1/check": allTokens, "/v1/checks": `{"checks":[` + half + "," + half + `]}`} {
 		n := newSoloNode(t)
-		n.assign("team", fsm.CapTokens, 100, fsm.EveryMonth, fsm.Hard)
+		n.assign("team", schema.CapTokens, 100, schema.EveryMonth, schema.Hard)
 		release := "/v1/reservations/" + someCheck + "/release"
 		n.do("POST", path, tokenAll, body, "Bursar-Check", someCheck)
 		n.do("POST", release, tokenAcme, "")

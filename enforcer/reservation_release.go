@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: if the origin of a reservation cannot be reached, any other node accepts the event that
@@ -175,7 +176,7 @@ func covers(account, owner string) bool { return account == "" || account == own
 
 // quantities returns the amounts of holds by capability. Every level holds the same amount of a
 // capability, so the largest counts.
-func (e *Enforcer) quantities(holds []hold.Placed) (out []fsm.Quantity) {
+func (e *Enforcer) quantities(holds []hold.Placed) (out []schema.Quantity) {
 	e.m.View(func(v *fsm.View) {
 		for _, h := range holds {
 			if a := v.AssignmentByNum(h.Budget.Assignment); a != nil {
@@ -188,7 +189,7 @@ func (e *Enforcer) quantities(holds []hold.Placed) (out []fsm.Quantity) {
 
 // addQuantity adds an amount to qs, which stays ascending by capability and keeps the larger amount
 // of each.
-func addQuantity(qs []fsm.Quantity, capability string, amount int64) []fsm.Quantity {
+func addQuantity(qs []schema.Quantity, capability string, amount int64) []schema.Quantity {
 	i := 0
 	for i < len(qs) && qs[i].Capability < capability {
 		i++
@@ -197,8 +198,8 @@ func addQuantity(qs []fsm.Quantity, capability string, amount int64) []fsm.Quant
 		qs[i].Amount = max(qs[i].Amount, amount)
 		return qs
 	}
-	qs = append(qs, fsm.Quantity{})
+	qs = append(qs, schema.Quantity{})
 	copy(qs[i+1:], qs[i:])
-	qs[i] = fsm.Quantity{Capability: capability, Amount: amount}
+	qs[i] = schema.Quantity{Capability: capability, Amount: amount}
 	return qs
 }

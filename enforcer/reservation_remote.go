@@ -9,6 +9,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file extends and releases reservations that another node has made. A live origin is asked first: it knows
@@ -96,7 +98,7 @@ func (e *Enforcer) askOrigin(ctx context.Context, id hold.ID, wait time.Duration
 
 // currentRow returns the row of a reservation whose origin is silent, as of now. If there is none, or it has expired,
 // it returns the code for the caller, or silent if only the origin could tell.
-func (e *Enforcer) currentRow(ctx context.Context, id hold.ID, account string, silent error) (row *fsm.Reservation, code string, err error) {
+func (e *Enforcer) currentRow(ctx context.Context, id hold.ID, account string, silent error) (row *schema.Reservation, code string, err error) {
 	now := time.Now()
 	if e.Ready() != nil || e.awaitLog(ctx, now, now.Add(endWait)) != nil {
 		if !e.hasLeaderContact() && e.row(id) != nil { // the next leader can change it
@@ -121,7 +123,7 @@ func (e *Enforcer) currentRow(ctx context.Context, id hold.ID, account string, s
 }
 
 // isRemoved reports whether a node's membership has ended.
-func (e *Enforcer) isRemoved(node fsm.NodeNum) (removed bool) {
+func (e *Enforcer) isRemoved(node lease.NodeNum) (removed bool) {
 	e.m.View(func(v *fsm.View) {
 		n := v.Node(node)
 		removed = n != nil && n.RemovedAt != 0
@@ -130,7 +132,7 @@ func (e *Enforcer) isRemoved(node fsm.NodeNum) (removed bool) {
 }
 
 // recordOf returns a row as the journal would have it.
-func recordOf(id hold.ID, row *fsm.Reservation) journal.Reservation {
+func recordOf(id hold.ID, row *schema.Reservation) journal.Reservation {
 	rec := journal.Reservation{ID: id, Account: row.Account, Expires: row.Expires, Step: row.Step, Caller: []byte(row.Caller), Logged: true}
 	for _, h := range row.Holds {
 		rec.Holds = append(rec.Holds, hold.Placed{Budget: h.Budget, Amount: h.Amount})

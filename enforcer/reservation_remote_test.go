@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // down kills a node, and has the log know.
@@ -81,7 +83,7 @@ func TestGrowthsOfOneRowOnTwoNodesAreAllHeld(t *testing.T) {
 		id, _ := s.node(2).reserveFor(1, long)
 		s.node(2).down()
 		var growers sync.WaitGroup
-		for _, n := range []fsm.NodeNum{1, 3} {
+		for _, n := range []lease.NodeNum{1, 3} {
 			growers.Go(func() {
 				for range 10 {
 					s.node(n).mustGrow(id, 0, 2)
@@ -114,7 +116,7 @@ func TestAGrowthThatFailedForItsCallerIsTakenBack(t *testing.T) {
 		id, _ := nd.reserveFor(2, long)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond) // its Hold is on its way by then
 		defer cancel()
-		if reply, err := nd.e.Extend(ctx, id, &ExtendRequest{TTLMS: 1000, Add: []fsm.Quantity{reqs(5)}, Step: 1}); err == nil {
+		if reply, err := nd.e.Extend(ctx, id, &ExtendRequest{TTLMS: 1000, Add: []schema.Quantity{reqs(5)}, Step: 1}); err == nil {
 			t.Fatalf("%+v, want an error", reply)
 		}
 		time.Sleep(10 * time.Millisecond)
@@ -229,9 +231,9 @@ func TestAnEventOnExpiryIsRecordedIfItsRowComesAfterItsEnd(t *testing.T) {
 		nd := s.node(2)
 		id := nd.abandonedFor("lost", 5, 2*time.Second)
 		var mu sync.Mutex
-		var delayed []fsm.Hold // the growth and its undoing reach the log just behind the reservation's end
-		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
-			ends := slices.ContainsFunc(part.Releases, func(r fsm.Release) bool { return r.Expired != 0 })
+		var delayed []schema.Hold // the growth and its undoing reach the log just behind the reservation's end
+		nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
+			ends := slices.ContainsFunc(part.Releases, func(r schema.Release) bool { return r.Expired != 0 })
 			switch {
 			case ends:
 				nd.sendThrough(nil)
@@ -249,7 +251,7 @@ func TestAnEventOnExpiryIsRecordedIfItsRowComesAfterItsEnd(t *testing.T) {
 			}
 			return nd.deliver(ctx, part)
 		})
-		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 1, Add: []fsm.Quantity{reqs(50)}, Step: 1}); err == nil {
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 1, Add: []schema.Quantity{reqs(50)}, Step: 1}); err == nil {
 			t.Fatalf("%+v without an answer of the log", reply)
 		}
 		time.Sleep(9 * time.Second)
@@ -261,17 +263,17 @@ func TestAnEventOnExpiryIsRecordedIfItsRowComesAfterItsEnd(t *testing.T) {
 
 // A growth reaches the log, but its node hears nothing of that. The caller repeats it, and is told yes before the undo comes.
 func TestARepeatedGrowthIsNotTakenBack(t *testing.T) {
-	for _, again := range []fsm.NodeNum{2, 3} {
+	for _, again := range []lease.NodeNum{2, 3} {
 		onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 			nd := s.node(2)
 			id, _ := nd.reserveFor(5, long)
-			nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+			nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 				sent := *part
-				sent.Holds = slices.DeleteFunc(slices.Clone(part.Holds), func(h fsm.Hold) bool { return h.Undoes != 0 })
+				sent.Holds = slices.DeleteFunc(slices.Clone(part.Holds), func(h schema.Hold) bool { return h.Undoes != 0 })
 				_, _ = nd.deliver(ctx, &sent)
 				return nil, ErrUnknownOutcome
 			})
-			grow := ExtendRequest{TTLMS: 1, Add: []fsm.Quantity{reqs(50)}, Step: 1}
+			grow := ExtendRequest{TTLMS: 1, Add: []schema.Quantity{reqs(50)}, Step: 1}
 			if reply, err := nd.e.Extend(t.Context(), id, new(grow)); err == nil {
 				t.Fatalf("%+v without an answer of the log", reply)
 			}

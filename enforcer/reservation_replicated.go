@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -25,7 +26,7 @@ var errShort = errors.New("the free pool is short")
 
 // holding is a Hold on its way to the leader.
 type holding struct {
-	fsm.Hold
+	schema.Hold
 	answer atomic.Pointer[holdAnswer] // set once, under the agent's mu
 	copies int                        // submitted so far; under the agent's mu
 	over   atomic.Bool                // nobody waits for it any more
@@ -63,7 +64,7 @@ func (a *agent) answer(h holdCopy, g fsm.Grant, index uint64) {
 const maxUndos = 4_096
 
 // undo has a Hold sent until it is answered. It takes back a growth whose caller was told that it failed.
-func (a *agent) undo(h fsm.Hold) {
+func (a *agent) undo(h schema.Hold) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.undos) < maxUndos {
@@ -91,21 +92,21 @@ type holdAnswer struct {
 }
 
 // newHold returns the Hold that gives a reservation a row with these amounts.
-func (e *Enforcer) newHold(rec *journal.Reservation, holds []holdOf) fsm.Hold {
-	h := fsm.Hold{Reservation: rec.ID.String(), Account: rec.Account, Expires: rec.Expires, Amounts: make([]fsm.HoldAmount, len(holds))}
+func (e *Enforcer) newHold(rec *journal.Reservation, holds []holdOf) schema.Hold {
+	h := schema.Hold{Reservation: rec.ID.String(), Account: rec.Account, Expires: rec.Expires, Amounts: make([]schema.HoldAmount, len(holds))}
 	if len(rec.Caller) > 0 {
 		h.Caller, h.Step = string(rec.Caller), rec.Step
 	}
 	for i, x := range holds {
-		h.Amounts[i] = fsm.HoldAmount{Budget: x.Budget, Total: x.Amount, Own: min(x.Amount, x.leased.Amount())}
+		h.Amounts[i] = schema.HoldAmount{Budget: x.Budget, Total: x.Amount, Own: min(x.Amount, x.leased.Amount())}
 	}
-	slices.SortFunc(h.Amounts, func(a, b fsm.HoldAmount) int { return a.Budget.Compare(b.Budget) })
+	slices.SortFunc(h.Amounts, func(a, b schema.HoldAmount) int { return a.Budget.Compare(b.Budget) })
 	return h
 }
 
 // commitHold sends a Hold until the leader answers, and returns the index of its entry. Errors: errShort,
 // errOver, errStaleRow, and ErrUnavailable or the context's, after which the outcome is unknown.
-func (e *Enforcer) commitHold(ctx context.Context, hold fsm.Hold, until time.Time) (index uint64, err error) {
+func (e *Enforcer) commitHold(ctx context.Context, hold schema.Hold, until time.Time) (index uint64, err error) {
 	h := &holding{Hold: hold, tried: make(chan struct{}, 1)}
 	defer h.over.Store(true)
 	for h.answer.Load() == nil {
@@ -222,7 +223,7 @@ func (e *Enforcer) makeRow(ctx context.Context, c *Call, d *Decision, sc *scratc
 }
 
 // row returns the row of a reservation as the replica has it, or nil.
-func (e *Enforcer) row(id hold.ID) (row *fsm.Reservation) {
+func (e *Enforcer) row(id hold.ID) (row *schema.Reservation) {
 	e.m.View(func(v *fsm.View) { row = v.Reservation(id.String()) })
 	return row
 }
@@ -248,7 +249,7 @@ func withTargets(holds []holdOf, targets []target) []holdOf {
 
 // move adds Holds to a part for the reservations that are on the leases of tight budgets, or for all if the node is
 // about to stop. It reads the whole table, so after one look it rests up to ten times as long; the tick asks again.
-func (a *agent) move(part *fsm.Part, now time.Time) {
+func (a *agent) move(part *schema.Part, now time.Time) {
 	all := a.moveAll.Load()
 	if len(a.tight) == 0 && !all {
 		return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestOnlyAShortReservationThatFitsTheLeaseNeedsNoLeader(t *testing.T) {
@@ -36,7 +37,7 @@ func TestAHoldWithoutAnAnswerIsRepeatedUnderItsID(t *testing.T) {
 	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 		nd := s.node(2)
 		var copies atomic.Int64
-		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+		nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 			reply, err := nd.deliver(ctx, part)
 			if len(part.Holds) > 0 && copies.Add(1) <= 2 {
 				return nil, ErrUnknownOutcome
@@ -53,7 +54,7 @@ func TestAHoldWithoutAnAnswerIsRepeatedUnderItsID(t *testing.T) {
 // Alice's budget is short because node 3 does not give its lease back.
 func TestACallThatWaitsHoldsNothing(t *testing.T) {
 	onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
-		s.assign("alice", 50, fsm.EveryNever)
+		s.assign("alice", 50, schema.EveryNever)
 		nd, slow := s.node(2), s.node(3)
 		slow.set(&slow.late, true)
 		waited := make(chan error)
@@ -78,7 +79,7 @@ func TestShortFromAnEarlierCopyDoesNotCount(t *testing.T) {
 		nd := s.node(2)
 		id, _ := nd.reserveFor(2, long)
 		rest, _ := s.node(3).reserveFor(8, long)
-		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+		nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 			reply, err := nd.deliver(ctx, part)
 			if len(part.Holds) > 0 {
 				time.Sleep(askAgain + tick)
@@ -100,7 +101,8 @@ func TestAGrowthThatIsRepeatedIsNotRefusedForItsOwnRoom(t *testing.T) {
 		nd := s.node(2)
 		id, _ := nd.reserveFor(2, long)
 		nd.loseAnswersToHolds()
-		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{reqs(8)}, Step: 1}); !errors.Is(err, ErrUnavailable) {
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []schema.Quantity{reqs(8)}, Step: 1}); !errors.Is(err,
+			ErrUnavailable) {
 			t.Fatalf("%+v, %v", reply, err)
 		}
 		nd.sendThrough(nil)
@@ -110,7 +112,7 @@ func TestAGrowthThatIsRepeatedIsNotRefusedForItsOwnRoom(t *testing.T) {
 }
 
 func (nd *simNode) loseAnswersToHolds() {
-	nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+	nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 		reply, err := nd.deliver(ctx, part)
 		if len(part.Holds) > 0 {
 			return nil, ErrUnknownOutcome
@@ -120,12 +122,12 @@ func (nd *simNode) loseAnswersToHolds() {
 }
 
 // delayHolds keeps back the node's Holds that match. land commits them, and lets later ones pass.
-func (nd *simNode) delayHolds(match func(fsm.Hold) bool) (land func()) {
+func (nd *simNode) delayHolds(match func(schema.Hold) bool) (land func()) {
 	var (
 		mu   sync.Mutex
-		kept []fsm.Hold
+		kept []schema.Hold
 	)
-	nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+	nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 		rest := *part
 		rest.Holds = nil
 		mu.Lock()
@@ -146,11 +148,11 @@ func (nd *simNode) delayHolds(match func(fsm.Hold) bool) (land func()) {
 		if len(kept) == 0 {
 			nd.s.t.Error("no Hold was sent")
 		}
-		nd.send(fsm.Part{Holds: kept})
+		nd.send(schema.Part{Holds: kept})
 	}
 }
 
-func anyHold(fsm.Hold) bool { return true }
+func anyHold(schema.Hold) bool { return true }
 
 func TestARowThatNoCallerWasToldOfIsEnded(t *testing.T) {
 	giveUp := func(nd *simNode) {
@@ -196,7 +198,7 @@ func TestARowThatNoCallerWasToldOfIsEnded(t *testing.T) {
 
 func TestATightBudgetMovesItsReservationsIntoRows(t *testing.T) {
 	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
-		other := s.assign("alice", 1_000, fsm.EveryNever)
+		other := s.assign("alice", 1_000, schema.EveryNever)
 		id, expires := s.node(2).reserveFor(6, time.Minute)
 		if s.row(id) != nil {
 			t.Fatal("it fits the lease, and is a row")
@@ -248,7 +250,7 @@ func TestAMoveRacesWithWhatItsCallerDoes(t *testing.T) {
 				onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 					nd := s.node(2)
 					id, first := nd.reserveFor(5, 5*time.Second)
-					land := nd.delayHolds(func(h fsm.Hold) bool { return h.Expires == first.UnixMilli() })
+					land := nd.delayHolds(func(h schema.Hold) bool { return h.Expires == first.UnixMilli() })
 					s.tighten(num)
 					if moveFirst { // and the origin does not know
 						nd.set(&nd.late, true)
@@ -287,7 +289,7 @@ func TestAReleaseIsAnsweredOnlyOnceItIsApplied(t *testing.T) {
 				t.Errorf("%+v, %v, want %v and nothing freed\n%s", reply, err, errNotEnded, s.state(num))
 			}
 			nd.set(&nd.late, false)
-			if reply, err := nd.e.Release(t.Context(), id, ""); err != nil || !slices.Equal(reply.Released, []fsm.Quantity{reqs(10)}) {
+			if reply, err := nd.e.Release(t.Context(), id, ""); err != nil || !slices.Equal(reply.Released, []schema.Quantity{reqs(10)}) {
 				t.Errorf("once more: %+v, %v", reply, err)
 			}
 			s.wantRoom(num, 100)
@@ -300,7 +302,7 @@ func TestWhatIsGivenBackIsOffTheBooksBeforeItIsSent(t *testing.T) {
 	onSim(t, 1_000, func(t *testing.T, s *sim, num uint64) {
 		nd, key := s.node(2), s.budget(num).Key
 		nd.mustReserve(1)
-		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+		nd.sendThrough(func(ctx context.Context, part *schema.Part) (*ReconcileReply, error) {
 			if len(part.Releases) == 0 {
 				return nd.deliver(ctx, part)
 			}
@@ -309,7 +311,7 @@ func TestWhatIsGivenBackIsOffTheBooksBeforeItIsSent(t *testing.T) {
 			_, _ = nd.deliver(ctx, part)
 			return nil, ErrUnknownOutcome
 		})
-		nd.send(fsm.Part{Asks: []fsm.Ask{{Budget: key, NeedSum: 500}}})
+		nd.send(schema.Part{Asks: []schema.Ask{{Budget: key, NeedSum: 500}}})
 		time.Sleep(time.Second)
 		if b := s.budget(num); b.LeaseOf(2) != 101 || nd.e.Grantable(key) != 100 {
 			t.Errorf("want a lease of 101, of which 100 may be granted\n%s", s.state(num))
@@ -332,14 +334,14 @@ func TestACallThatDoesNotWaitGetsAllOfASmallBudget(t *testing.T) {
 func TestWhatIsHeldOfASoftBudgetCountsWhenItTurnsHard(t *testing.T) {
 	for limit, left := range map[int64]int64{100: 15, 70: 0} {
 		onSim(t, 1_000, func(t *testing.T, s *sim, _ uint64) {
-			s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-				ID: "asg_alicenever", Entity: "alice", Capability: fsm.CapRequests, Limit: 10,
-				Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Soft, Mode: fsm.Cap,
+			s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+				ID: "asg_alicenever", Entity: "alice", Capability: schema.CapRequests, Limit: 10,
+				Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "UTC"}, Enforcement: schema.Soft, Mode: schema.Cap,
 			}}}})
 			s.settle()
 			row, _ := s.node(2).reserveFor(80, long)
 			s.node(3).mustReserve(5)
-			num := s.assign("alice", limit, fsm.EveryNever)
+			num := s.assign("alice", limit, schema.EveryNever)
 			time.Sleep(time.Second) // node 3 asks for a lease of what it holds
 			s.wantRoom(num, left)
 			s.node(2).mustRelease(row)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/journal"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A stream that has reserved ahead gives the excess back when a budget is no longer ample.
@@ -17,7 +17,7 @@ import (
 
 // shrink lowers what a reservation holds to what its call needs without some amounts. Errors: *RequestError, errOver,
 // and those of growInLog.
-func (e *Enforcer) shrink(ctx context.Context, g *growth, remove []fsm.Quantity, ttl int64) error {
+func (e *Enforcer) shrink(ctx context.Context, g *growth, remove []schema.Quantity, ttl int64) error {
 	at := time.Now()
 	if err := e.readyAt(at); err != nil {
 		return err

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestARefusedStandingCheckLearnsHowMuchStands(t *testing.T) {
-	for _, version := range []fsm.Version{fsm.OldestServingVersion, fsm.LatestVersion} {
+	for _, version := range []schema.Version{schema.OldestServingVersion, schema.LatestVersion} {
 		inSim(t, func(t *testing.T) {
 			n := newSoloNodeAt(t, version)
 			check := func(tokens int, standing bool) map[string]any {

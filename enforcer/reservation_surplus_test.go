@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What a reservation held too much may be given to others, and its lease given back, only once
@@ -39,9 +39,9 @@ func TestWhatAReservationHeldTooMuchIsHeldUntilItsEventIsApplied(t *testing.T) {
 			}
 		}
 	}
-	event := func(name string) *fsm.Event {
-		ev := &fsm.Event{
-			Account: "acme", ID: name, Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 17}},
+	event := func(name string) *schema.Event {
+		ev := &schema.Event{
+			Account: "acme", ID: name, Entities: []string{"alice"}, Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 17}},
 			At: time.Now().UnixMilli(), Node: 1, Reservation: id.String(),
 		}
 		mustDo(t, n.e.resolveIn(getScratch(), ev))
@@ -69,7 +69,7 @@ func TestWhatAReservationHeldTooMuchIsHeldUntilItsEventIsApplied(t *testing.T) {
 		t.Errorf("durable: %d are held or pending, want all 20", held)
 	}
 	n.peers.leader.Store(true)
-	n.await("it is applied", func() bool { return n.used(fsm.CapTokens) == 17 })
+	n.await("it is applied", func() bool { return n.used(schema.CapTokens) == 17 })
 	for _, s := range slots { // the slots follow the replica, which the line above has looked at
 		n.await("nothing is held any more", func() bool { return n.e.Reserved(s.key) == 0 })
 	}
@@ -80,8 +80,8 @@ func TestWhatAnEventDrewBeyondItsReservationIsGivenBackWithIt(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
 	a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":20},"reserve_ttl_ms":60000}`)
-	ev := &fsm.Event{
-		Account: "acme", ID: "e", Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 25}},
+	ev := &schema.Event{
+		Account: "acme", ID: "e", Entities: []string{"alice"}, Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 25}},
 		At: time.Now().UnixMilli(), Node: 1, Reservation: fmt.Sprint(a.json["reservation"]),
 	}
 	mustDo(t, n.e.resolveIn(getScratch(), ev))

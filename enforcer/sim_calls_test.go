@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What tests do to a sim as callers.
@@ -101,20 +102,20 @@ func (s *sim) wantDoubt(amount int64) {
 }
 
 // send commits a part as if a node had sent it.
-func (nd *simNode) send(part fsm.Part) {
+func (nd *simNode) send(part schema.Part) {
 	part.Node, part.Boot = nd.num, nd.e.boot.Load()
-	nd.s.commit(fsm.Reconcile{Parts: []fsm.Part{part}})
+	nd.s.commit(fsm.Reconcile{Parts: []schema.Part{part}})
 }
 
 // tighten makes a budget tight by asking for more than its limit, and gives the nodes time to give their leases back.
 func (s *sim) tighten(num uint64) {
 	b := s.budget(num)
-	s.node(1).send(fsm.Part{Asks: []fsm.Ask{{Budget: b.Key, NeedMin: b.Limit + 1}}})
+	s.node(1).send(schema.Part{Asks: []schema.Ask{{Budget: b.Key, NeedMin: b.Limit + 1}}})
 	time.Sleep(tick / 2)
 }
 
 // row returns the row of a reservation as node 1 has it, or nil.
-func (s *sim) row(id hold.ID) (row *fsm.Reservation) {
+func (s *sim) row(id hold.ID) (row *schema.Reservation) {
 	s.settle()
 	s.node(1).m.View(func(v *fsm.View) { row = v.Reservation(id.String()) })
 	return row
@@ -138,7 +139,7 @@ func onSim(t *testing.T, limit int64, f func(t *testing.T, s *sim, num uint64)) 
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
 		defer s.close()
-		f(t, s, s.assign("team", limit, fsm.EveryNever))
+		f(t, s, s.assign("team", limit, schema.EveryNever))
 	})
 }
 

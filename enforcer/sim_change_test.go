@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // underChange runs callers while change goes on until stop is closed, and then
@@ -19,7 +20,7 @@ func underChange(t *testing.T, nodes int, entity string, d *driver, callers int,
 				s := newSim(t, nodes, seed)
 				defer s.close()
 				d := &driver{s: s, limit: d.limit, ttl: d.ttl, forgets: d.forgets, archives: d.archives}
-				d.num = s.assign(entity, d.limit, fsm.EveryNever)
+				d.num = s.assign(entity, d.limit, schema.EveryNever)
 				s.driver = d
 				var all sync.WaitGroup
 				stop := make(chan struct{})
@@ -123,7 +124,7 @@ func (d *driver) relimit(limit int64) {
 	d.limit = limit
 	d.mu.Unlock()
 	d.s.note("limit %d", limit)
-	d.s.assign("team", limit, fsm.EveryNever)
+	d.s.assign("team", limit, schema.EveryNever)
 	d.mu.Lock()
 	d.recent[len(d.recent)-1].until = time.Now()
 	d.mu.Unlock()
@@ -134,9 +135,9 @@ func (d *driver) relimit(limit int64) {
 func TestNothingIsOverspentOrLostWhenEntitiesMove(t *testing.T) {
 	const limit = 700
 	underChange(t, 3, simAccount, &driver{limit: limit, archives: true}, 16, 8*time.Second, func(s *sim, stop <-chan struct{}) {
-		s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "team2", Type: "team"}}})
+		s.commit(fsm.PutEntities{Account: simAccount, Items: []schema.Entity{{ID: "team2", Type: "team"}}})
 		for _, e := range []string{"team", "team2", "alice"} {
-			s.assign(e, 2*limit, fsm.EveryNever)
+			s.assign(e, 2*limit, schema.EveryNever)
 		}
 		parent, archived := "team", false
 		s.every(stop, 300*time.Millisecond, func() {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -105,8 +105,8 @@ func TestNothingIsOverspentOrLostUnderFaults(t *testing.T) {
 					s := newSim(t, 3, seed)
 					defer s.close()
 					s.disturb(c.faults)
-					d := &driver{s: s, limit: c.limit, num: s.assign("team", c.limit, fsm.EveryNever)}
-					s.assign("alice", c.limit*2, fsm.EveryNever) // a second level that never decides
+					d := &driver{s: s, limit: c.limit, num: s.assign("team", c.limit, schema.EveryNever)}
+					s.assign("alice", c.limit*2, schema.EveryNever) // a second level that never decides
 					var chaos sync.WaitGroup
 					stop := make(chan struct{})
 					if c.crash > 0 {

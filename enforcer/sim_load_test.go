@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -245,7 +245,7 @@ func (d *driver) grow(on func() *simNode, res string, amount, add int64, expires
 		for err != nil && pause.For(ctx, 20*time.Millisecond) {
 			nd := on()
 			e := nd.now()
-			reply, err = e.Extend(ctx, id, &ExtendRequest{TTLMS: ttl, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: add}}, Step: step})
+			reply, err = e.Extend(ctx, id, &ExtendRequest{TTLMS: ttl, Add: []schema.Quantity{{Capability: schema.CapRequests, Amount: add}}, Step: step})
 			err = cmp.Or(err, nd.answered(e))
 		}
 		d.mu.Lock()
@@ -394,7 +394,7 @@ func TestHardLimitAdmitsExactlyTheLimit(t *testing.T) {
 			inSim(t, func(t *testing.T) {
 				s := newSim(t, 3, uint64(limit))
 				defer s.close()
-				d := &driver{s: s, limit: limit, num: s.assign("team", limit, fsm.EveryNever)}
+				d := &driver{s: s, limit: limit, num: s.assign("team", limit, schema.EveryNever)}
 				d.load(16, 2*time.Second, s.anyUp, func() int64 { return 1 })
 				d.exhaust()
 				d.report(t)

@@ -4,48 +4,23 @@ import (
 	"cmp"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Account is a tenant. Its id is also the id of its root entity.
-type Account struct {
-	ID        string `msgpack:"id"`
-	Name      string `msgpack:"name"`
-	Frozen    bool   `msgpack:"frozen,omitempty"`
-	Timezone  string `msgpack:"timezone,omitempty"` // in which its usage is summed; an IANA name, empty is UTC
-	CreatedAt int64  `msgpack:"created_at"`         // Unix milliseconds, like every time in this package
-	UpdatedAt int64  `msgpack:"updated_at"`
-
-	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any
-
-	// AlignBudgets counts only under replay.ProtectionsNeedPolicies.
-	AlignBudgets bool `msgpack:"align_budgets,omitempty"`
-
-	// RefuseUnknownEntities has nodes refuse a check that names no existing entity.
-	RefuseUnknownEntities bool `msgpack:"refuse_unknown_entities,omitempty"`
-}
-
-// Zone returns the name of the account's time zone.
-func (a *Account) Zone() string {
-	if a.Timezone == "" {
-		return "UTC"
-	}
-	return a.Timezone
-}
-
 // account returns the account that a command names, or the rejection.
-func (t *txn) account(id string) (*accountState, *Error) {
+func (t *txn) account(id string) (*accountState, *schema.Error) {
 	if tn := t.s.liveAccount(id); tn != nil {
 		return tn, nil
 	}
 	if d := t.s.tombstone(id); d != nil {
-		return nil, notFound("%s", d.Gone())
+		return nil, schema.NotFound("%s", d.Gone())
 	}
-	return nil, notFound("There is no account %q. Check the ID, or create the account first.", id)
+	return nil, schema.NotFound("There is no account %q. Check the ID, or create the account first.", id)
 }
 
-func (t *txn) applyPutAccount(c PutAccount) *Error {
-	var f Faults
+func (t *txn) applyPutAccount(c PutAccount) *schema.Error {
+	var f schema.Faults
 	f.ID("account", "account's ID", c.ID)
 	f.Name("name", "account's name", c.Name)
 	if _, err := period.Location(c.Timezone); err != nil {
@@ -56,7 +31,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 		return err
 	}
 	if d := t.s.tombstone(c.ID); d != nil { // late events of the former account would be charged to the new one
-		return conflict("%s A deleted account's ID cannot be reused, so choose a different ID.", d.Gone())
+		return schema.Conflict("%s A deleted account's ID cannot be reused, so choose a different ID.", d.Gone())
 	}
 	tn := t.s.accounts[c.ID]
 	if tn == nil {
@@ -74,7 +49,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 	case tn.Name == c.Name && tn.Timezone == c.Timezone && tn.Pseudonyms == pseudonyms && keepsSwitches:
 		return nil
 	case tn.Timezone != c.Timezone && tn.ledgerSeq > 0:
-		err := conflict("You cannot change the time zone of %[1]s, because its daily usage has already been recorded in %[2]q. If a budget should reset in a different time zone, change that budget's time zone instead.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
+		err := schema.Conflict("You cannot change the time zone of %[1]s, because its daily usage has already been recorded in %[2]q. If a budget should reset in a different time zone, change that budget's time zone instead.", message.Account(c.ID), tn.Zone(), tn.ledgerSeq)
 		err.Numbers = map[string]int64{"lines": int64(tn.ledgerSeq)}
 		return err
 	}
@@ -90,23 +65,28 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 	root := tn.entities[c.ID].Entity
 	root.Name, root.UpdatedAt = c.Name, t.s.now
 	t.storeEntity(tn, &root)
-	t.audit(actionAccountPut, c.ID, c.ID, from.document(), to.document())
+	t.audit(schema.ActionAccountPut, c.ID, c.ID, from.Document(), to.Document())
 	return nil
 }
 
 // createAccount creates an account and its root entity, which has the account's name.
 func (t *txn) createAccount(c PutAccount) {
-	a := Account{ID: c.ID, Name: c.Name, Timezone: c.Timezone, CreatedAt: t.s.now, UpdatedAt: t.s.now, Pseudonyms: c.Pseudonymize.next(nil, false)}
+	a := schema.Account{
+		ID: c.ID, Name: c.Name, Timezone: c.Timezone, CreatedAt: t.s.now, UpdatedAt: t.s.now,
+		Pseudonyms: c.Pseudonymize.next(nil, false),
+	}
 	a.AlignBudgets = c.AlignBudgets != nil && *c.AlignBudgets
 	a.RefuseUnknownEntities = c.RefuseUnknownEntities != nil && *c.RefuseUnknownEntities
 	tn := newAccountState(a)
 	t.s.accounts[c.ID] = tn
 	t.storeAccount(tn, a)
-	t.storeEntity(tn, &Entity{Account: c.ID, ID: c.ID, Type: TypeAccount, Name: c.Name, CreatedAt: t.s.now, UpdatedAt: t.s.now})
-	t.audit(actionAccountPut, c.ID, c.ID, nil, a.document())
+	t.storeEntity(tn, &schema.Entity{
+		Account: c.ID, ID: c.ID, Type: schema.TypeAccount, Name: c.Name, CreatedAt: t.s.now, UpdatedAt: t.s.now,
+	})
+	t.audit(schema.ActionAccountPut, c.ID, c.ID, nil, a.Document())
 }
 
-func (t *txn) applyFreezeAccount(c FreezeAccount) *Error {
+func (t *txn) applyFreezeAccount(c FreezeAccount) *schema.Error {
 	tn, err := t.account(c.ID)
 	if err != nil {
 		return err
@@ -115,22 +95,22 @@ func (t *txn) applyFreezeAccount(c FreezeAccount) *Error {
 		return nil
 	}
 	if t.s.deletions[c.ID] != nil {
-		return conflict("The account %s is deleted. Undelete it first.", message.Account(c.ID))
+		return schema.Conflict("The account %s is deleted. Undelete it first.", message.Account(c.ID))
 	}
 	from := tn.Account
 	to := from
 	to.Frozen, to.UpdatedAt = c.Frozen, t.s.now
 	t.storeAccount(tn, to)
-	action := actionAccountFreeze
+	action := schema.ActionAccountFreeze
 	if !c.Frozen {
-		action = actionAccountUnfreeze
+		action = schema.ActionAccountUnfreeze
 	}
-	t.audit(action, c.ID, c.ID, from.document(), to.document())
+	t.audit(action, c.ID, c.ID, from.Document(), to.Document())
 	return nil
 }
 
-func (t *txn) storeAccount(tn *accountState, a Account) {
+func (t *txn) storeAccount(tn *accountState, a schema.Account) {
 	tn.Account = a
-	t.put(accountKey(a.ID), &a)
+	t.put(schema.AccountKey(a.ID), &a)
 	t.changes.account(a.ID)
 }

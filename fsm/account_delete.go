@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -21,39 +22,6 @@ const (
 	DefaultPurgeAfter = 30 * 24 * time.Hour
 	MaxPurgeAfter     = 3650 * 24 * time.Hour
 )
-
-// DeletionStage is how far the closing of an account has come.
-type DeletionStage string
-
-// The stages, in order.
-const (
-	DeletionScheduled DeletionStage = "scheduled"
-	DeletionPurging   DeletionStage = "purging"
-	DeletionPurged    DeletionStage = "purged"
-)
-
-// Deletion records the closing of an account, and is its tombstone in the end. It is replaced, never changed.
-type Deletion struct {
-	Account   string        `msgpack:"a"`
-	Stage     DeletionStage `msgpack:"s"`
-	DeletedAt int64         `msgpack:"d"`
-	PurgeAt   int64         `msgpack:"p"`
-	PurgedAt  int64         `msgpack:"e,omitempty"`
-
-	// While purging: the name of the rule that is next, and the last key that it has seen.
-	Rule  string `msgpack:"r,omitempty"`
-	After []byte `msgpack:"k,omitempty"`
-
-	Scrub uint64 `msgpack:"x,omitempty"` // the entry that requested the scrub of its bytes; see Scrubs
-	// Archived says that an archive is known to have had files of the account, and ArchiveCleared that the
-	// leader has deleted all that it found there.
-	Archived       bool `msgpack:"h,omitempty"`
-	ArchiveCleared bool `msgpack:"c,omitempty"`
-	// SealedRows keeps state.sealedRows from falling when the newest file of rows was the account's.
-	SealedRows uint64 `msgpack:"n,omitempty"`
-
-	GraceMS int64 `msgpack:"g,omitempty"` // the length of the grace period, once a restore has begun it again
-}
 
 // DeleteAccount schedules the purge of a frozen account. A second one changes nothing.
 type DeleteAccount struct {
@@ -78,7 +46,7 @@ func (MarkArchiveCleared) kind() kind { return kindMarkArchiveCleared }
 // DeletionJudge is a module that may forbid the deletion of an account.
 type DeletionJudge interface {
 	// RefusesDeletion returns why an account must stay, or nil.
-	RefusesDeletion(account string) *Error
+	RefusesDeletion(account string) *schema.Error
 }
 
 const (
@@ -87,19 +55,13 @@ const (
 	actionAccountPurge    = "account.purge"
 )
 
-type deletionDocument struct {
-	PurgeAt string `json:"purge_at"`
-}
-
-func (d *Deletion) document() any { return deletionDocument{timestamp(d.PurgeAt)} }
-
-func (t *txn) applyDeleteAccount(c DeleteAccount) *Error {
+func (t *txn) applyDeleteAccount(c DeleteAccount) *schema.Error {
 	tn, err := t.account(c.ID)
 	if err != nil || t.s.deletions[c.ID] != nil {
 		return err
 	}
 	if c.PurgeAfterMS < MinPurgeAfter.Milliseconds() || c.PurgeAfterMS > MaxPurgeAfter.Milliseconds() {
-		return Invalid("purge_after", "The grace period must be between %d seconds and %d days.",
+		return schema.Invalid("purge_after", "The grace period must be between %d seconds and %d days.",
 			int(MinPurgeAfter.Seconds()), int(MaxPurgeAfter.Hours()/24))
 	}
 	for id := range maxModules {
@@ -110,15 +72,17 @@ func (t *txn) applyDeleteAccount(c DeleteAccount) *Error {
 		}
 	}
 	if !tn.Frozen {
-		return conflict("Freeze the account %s before you delete it. Freezing stops the account's calls, so you can see whether anything still depends on it.", message.Account(c.ID))
+		return schema.Conflict("Freeze the account %s before you delete it. Freezing stops the account's calls, so you can see whether anything still depends on it.", message.Account(c.ID))
 	}
-	d := &Deletion{Account: c.ID, Stage: DeletionScheduled, DeletedAt: t.s.now, PurgeAt: t.s.now + c.PurgeAfterMS}
+	d := &schema.Deletion{
+		Account: c.ID, Stage: schema.DeletionScheduled, DeletedAt: t.s.now, PurgeAt: t.s.now + c.PurgeAfterMS,
+	}
 	t.putDeletion(d)
-	t.audit(actionAccountDelete, c.ID, c.ID, nil, d.document())
+	t.audit(actionAccountDelete, c.ID, c.ID, nil, d.Document())
 	return nil
 }
 
-func (t *txn) applyUndeleteAccount(c UndeleteAccount) *Error {
+func (t *txn) applyUndeleteAccount(c UndeleteAccount) *schema.Error {
 	if _, err := t.account(c.ID); err != nil {
 		return err
 	}
@@ -127,15 +91,15 @@ func (t *txn) applyUndeleteAccount(c UndeleteAccount) *Error {
 		return nil
 	}
 	delete(t.s.deletions, c.ID)
-	t.del(stringKey(tableDeletion, c.ID))
-	t.audit(actionAccountUndelete, c.ID, c.ID, d.document(), nil)
+	t.del(schema.StringKey(schema.TableDeletion, c.ID))
+	t.audit(actionAccountUndelete, c.ID, c.ID, d.Document(), nil)
 	return nil
 }
 
-func (t *txn) applyMarkArchiveCleared(c MarkArchiveCleared) *Error {
+func (t *txn) applyMarkArchiveCleared(c MarkArchiveCleared) *schema.Error {
 	d := t.s.deletions[c.ID]
-	if d == nil || d.Stage != DeletionPurged {
-		return conflict("The data of the account %q has not been purged yet.", c.ID)
+	if d == nil || d.Stage != schema.DeletionPurged {
+		return schema.Conflict("The data of the account %q has not been purged yet.", c.ID)
 	}
 	next := *d
 	next.ArchiveCleared = true
@@ -143,9 +107,9 @@ func (t *txn) applyMarkArchiveCleared(c MarkArchiveCleared) *Error {
 	return nil
 }
 
-func (t *txn) putDeletion(d *Deletion) {
+func (t *txn) putDeletion(d *schema.Deletion) {
 	t.s.deletions[d.Account] = d
-	t.put(stringKey(tableDeletion, d.Account), d)
+	t.put(schema.StringKey(schema.TableDeletion, d.Account), d)
 }
 
 // liveAccount returns an account unless it is missing or being purged.
@@ -157,23 +121,17 @@ func (s *state) liveAccount(id string) *accountState {
 }
 
 // tombstone returns the deletion of an account whose purge has begun, or nil.
-func (s *state) tombstone(id string) *Deletion {
-	if d := s.deletions[id]; d != nil && d.Stage != DeletionScheduled {
+func (s *state) tombstone(id string) *schema.Deletion {
+	if d := s.deletions[id]; d != nil && d.Stage != schema.DeletionScheduled {
 		return d
 	}
 	return nil
 }
 
-// Gone says what has become of an account whose purge has begun.
-func (d *Deletion) Gone() *message.Text {
-	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly) // for the former words
-	return message.New("The account %[1]q was deleted on %[3]s, and its data cannot be restored.", d.Account, day, message.Time(d.DeletedAt))
-}
-
 // noteLateEvent requests another scrub if an event of a purged account has reached the log, as from the outbox of
 // a node that was down.
 func (t *txn) noteLateEvent(account string) {
-	if d := t.s.deletions[account]; d != nil && d.Stage == DeletionPurged && d.Scrub != t.index {
+	if d := t.s.deletions[account]; d != nil && d.Stage == schema.DeletionPurged && d.Scrub != t.index {
 		next := *d
 		next.Scrub = t.index
 		t.putDeletion(&next)
@@ -182,34 +140,34 @@ func (t *txn) noteLateEvent(account string) {
 }
 
 // Deletion returns the deletion of an account at any stage, or nil.
-func (v *View) Deletion(account string) *Deletion { return v.s.deletions[account] }
+func (v *View) Deletion(account string) *schema.Deletion { return v.s.deletions[account] }
 
 // Tombstone returns the deletion of an account whose purge has begun, or nil.
-func (v *View) Tombstone(account string) *Deletion { return v.s.tombstone(account) }
+func (v *View) Tombstone(account string) *schema.Deletion { return v.s.tombstone(account) }
 
 // Deletions returns the deletions that match, by account.
-func (v *View) Deletions(match func(*Deletion) bool) (all []*Deletion) {
+func (v *View) Deletions(match func(*schema.Deletion) bool) (all []*schema.Deletion) {
 	for d := range maps.Values(v.s.deletions) {
 		if match(d) {
 			all = append(all, d)
 		}
 	}
-	slices.SortFunc(all, func(a, b *Deletion) int { return cmp.Compare(a.Account, b.Account) })
+	slices.SortFunc(all, func(a, b *schema.Deletion) int { return cmp.Compare(a.Account, b.Account) })
 	return all
 }
 
 // ListDeletions lists the deletions by account.
-func (m *Machine) ListDeletions(after string, limit int) (items []Deletion, next string, err error) {
-	return page(m, []byte{tableDeletion}, after, limit, all[Deletion])
+func (m *Machine) ListDeletions(after string, limit int) (items []schema.Deletion, next string, err error) {
+	return page(m, []byte{schema.TableDeletion}, after, limit, schema.DecodeItem[schema.Deletion])
 }
 
 // deletions reads the deletions. An account that is being purged has lost its own row, and still has others.
 func (l *loader) deletions() {
-	whole(l, tableDeletion, func(d *Deletion) error {
+	whole(l, schema.TableDeletion, func(d *schema.Deletion) error {
 		l.s.deletions[d.Account] = d
 		l.s.sealedRows = max(l.s.sealedRows, d.SealedRows)
-		if d.Stage == DeletionPurging {
-			tn := newAccountState(Account{ID: d.Account})
+		if d.Stage == schema.DeletionPurging {
+			tn := newAccountState(schema.Account{ID: d.Account})
 			tn.purging = true
 			l.s.accounts[d.Account] = tn
 		}

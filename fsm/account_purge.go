@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -52,7 +54,7 @@ type Purge struct {
 	View    ModuleView
 	Account string
 
-	deletion *Deletion
+	deletion *schema.Deletion
 	rules    []placedRule
 	work     int // that is left
 }
@@ -91,7 +93,7 @@ func PurgeRows[T any](rows string, forget func(p *Purge, key string, row *T)) Pu
 // takes it out of memory and returns true, and the rule deletes it.
 func SiftRows[T any](rows string, forget func(p *Purge, key string, row *T) bool) PurgeRule {
 	return PurgeRule{Rows: rows, run: func(p *Purge, prefix []byte) bool {
-		lower, upper := prefixRange(prefix)
+		lower, upper := schema.PrefixRange(prefix)
 		return sift(p, len(prefix), lower, upper, forget)
 	}}
 }
@@ -112,13 +114,13 @@ func accountRange(prefix []byte, account string) (lower, upper []byte) {
 // are cut at skip. A row without a value is T's zero.
 func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, key string, row *T) bool) (finished bool) {
 	if p.deletion.After != nil {
-		lower = after(p.deletion.After)
+		lower = schema.KeyAfter(p.deletion.After)
 	}
 	// The rows are read first, because forget writes.
 	type pair struct{ key, value []byte }
 	var rows []pair
 	more := false
-	_ = p.t.scan(lower, upper, false, func(key, value []byte) (bool, error) { // an error fails the whole Apply call
+	_ = p.t.Scan(lower, upper, false, func(key, value []byte) (bool, error) { // an error fails the whole Apply call
 		if more = len(rows) >= p.work; !more {
 			rows = append(rows, pair{slices.Clone(key), slices.Clone(value)})
 		}
@@ -130,7 +132,7 @@ func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, 
 		}
 		row := new(T)
 		if len(r.value) > 0 {
-			if err := DecodeValue(r.value, row); err != nil {
+			if err := schema.DecodeValue(r.value, row); err != nil {
 				p.t.fail(fmt.Errorf("key %q: %w", r.key, err))
 				return false
 			}
@@ -161,27 +163,28 @@ func (s *state) purgeRules() (all []placedRule) {
 	for id := range maxModules {
 		if m, ok := s.modules[id].(AccountPurger); ok {
 			for _, r := range m.PurgeRules() {
-				all = append(all, placedRule{r, id, append([]byte{tableModule, id}, r.Rows...)})
+				all = append(all, placedRule{r, id, append([]byte{schema.TableModule, id}, r.Rows...)})
 			}
 		}
 	}
 	return all
 }
 
-func (t *txn) applyPurgeAccount(c PurgeAccount) *Error {
+func (t *txn) applyPurgeAccount(c PurgeAccount) *schema.Error {
 	old := t.s.deletions[c.ID]
 	switch {
 	case old == nil:
-		return conflict("The account %s is not deleted, so its data cannot be purged.", message.Account(c.ID))
-	case old.Stage == DeletionPurged:
+		return schema.Conflict("The account %s is not deleted, so its data cannot be purged.", message.Account(c.ID))
+	case old.Stage == schema.DeletionPurged:
 		return nil
-	case old.Stage == DeletionScheduled && t.s.now < old.PurgeAt:
-		return conflict("The account %s can be restored until %s, so its data cannot be purged yet.", message.Account(c.ID), message.Time(old.PurgeAt))
+	case old.Stage == schema.DeletionScheduled && t.s.now < old.PurgeAt:
+		return schema.Conflict("The account %s can be restored until %s, so its data cannot be purged yet.",
+			message.Account(c.ID), message.Time(old.PurgeAt))
 	}
 	d := *old
 	p := &Purge{Txn: &Txn{t: t}, View: &View{s: t.s}, Account: c.ID, deletion: &d, rules: t.s.purgeRules(), work: purgeWork}
 	switch {
-	case d.Stage == DeletionScheduled:
+	case d.Stage == schema.DeletionScheduled:
 		p.begin()
 	case p.follow() && !p.leftRows():
 		p.end()
@@ -193,8 +196,8 @@ func (t *txn) applyPurgeAccount(c PurgeAccount) *Error {
 // begin makes the account unreachable, and deletes its ledger with all else that is not in memory.
 func (p *Purge) begin() {
 	t, tn := p.t, p.t.s.accounts[p.Account]
-	p.deletion.Stage = DeletionPurging
-	_ = eachSegment(t, p.Account, 0, func(s *Segment) (bool, error) { // the oldest is archived first
+	p.deletion.Stage = schema.DeletionPurging
+	_ = ledger.EachSegment(t, p.Account, 0, func(s *schema.Segment) (bool, error) { // the oldest is archived first
 		p.deletion.Archived = s.Archive != ""
 		return false, nil
 	})
@@ -202,8 +205,8 @@ func (p *Purge) begin() {
 	delete(t.s.rollups.latest, p.Account)
 	p.dropRanges()
 
-	tn.purging, tn.Account, tn.defaults = true, Account{ID: p.Account}, defaults{}
-	tn.ledgerSeq, tn.alertSeq, tn.mark, tn.chain, tn.index = 0, 0, ledgerMark{}, nil, nil
+	tn.purging, tn.Account, tn.defaults = true, schema.Account{ID: p.Account}, defaults{}
+	tn.ledgerSeq, tn.alertSeq, tn.mark, tn.chain, tn.index = 0, 0, schema.LedgerMark{}, nil, nil
 	t.s.retain(tn)
 	t.changes.account(p.Account)
 	t.changes.c.Tokens = true
@@ -237,7 +240,7 @@ func (p *Purge) leftRows() (left bool) {
 	for _, r := range p.rules {
 		if r.byAccount && !r.atOnce {
 			lower, upper := accountRange(r.prefix, p.Account)
-			_ = p.t.scan(lower, upper, false, func(_, _ []byte) (bool, error) { left = true; return false, nil })
+			_ = p.t.Scan(lower, upper, false, func(_, _ []byte) (bool, error) { left = true; return false, nil })
 		}
 	}
 	return left
@@ -250,9 +253,9 @@ func (p *Purge) end() {
 	delete(t.s.accounts, p.Account)
 	// A file of the account's sums may be on its way into the list. To skip its number makes every node delete it.
 	t.s.sealedRows++
-	d.Stage, d.PurgedAt, d.Scrub, d.SealedRows = DeletionPurged, t.s.now, t.index, t.s.sealedRows
+	d.Stage, d.PurgedAt, d.Scrub, d.SealedRows = schema.DeletionPurged, t.s.now, t.index, t.s.sealedRows
 	t.changes.c.Purged, t.changes.c.Tokens = true, true
-	t.audit(actionAccountPurge, p.Account, p.Account, d.document(), nil)
+	t.audit(actionAccountPurge, p.Account, p.Account, d.Document(), nil)
 	t.requestScrub()
 }
 
@@ -262,7 +265,7 @@ func (m *Machine) DeletePurgedSegments() error {
 	var accounts []string
 	m.View(func(v *View) {
 		for id, d := range v.s.deletions {
-			if d.Stage == DeletionPurged {
+			if d.Stage == schema.DeletionPurged {
 				accounts = append(accounts, id)
 			}
 		}

@@ -6,78 +6,79 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// coreRules has a rule for each table of store_tables.go; a test fails if one has none. Their order is that of the purge.
+// coreRules has a rule for each table of schema/keys.go; a test fails if one has none. Their order is that of the purge.
 func coreRules() []PurgeRule {
 	rows := func(key ...byte) string { return string(key) }
 	return []PurgeRule{
 		// The cluster's own.
-		RowsStay(rows(tableMeta)),
-		RowsStay(rows(tableSettings)),
-		RowsStay(rows(tableNode)),
-		RowsStay(rows(tableReleases)),
-		RowsStay(rows(tableScrub)),
-		RowsStay(rows(tableEntityType)),
-		RowsStay(rows(tableCapability)),
-		RowsStay(rows(tablePriceVersion)),
-		RowsStay(rows(tablePriceMap)),
-		RowsStay(rows(tableRevision)),
-		RowsStay(rows(tableCatalog)),
-		RowsStay(rows(tableDeletion)),
-		RowsStay(rows(tableModule)), // each module has its own rules
+		RowsStay(rows(schema.TableMeta)),
+		RowsStay(rows(schema.TableSettings)),
+		RowsStay(rows(schema.TableNode)),
+		RowsStay(rows(schema.TableReleases)),
+		RowsStay(rows(schema.TableScrub)),
+		RowsStay(rows(schema.TableEntityType)),
+		RowsStay(rows(schema.TableCapability)),
+		RowsStay(rows(schema.TablePriceVersion)),
+		RowsStay(rows(schema.TablePriceMap)),
+		RowsStay(rows(schema.TableRevision)),
+		RowsStay(rows(schema.TableCatalog)),
+		RowsStay(rows(schema.TableDeletion)),
+		RowsStay(rows(schema.TableModule)), // each module has its own rules
 
 		// The audit trail stays, because the hash of each later entry of the cluster covers the account's entries.
-		RowsStay(rows(tableAudit)),
-		RowsStay(rows(tableAccountAudit)),
-		RowsStay(rows(tableAging, 't')),
+		RowsStay(rows(schema.TableAudit)),
+		RowsStay(rows(schema.TableAccountAudit)),
+		RowsStay(rows(schema.TableAging, 't')),
 
 		// Purge.begin resets what the accountState has of these in memory.
-		DropRows(rows(tableAccount)),
-		DropRows(rows(tableDefault)),
-		DropRows(rows(tableSubject)),
-		DropRows(rows(tableLedger)),
-		DropRows(rows(tableLedgerMark)),
-		DropRows(rows(tableSegment)),
-		DropRows(rows(tableIndex)),
-		DropRows(rows(tableFilter)),
-		DropRows(rows(tableTimes)),
-		DropRows(rows(tableEvent)),
-		DropRows(rows(tableRollup)),
-		RowsGoWithOthers(rows(tableSumBuffer)),
-		DropRows(rows(tableCorrection)),
-		DropRows(rows(tableCorrectionID)),
-		DropRows(rows(tableStandIn)),
-		DropRows(rows(tableUnpriced)),
-		DropRows(rows(tableStatement)),
-		DropRows(rows(tableRows)),
-		DropRows(rows(tableInvoice)),
-		DropRows(rows(tableAlert)),
-		DropRows(rows(tablePseudonym)), // the audit trail keeps only their numbers
-		DropRows(rows(tableName)),
-		DropRows(rows(tableLastPseudonym)),
-		DropRows(rows(tableRaiseReceipt)),
-		DropRows(rows(tablePlanUsage)),
-		DropRows(rows(tableCreditHistory)),
+		DropRows(rows(schema.TableAccount)),
+		DropRows(rows(schema.TableDefault)),
+		DropRows(rows(schema.TableSubject)),
+		DropRows(rows(schema.TableLedger)),
+		DropRows(rows(schema.TableLedgerMark)),
+		DropRows(rows(schema.TableSegment)),
+		DropRows(rows(schema.TableIndex)),
+		DropRows(rows(schema.TableFilter)),
+		DropRows(rows(schema.TableTimes)),
+		DropRows(rows(schema.TableEvent)),
+		DropRows(rows(schema.TableRollup)),
+		RowsGoWithOthers(rows(schema.TableSumBuffer)),
+		DropRows(rows(schema.TableCorrection)),
+		DropRows(rows(schema.TableCorrectionID)),
+		DropRows(rows(schema.TableStandIn)),
+		DropRows(rows(schema.TableUnpriced)),
+		DropRows(rows(schema.TableStatement)),
+		DropRows(rows(schema.TableRows)),
+		DropRows(rows(schema.TableInvoice)),
+		DropRows(rows(schema.TableAlert)),
+		DropRows(rows(schema.TablePseudonym)), // the audit trail keeps only their numbers
+		DropRows(rows(schema.TableName)),
+		DropRows(rows(schema.TableLastPseudonym)),
+		DropRows(rows(schema.TableRaiseReceipt)),
+		DropRows(rows(schema.TablePlanUsage)),
+		DropRows(rows(schema.TableCreditHistory)),
 
-		SiftRows(rows(tableToken), purgeToken),
-		PurgeRows(rows(tableAging, 'f', tableRollup), purgeSumsFile), // the other files of rows have the audit trail
-		SiftRows(rows(tableHeld), purgeReservation),
-		PurgeRows(rows(tableCredits), purgeCredits),
-		PurgeRows(rows(tableAssignmentID), purgeAssignment),
-		RowsGoWithOthers(rows(tableAssignment)),
-		RowsGoWithOthers(rows(tableBudget)),
-		RowsGoWithOthers(rows(tableSuccession)),
-		PurgeInOrder(rows(tableEntity), purgeEntities),
-		{Rows: rows(tableReservation), run: purgeMarkers},
-		SiftRows(rows(tableAging, 'x'), purgeExpiry),
-		SiftRows(rows(tableMemory), purgeRefusal),
+		SiftRows(rows(schema.TableToken), purgeToken),
+		PurgeRows(rows(schema.TableAging, 'f', schema.TableRollup), purgeSumsFile), // the other files of rows have the audit trail
+		SiftRows(rows(schema.TableHeld), purgeReservation),
+		PurgeRows(rows(schema.TableCredits), purgeCredits),
+		PurgeRows(rows(schema.TableAssignmentID), purgeAssignment),
+		RowsGoWithOthers(rows(schema.TableAssignment)),
+		RowsGoWithOthers(rows(schema.TableBudget)),
+		RowsGoWithOthers(rows(schema.TableSuccession)),
+		PurgeInOrder(rows(schema.TableEntity), purgeEntities),
+		{Rows: rows(schema.TableReservation), run: purgeMarkers},
+		SiftRows(rows(schema.TableAging, 'x'), purgeExpiry),
+		SiftRows(rows(schema.TableMemory), purgeRefusal),
 	}
 }
 
-func purgeToken(p *Purge, _ string, k *Token) bool {
+func purgeToken(p *Purge, _ string, k *schema.Token) bool {
 	if k.Account != p.Account {
 		return false
 	}
@@ -88,12 +89,12 @@ func purgeToken(p *Purge, _ string, k *Token) bool {
 }
 
 // purgeSumsFile takes a file of sums off the list of segments. Nodes and the leader delete files that are not listed.
-func purgeSumsFile(p *Purge, _ string, x *RowFile) {
-	p.t.del(segmentKey(segment.Rows, x.File.Through))
+func purgeSumsFile(p *Purge, _ string, x *schema.RowFile) {
+	p.t.del(schema.SegmentKey(segment.Rows, x.File.Through))
 	p.deletion.SealedRows = p.t.s.sealedRows
 }
 
-func purgeReservation(p *Purge, _ string, row *Reservation) bool {
+func purgeReservation(p *Purge, _ string, row *schema.Reservation) bool {
 	if row.Account != p.Account {
 		return false
 	}
@@ -103,7 +104,7 @@ func purgeReservation(p *Purge, _ string, row *Reservation) bool {
 }
 
 // purgeCredits ends a budget's grants, which would otherwise renew and write their row again.
-func purgeCredits(p *Purge, _ string, row *creditRow) {
+func purgeCredits(p *Purge, _ string, row *schema.CreditRow) {
 	if r := p.t.s.records.get(row.Num); r.credits() != nil {
 		r.budgets.Credits = nil
 		delete(p.t.s.closing, row.Num)
@@ -117,7 +118,7 @@ func purgeAssignment(p *Purge, _ string, num *uint64) {
 	t.forgetSuccession(r)
 	t.deleteBudgets(r)
 	t.s.removeAssignment(r)
-	t.del(assignmentKey(*num))
+	t.del(schema.AssignmentKey(*num))
 }
 
 // purgeEntities deletes leaves, because an entity cannot be loaded without its parent.
@@ -135,25 +136,25 @@ func purgeEntities(p *Purge) (finished bool) {
 			tn.removeEntity(leaf.ID)
 		}
 		tn.moves++ // a reader of rows may stand on it
-		p.t.del(entityKey(tn.ID, leaf.ID))
+		p.t.del(schema.EntityKey(tn.ID, leaf.ID))
 	}
 	return len(tn.entities) == 0
 }
 
 // purgeMarkers deletes the markers of ended reservations. They are filed under a few hours.
 func purgeMarkers(p *Purge, table []byte) (finished bool) {
-	for lower, upper := prefixRange(table); ; {
+	for lower, upper := schema.PrefixRange(table); ; {
 		var hour uint32
 		found := false
-		_ = p.t.scan(lower, upper, false, func(key, _ []byte) (bool, error) { // an error fails the whole Apply call
+		_ = p.t.Scan(lower, upper, false, func(key, _ []byte) (bool, error) { // an error fails the whole Apply call
 			hour, found = binary.BigEndian.Uint32(key[1:]), true
 			return false, nil
 		})
 		if !found {
 			return true
 		}
-		p.t.delFew(prefixRange(reservationKey(hour, marker(p.Account, ""))))
-		lower = reservationKey(hour+1, "")
+		p.t.delFew(schema.PrefixRange(schema.ReservationKey(hour, marker(p.Account, ""))))
+		lower = schema.ReservationKey(hour+1, "")
 	}
 }
 
@@ -172,9 +173,9 @@ func purgeExpiry(p *Purge, key string, _ *struct{}) bool {
 func purgeRefusal(p *Purge, key string, stored *remembered) bool {
 	if stored.Code != "" {
 		r := stored.withoutWords()
-		r.Message = StoredWords(p.t.s.version(), message.New("This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."))
+		r.Message = schema.StoredWords(p.t.s.version(), message.New("This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."))
 		p.t.s.memory.add(r)
-		p.t.put(stringKey(tableMemory, key), r)
+		p.t.put(schema.StringKey(schema.TableMemory, key), r)
 	}
 	return false
 }

@@ -15,19 +15,22 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/verify"
 	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
 func TestEveryTableHasARuleForPurging(t *testing.T) {
-	file, err := parser.ParseFile(gotoken.NewFileSet(), "store_tables.go", nil, 0)
+	file, err := parser.ParseFile(gotoken.NewFileSet(), "schema/keys.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	tables := 0
 	for node := range ast.Preorder(file) {
 		spec, ok := node.(*ast.ValueSpec)
-		if !ok || !strings.HasPrefix(spec.Names[0].Name, "table") {
+		if !ok || !strings.HasPrefix(spec.Names[0].Name, "Table") {
 			continue
 		}
 		text := spec.Values[0].(*ast.BasicLit).Value
@@ -54,7 +57,7 @@ func (d *desk) schedulePurge(account string) {
 	d.now += testGraceMS
 }
 
-func (d *desk) stageOf(account string) (stage DeletionStage) {
+func (d *desk) stageOf(account string) (stage schema.DeletionStage) {
 	d.m.View(func(v *View) { stage = v.Deletion(account).Stage })
 	return stage
 }
@@ -63,32 +66,32 @@ func TestADeletionCanBeUndoneUntilThePurgeBegins(t *testing.T) {
 	d := newAcme(t)
 	defer func() { d.close() }()
 	remove := DeleteAccount{ID: "acme", PurgeAfterMS: testGraceMS}
-	d.refuse(CodeConflict, remove) // not frozen
-	d.refuse(CodeConflict, PurgeAccount{ID: "acme"})
+	d.refuse(schema.CodeConflict, remove) // not frozen
+	d.refuse(schema.CodeConflict, PurgeAccount{ID: "acme"})
 	d.must(FreezeAccount{ID: "acme", Frozen: true})
-	d.refuse(CodeInvalid, DeleteAccount{ID: "acme", PurgeAfterMS: 1})
+	d.refuse(schema.CodeInvalid, DeleteAccount{ID: "acme", PurgeAfterMS: 1})
 	d.must(remove)
 	d.idle(remove)
-	d.refuse(CodeConflict, FreezeAccount{ID: "acme"})
-	d.refuse(CodeConflict, PurgeAccount{ID: "acme"}) // too early
+	d.refuse(schema.CodeConflict, FreezeAccount{ID: "acme"})
+	d.refuse(schema.CodeConflict, PurgeAccount{ID: "acme"}) // too early
 	d.must(UndeleteAccount{ID: "acme"})
 	d.now += testGraceMS
-	d.refuse(CodeConflict, PurgeAccount{ID: "acme"}) // a former leader's
+	d.refuse(schema.CodeConflict, PurgeAccount{ID: "acme"}) // a former leader's
 	d.must(FreezeAccount{ID: "acme"})
 
 	d.schedulePurge("acme")
-	for d.stageOf("acme") != DeletionPurged {
+	for d.stageOf("acme") != schema.DeletionPurged {
 		d.must(PurgeAccount{ID: "acme"})
-		d.refuse(CodeNotFound, UndeleteAccount{ID: "acme"})
-		d.refuse(CodeNotFound, PutEntities{Account: "acme", Items: []Entity{{ID: "late", Type: "user"}}})
-		d.refuse(CodeConflict, PutAccount{ID: "acme", Name: "Another"})
+		d.refuse(schema.CodeNotFound, UndeleteAccount{ID: "acme"})
+		d.refuse(schema.CodeNotFound, PutEntities{Account: "acme", Items: []schema.Entity{{ID: "late", Type: "user"}}})
+		d.refuse(schema.CodeConflict, PutAccount{ID: "acme", Name: "Another"})
 	}
 	d.idle(PurgeAccount{ID: "acme"})
 
-	d.must(Reconcile{Parts: []Part{{Node: 1, Events: []Event{{Account: "acme", ID: "late", At: d.now}}}}})
+	d.must(Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{{Account: "acme", ID: "late", At: d.now}}}}})
 	var scrubs Scrubs
 	d.m.View(func(v *View) { scrubs = v.Scrubs() })
-	if got := d.seen.Events[0].Outcome; got != Dropped || scrubs.Requested != d.index {
+	if got := d.seen.Events[0].Outcome; got != schema.Dropped || scrubs.Requested != d.index {
 		t.Errorf("a late event at entry %d has outcome %d, and the latest scrub was requested by %d", d.index, got, scrubs.Requested)
 	}
 }
@@ -99,25 +102,25 @@ func (d *desk) fillAccount(account, text string, entities int) {
 	d.must(PutAccount{ID: account, Name: account})
 	put, budgets := PutEntities{Account: account}, PutAssignments{Account: account}
 	for i := range entities {
-		e := Entity{ID: fmt.Sprintf("u%04d", i), Type: "user"}
+		e := schema.Entity{ID: fmt.Sprintf("u%04d", i), Type: "user"}
 		if i%4 > 0 {
 			e.Parent = put.Items[i-1].ID
 		}
 		put.Items = append(put.Items, e)
-		budgets.Items = append(budgets.Items, AssignmentPut{Assignment: Assignment{
-			ID: "asg_" + account + e.ID, Entity: e.ID, Capability: CapRequests, Limit: 10, Cadence: Cadence{Every: EveryNever},
+		budgets.Items = append(budgets.Items, AssignmentPut{Assignment: schema.Assignment{
+			ID: "asg_" + account + e.ID, Entity: e.ID, Capability: schema.CapRequests, Limit: 10, Cadence: schema.Cadence{Every: schema.EveryNever},
 		}})
 	}
 	d.must(put)
 	d.must(budgets)
-	var events []Event
+	var events []schema.Event
 	for i := range 70 {
-		events = append(events, Event{
+		events = append(events, schema.Event{
 			Account: account, ID: fmt.Sprint(text, i), Entities: []string{"u0000"}, Chain: []string{"u0000", account}, Member: text,
-			Usage: []Quantity{{CapRequests, 1}}, At: d.now, ReceivedAt: d.now, Reservation: fmt.Sprint(text, i),
+			Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}, At: d.now, ReceivedAt: d.now, Reservation: fmt.Sprint(text, i),
 		})
 	}
-	d.must(Reconcile{Parts: []Part{{Node: 1, Events: events}}})
+	d.must(Reconcile{Parts: []schema.Part{{Node: 1, Events: events}}})
 }
 
 // sealAll seals every ledger and every sum.
@@ -129,7 +132,7 @@ func (d *desk) sealAll(t *testing.T, accounts ...string) {
 		}
 		d.must(SealLines{*s})
 	}
-	later := d.now + 40*dayMS
+	later := d.now + 40*schema.DayMS
 	for _, old := range d.m.OldRows(RowAges{Hours: later, Days: later, Subjects: later}) {
 		c, err := d.m.BuildRows(t.Context(), old, 1)
 		if err != nil {
@@ -157,7 +160,7 @@ func TestAPurgeIsBoundedSurvivesRestartsAndLeavesOthersAlone(t *testing.T) {
 	if found, _ := filesearch.Find(steady.fs, "state/segments", marker); len(found) < 2 {
 		t.Fatalf("the marker is only in %q", found)
 	}
-	for steps := 1; steady.stageOf("shop") != DeletionPurged; steps++ {
+	for steps := 1; steady.stageOf("shop") != schema.DeletionPurged; steps++ {
 		rows := len(steady.dump())
 		steady.must(PurgeAccount{ID: "shop"})
 		restarting.must(PurgeAccount{ID: "shop"})
@@ -170,7 +173,7 @@ func TestAPurgeIsBoundedSurvivesRestartsAndLeavesOthersAlone(t *testing.T) {
 		if _, got := restarting.m.Checksum(); got != want {
 			t.Fatalf("after %d entries the replicas have the checksums %x and %x", steps, got, want)
 		}
-		if v, err := restarting.m.VerifyLedger(t.Context(), "shops", VerifyOptions{}); err != nil || !v.Sound() || v.Lines != 70 {
+		if v, err := restarting.m.VerifyLedger(t.Context(), "shops", verify.Options{}); err != nil || !v.Sound() || v.Lines != 70 {
 			t.Fatalf("after %d entries the other ledger has %+v, error %v", steps, v, err)
 		}
 	}
@@ -203,9 +206,9 @@ func TestARewriteOfTheStoreLosesNothing(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	d := &desk{t: t, fs: fs, now: testNow}
 	d.open()
-	d.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: LatestVersion})
+	d.must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: schema.LatestVersion})
 	d.must(AdmitNode{Name: "n1", Addr: "n1:1"})
-	d.must(PutEntityTypes{Items: []EntityType{{ID: "user"}}})
+	d.must(PutEntityTypes{Items: []schema.EntityType{{ID: "user"}}})
 	d.fillAccount("big", "big@example.com", 1000)
 	survives := func(when string) {
 		t.Helper()
@@ -254,7 +257,7 @@ func TestARewriteOfTheStoreLosesNothing(t *testing.T) {
 func TestTheStoredFormsOfDeletionsAndScrubs(t *testing.T) {
 	stored := func(v any) []byte {
 		t.Helper()
-		b, err := encodeValue(v)
+		b, err := schema.EncodeValue(v)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -269,7 +272,10 @@ func TestTheStoredFormsOfDeletionsAndScrubs(t *testing.T) {
 		"a restore's guard": {encoded(t, GuardRestore{"c", 7, true, true}), "\x84\xa1f\xa1c\xa1i\x07\xa1d\xc3\xa1s\xc3"},
 		"a report":          {encoded(t, NodeScrub{Node: 2, Through: 7}), "\x82\xa1n\x02\xa1i\x07"},
 		"the scrubs":        {stored(&Scrubs{7, 8, []NodeScrub{{2, 7, 9}}}), "\x01\x83\xa1i\x07\xa1t\x08\xa1n\x91\x83\xa1n\x02\xa1i\x07\xa1t\x09"},
-		"a tombstone": {stored(&Deletion{"acme", DeletionPurged, 1, 2, 3, "j", []byte("k"), 4, true, true, 5, 0}),
+		"a tombstone": {stored(&schema.Deletion{
+			Account: "acme", Stage: schema.DeletionPurged, DeletedAt: 1, PurgeAt: 2, PurgedAt: 3, Rule: "j", After: []byte("k"), Scrub: 4, Archived: true,
+			ArchiveCleared: true, SealedRows: 5, GraceMS: 0,
+		}),
 			"\x01\x8b\xa1a\xa4acme\xa1s\xa6purged\xa1d\x01\xa1p\x02\xa1e\x03\xa1r\xa1j\xa1k\xc4\x01k\xa1x\x04\xa1h\xc3\xa1c\xc3\xa1n\x05"},
 	} {
 		if !strings.HasSuffix(string(c.got), c.want) {
@@ -283,18 +289,20 @@ func TestCreditsThatRenewDuringAPurgeDoNotComeBack(t *testing.T) {
 	defer func() { d.close() }()
 	d.fillAccount("shop", "x", 300)
 	for _, id := range []string{"asg_shopu0000", "asg_shopu0299"} {
-		d.must(GrantCredits{Account: "shop", Assignment: id, Terms: CreditTerms{ID: "daily", Amount: 5, Renews: &Cadence{Every: EveryDay}}})
+		d.must(GrantCredits{
+			Account: "shop", Assignment: id, Terms: credit.CreditTerms{ID: "daily", Amount: 5, Renews: &schema.Cadence{Every: schema.EveryDay}},
+		})
 	}
 	d.schedulePurge("shop")
-	for d.stageOf("shop") != DeletionPurged {
+	for d.stageOf("shop") != schema.DeletionPurged {
 		d.must(PurgeAccount{ID: "shop"})
-		d.now += dayMS
+		d.now += schema.DayMS
 		d.must(Tick{})
 		d.close()
 		d.open()
 	}
 	for key := range d.dump() {
-		if key[0] == tableCredits || key[0] == tableCreditHistory || key[0] == tableBudget {
+		if key[0] == schema.TableCredits || key[0] == schema.TableCreditHistory || key[0] == schema.TableBudget {
 			t.Errorf("row %q is left", key)
 		}
 	}

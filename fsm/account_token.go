@@ -5,47 +5,20 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Role is what a token may do.
-type Role string
-
-// The roles.
-const (
-	RoleRoot    Role = "root"    // everything, both planes
-	RoleAdmin   Role = "admin"   // the control plane
-	RoleAuditor Role = "auditor" // reads of the control plane
-	RoleService Role = "service" // the data plane
-	RoleBackup  Role = "backup"  // taking backups, and nothing else
-)
-
-// Token is a stored access token. Of its secret, only a digest exists.
-type Token struct {
-	ID        string   `msgpack:"id"` // "tok_" and a ULID
-	Name      string   `msgpack:"name"`
-	Role      Role     `msgpack:"role"`
-	Account   string   `msgpack:"account,omitempty"` // empty: all accounts
-	Digest    [32]byte `msgpack:"digest"`            // SHA-256 of the secret
-	ExpiresAt int64    `msgpack:"expires_at,omitempty"`
-	CreatedAt int64    `msgpack:"created_at"`
-	Member    string   `msgpack:"member,omitempty"` // who made it, himself or by a token of his; empty: no member
-}
-
-// EndsWithMaker reports whether a token lasts only as long as the access of the member who made it. A service token runs an
-// application for others, as a shared API key does.
-func (k *Token) EndsWithMaker() bool { return k.Member != "" && k.Role != RoleService }
-
 // TokensOf returns the tokens that end with a member's access, by id. An empty member stands for all of the account.
-func (v *View) TokensOf(account, member string) []*Token { return v.s.tokensOf(account, member) }
+func (v *View) TokensOf(account, member string) []*schema.Token { return v.s.tokensOf(account, member) }
 
-func (s *state) tokensOf(account, member string) (made []*Token) {
+func (s *state) tokensOf(account, member string) (made []*schema.Token) {
 	for _, k := range s.tokenIDs {
 		if k.EndsWithMaker() && k.Account == account && k.Member == cmp.Or(member, k.Member) {
 			made = append(made, k)
 		}
 	}
-	slices.SortFunc(made, func(a, b *Token) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(made, func(a, b *schema.Token) int { return cmp.Compare(a.ID, b.ID) })
 	return made
 }
 
@@ -56,7 +29,7 @@ func (x *Txn) DeleteTokensOf(account, member string) {
 	}
 }
 
-func (t *txn) applyPutToken(c PutToken) *Error {
+func (t *txn) applyPutToken(c PutToken) *schema.Error {
 	k := c.Token
 	if err := t.checkToken(&k); err != nil {
 		return err
@@ -65,26 +38,26 @@ func (t *txn) applyPutToken(c PutToken) *Error {
 		if old.Digest == k.Digest {
 			return nil
 		}
-		return conflict("Another access token already has the ID %q. Retry to get a new ID.", k.ID)
+		return schema.Conflict("Another access token already has the ID %q. Retry to get a new ID.", k.ID)
 	}
 	if t.s.tokens[k.Digest] != nil {
-		return conflict("Another access token has the same secret. Generate a new secret.")
+		return schema.Conflict("Another access token has the same secret. Generate a new secret.")
 	}
 	k.CreatedAt = t.s.now
 	t.s.tokens[k.Digest], t.s.tokenIDs[k.ID] = &k, &k
-	t.put(tokenKey(k.ID), &k)
+	t.put(schema.TokenKey(k.ID), &k)
 	t.changes.c.Tokens = true
-	t.audit(actionTokenCreate, k.Account, k.ID, nil, k.document())
+	t.audit(schema.ActionTokenCreate, k.Account, k.ID, nil, k.Document())
 	return nil
 }
 
-func (t *txn) checkToken(k *Token) *Error {
-	var f Faults
+func (t *txn) checkToken(k *schema.Token) *schema.Error {
+	var f schema.Faults
 	f.ID("id", "access token's ID", k.ID)
 	f.Name("name", "access token's name", k.Name)
 	switch {
-	case k.Role == RoleRoot, k.Role == RoleAdmin, k.Role == RoleAuditor, k.Role == RoleService:
-	case k.Role == RoleBackup && !t.old(replay.NoBackupRole):
+	case k.Role == schema.RoleRoot, k.Role == schema.RoleAdmin, k.Role == schema.RoleAuditor, k.Role == schema.RoleService:
+	case k.Role == schema.RoleBackup && !t.old(replay.NoBackupRole):
 		if k.Account != "" {
 			f.Add("account", "A backup token copies all accounts, so it cannot be limited to one. Leave the account out.")
 		}
@@ -103,35 +76,30 @@ func (t *txn) checkToken(k *Token) *Error {
 	return f.Err()
 }
 
-func (t *txn) applyDeleteToken(c DeleteToken) *Error {
+func (t *txn) applyDeleteToken(c DeleteToken) *schema.Error {
 	k := t.s.tokenIDs[c.ID]
 	if k == nil {
-		return notFound("There is no access token with the ID %q.", c.ID)
+		return schema.NotFound("There is no access token with the ID %q.", c.ID)
 	}
-	if k.master(t.s.now) && t.masters() == 1 {
-		return conflict("%s is the cluster's last root token, and without it nobody could administer the cluster. Create another root token first.", message.Token(c.ID))
+	if k.Master(t.s.now) && t.masters() == 1 {
+		return schema.Conflict("%s is the cluster's last root token, and without it nobody could administer the cluster. Create another root token first.", message.Token(c.ID))
 	}
 	t.deleteToken(k)
 	return nil
 }
 
-func (t *txn) deleteToken(k *Token) {
+func (t *txn) deleteToken(k *schema.Token) {
 	delete(t.s.tokens, k.Digest)
 	delete(t.s.tokenIDs, k.ID)
-	t.del(tokenKey(k.ID))
+	t.del(schema.TokenKey(k.ID))
 	t.changes.c.Tokens = true
-	t.audit(actionTokenDelete, k.Account, k.ID, k.document(), nil)
-}
-
-// master reports whether the token can do everything, in every account, at a time.
-func (k *Token) master(now int64) bool {
-	return k.Role == RoleRoot && k.Account == "" && (k.ExpiresAt == 0 || k.ExpiresAt > now)
+	t.audit(schema.ActionTokenDelete, k.Account, k.ID, k.Document(), nil)
 }
 
 func (t *txn) masters() int {
 	n := 0
 	for _, k := range t.s.tokenIDs {
-		if k.master(t.s.now) {
+		if k.Master(t.s.now) {
 			n++
 		}
 	}

@@ -6,69 +6,22 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
-)
-
-// An alert says that something happened that people may want to hear of. It is decided in the entry
-// that makes it happen, so there is one on every replica, whatever is retried, restarted or elected.
-// Package fsm/notice says who is told.
-
-// The events of alerts. Modules add alerts with Txn.Alert.
-const (
-	EventThreshold     = "budget.threshold_reached"
-	EventExhausted     = "budget.exhausted"
-	EventSoftExceeded  = "budget.soft_limit_exceeded"
-	EventPace          = "budget.pace"
-	EventRequestMade   = "request.created"
-	EventApproved      = "request.approved"
-	EventDenied        = "request.denied"
-	EventKeyCreated    = "key.created"
-	EventKeyRevoked    = "key.revoked"
-	EventKeyExposed    = "key.exposed"
-	EventMemberInvited = "member.invited"
-	EventMemberLocked  = "member.locked"
-	EventStatement     = "statement.finalized"
-	EventProvider      = "provider.failing"
-	EventBackupFailed  = "backup.failed"
-
-	EventReconciliationDiffers = "reconciliation.differs"
-	EventReconciliationFailed  = "reconciliation.failed"
-
-	EventKeyOwnerLeft = "key.owner_left"
-	EventSpike        = "spend.spike"
-
-	EventTrustUnsafe = "trust.unsafe"
-
-	EventCreditLow     = "credit.low"
-	EventCreditExpired = "credit.expired"
-
-	EventAllocationsShort = "credit.allocations_short"
-
-	EventPriceMissing = "price.missing"
-	EventPriceChanged = "price.changed"
-
-	EventWeeklySummary = "summary.weekly"
-	EventCacheFailing  = "cache.failing"
-
-	EventCertificateExpiring = "certificate.expiring"
-	EventTokenExpiring       = "token.expiring"
-	EventKeyExpiring         = "key.expiring"
-
-	EventCapacityLow  = "capacity.low"
-	EventCapacityFull = "capacity.full"
-
-	EventNodeLost = "node.lost"
-
-	EventPeriodClosed = "credit.period_closed"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // AlertEvents has every event that an alert can have.
 var AlertEvents = []string{
-	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
-	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
-	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
-	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
-	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull, EventNodeLost, EventPeriodClosed,
-	EventKeyExpiring, EventAllocationsShort,
+	schema.EventThreshold, schema.EventExhausted, schema.EventSoftExceeded, schema.EventPace, schema.EventRequestMade,
+	schema.EventApproved, schema.EventDenied,
+	schema.EventKeyCreated, schema.EventKeyRevoked, schema.EventKeyExposed, schema.EventMemberInvited,
+	schema.EventMemberLocked, schema.EventStatement, schema.EventProvider,
+	schema.EventBackupFailed, schema.EventReconciliationDiffers, schema.EventReconciliationFailed,
+	schema.EventKeyOwnerLeft, schema.EventSpike, schema.EventTrustUnsafe,
+	schema.EventCreditLow, schema.EventCreditExpired, schema.EventPriceMissing, schema.EventPriceChanged,
+	schema.EventWeeklySummary, schema.EventCacheFailing,
+	schema.EventCertificateExpiring, schema.EventTokenExpiring, schema.EventCapacityLow, schema.EventCapacityFull,
+	schema.EventNodeLost, schema.EventPeriodClosed,
+	schema.EventKeyExpiring, schema.EventAllocationsShort,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.
@@ -88,55 +41,14 @@ func ValidEventPattern(pattern string) bool {
 // MaxAlerts is how many alerts an account keeps. Older ones are deleted.
 const MaxAlerts = 10_000
 
-// Alert is one alert of an account.
-type Alert struct {
-	Seq     uint64 `msgpack:"n"` // counts the account's alerts
-	Event   string `msgpack:"e"`
-	At      int64  `msgpack:"t"`
-	Account string `msgpack:"a"`
-	Entity  string `msgpack:"i"` // where it happened; the root entity if it concerns the whole account
-
-	Budget *BudgetAlert `msgpack:"b,omitempty"` // with events of a budget
-
-	Target  string `msgpack:"o,omitempty"` // id of the key, the request, the member and so on
-	Details []byte `msgpack:"d,omitempty"` // a JSON object in the form of the API, without secrets
-
-	Pseudonyms bool `msgpack:"p,omitempty"` // it has them in the place of names; see Names.Alert
-}
-
-// IsCustomersSpike reports whether an alert tells a vendor what one of its customers has cost today.
-func (a *Alert) IsCustomersSpike() bool {
-	return a.Event == EventSpike && a.Target == a.Entity && a.Entity != a.Account
-}
-
-// BudgetAlert is what an alert says of a budget, as the entry left it.
-type BudgetAlert struct {
-	Assignment  string      `msgpack:"a"`
-	Capability  string      `msgpack:"c"`
-	Scope       []string    `msgpack:"s,omitempty"`
-	Models      []string    `msgpack:"m,omitempty"`
-	Subject     string      `msgpack:"j,omitempty"`
-	Default     string      `msgpack:"d,omitempty"`
-	Cadence     Cadence     `msgpack:"p"`
-	Enforcement Enforcement `msgpack:"h"`
-	Limit       int64       `msgpack:"l"`
-	Used        int64       `msgpack:"u"`
-	Threshold   int         `msgpack:"t,omitempty"` // percent; the highest that was reached
-	Also        []int       `msgpack:"o,omitempty"` // lower ones that were reached in the same entry, ascending
-	Start       int64       `msgpack:"f"`
-	End         int64       `msgpack:"e"`           // Forever: never
-	ExhaustedAt int64       `msgpack:"x,omitempty"` // when the limit is reached at the present pace
-	HasBookings bool        `msgpack:"b,omitempty"` // see Budget.Booked
-}
-
 // AlertListener is a module that hears of each alert in the entry that has decided it.
 type AlertListener interface {
 	// Alerted may write. v is the state as the entry has changed it so far. a has names; see Txn.ConcealAlert.
-	Alerted(t *Txn, v ModuleView, a *Alert)
+	Alerted(t *Txn, v ModuleView, a *schema.Alert)
 }
 
 // alert stores an alert and tells the modules. It sets the number and the time.
-func (t *txn) alert(a *Alert) {
+func (t *txn) alert(a *schema.Alert) {
 	tn := t.s.liveAccount(a.Account)
 	if tn == nil || t.old(replay.NoAlerts) {
 		return
@@ -146,9 +58,9 @@ func (t *txn) alert(a *Alert) {
 	}
 	tn.alertSeq++
 	a.Seq, a.At = tn.alertSeq, t.s.now
-	t.put(alertKey(a.Account, a.Seq), t.concealAlert(a))
+	t.put(schema.AlertKey(a.Account, a.Seq), t.concealAlert(a))
 	if a.Seq > MaxAlerts {
-		t.del(alertKey(a.Account, a.Seq-MaxAlerts))
+		t.del(schema.AlertKey(a.Account, a.Seq-MaxAlerts))
 	}
 	for id := range maxModules {
 		if l, ok := t.s.modules[id].(AlertListener); ok {
@@ -160,7 +72,7 @@ func (t *txn) alert(a *Alert) {
 // Alert adds an alert to its account, in the entry that the module is applying. Its fields are
 // Event, Account, Entity, Target and details, an object in the form of the API without secrets, or
 // nil.
-func (x *Txn) Alert(a Alert, details any) {
+func (x *Txn) Alert(a schema.Alert, details any) {
 	a.Details = x.t.document(details)
 	x.t.alert(&a)
 }

@@ -3,6 +3,10 @@ package fsm
 import (
 	"slices"
 	"sync"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // AlertFilter narrows ListAlerts; empty fields match all.
@@ -11,11 +15,15 @@ type AlertFilter struct {
 	Event string // an event, or a group as budget.*
 }
 
-func (f *AlertFilter) matchEvent(a *Alert) bool { return f.Event == "" || MatchEvent(f.Event, a.Event) }
+func (f *AlertFilter) matchEvent(a *schema.Alert) bool {
+	return f.Event == "" || MatchEvent(f.Event, a.Event)
+}
 
 // ListAlerts lists an account's alerts, newest first. It continues below the sequence number after;
 // 0 is the start. A page may be short, or empty, and still have a next.
-func (m *Machine) ListAlerts(account string, f AlertFilter, after uint64, limit int) (items []Alert, next uint64, err error) {
+func (m *Machine) ListAlerts(
+	account string, f AlertFilter, after uint64, limit int,
+) (items []schema.Alert, next uint64, err error) {
 	var index *alertIndex
 	var entities []string
 	m.View(func(v *View) {
@@ -29,14 +37,14 @@ func (m *Machine) ListAlerts(account string, f AlertFilter, after uint64, limit 
 		if err != nil {
 			return nil, 0, err
 		}
-		return m.listedAlerts(account, numbers, &f, after, pageSize(limit))
+		return m.listedAlerts(account, numbers, &f, after, ledger.PageSize(limit))
 	}
-	lower, upper := prefixRange(accountPrefix(tableAlert, account))
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableAlert, account))
 	if after != 0 {
-		upper = alertKey(account, after)
+		upper = schema.AlertKey(account, after)
 	}
-	return sequence(m, lower, upper, true, limit, func(value []byte) (a Alert, result verdict, err error) {
-		if err := DecodeValue(value, &a); err != nil || !f.matchEvent(&a) {
+	return sequence(m, lower, upper, true, limit, func(value []byte) (a schema.Alert, result verdict, err error) {
+		if err := schema.DecodeValue(value, &a); err != nil || !f.matchEvent(&a) {
 			return a, leave, err
 		}
 		m.View(func(v *View) {
@@ -50,14 +58,16 @@ func (m *Machine) ListAlerts(account string, f AlertFilter, after uint64, limit 
 }
 
 // listedAlerts is ListAlerts for some ascending numbers.
-func (m *Machine) listedAlerts(account string, numbers []uint64, f *AlertFilter, after uint64, limit int) (items []Alert, next uint64, err error) {
-	err = m.read(func(st *store) error {
+func (m *Machine) listedAlerts(
+	account string, numbers []uint64, f *AlertFilter, after uint64, limit int,
+) (items []schema.Alert, next uint64, err error) {
+	err = m.read(func(st *store.Store) error {
 		for _, seq := range slices.Backward(numbers) {
 			if after != 0 && seq >= after {
 				continue
 			}
-			var a Alert
-			if isKept, err := getFrom(st.db, alertKey(account, seq), &a); !isKept {
+			var a schema.Alert
+			if isKept, err := store.Get(st.Db, schema.AlertKey(account, seq), &a); !isKept {
 				return err
 			}
 			if len(items) == limit {
@@ -89,9 +99,9 @@ func (x *alertIndex) numbersOf(m *Machine, account string, entities []string) (n
 	if x.of == nil || x.count > 2*MaxAlerts {
 		x.through, x.count, x.of = 0, 0, map[string][]uint64{}
 	}
-	_, upper := prefixRange(accountPrefix(tableAlert, account))
-	err = m.scan(alertKey(account, x.through+1), upper, false, func(_, value []byte) (bool, error) {
-		a, ok, err := all[Alert](value)
+	_, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableAlert, account))
+	err = m.scan(schema.AlertKey(account, x.through+1), upper, false, func(_, value []byte) (bool, error) {
+		a, ok, err := schema.DecodeItem[schema.Alert](value)
 		if ok {
 			x.of[a.Entity] = append(x.of[a.Entity], a.Seq)
 			x.through, x.count = a.Seq, x.count+1

@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A plan has the alert EventPace once in a period. To a customer who may use overage, its credits are a soft limit, so it
@@ -27,20 +29,22 @@ func (t *txn) tellOverage(r *assignmentRecord, b *cachedBudget) {
 	period := b.Credits.Plan.Period.Seq
 	switch {
 	case permitsOverage && s.Overage > 0 && b.Credits.OverageReported != period:
-		t.noteReported(r, b, func(c *Credits) { c.OverageReported = period })
-		t.budgetAlert(r, b, EventSoftExceeded, nil)
+		t.noteReported(r, b, func(c *credit.Credits) { c.OverageReported = period })
+		t.budgetAlert(r, b, schema.EventSoftExceeded, nil)
 	case s.Overage == 0 && b.Credits.PaceReported != period:
 		var n news
-		n.pace(&Budget{Key: BudgetKey{Start: s.Start}, Limit: s.Limit(), Used: s.Used}, b.Used > b.peak, s.End, t.s.now)
+		n.pace(&lease.Budget{
+			Key: lease.BudgetKey{Start: s.Start}, Limit: s.Limit(), Used: s.Used,
+		}, b.Used > b.peak, s.End, t.s.now)
 		if n.exhausted != 0 {
-			t.noteReported(r, b, func(c *Credits) { c.PaceReported = period })
-			t.budgetAlert(r, b, EventPace, func(a *BudgetAlert) { a.ExhaustedAt = n.exhausted })
+			t.noteReported(r, b, func(c *credit.Credits) { c.PaceReported = period })
+			t.budgetAlert(r, b, schema.EventPace, func(a *schema.BudgetAlert) { a.ExhaustedAt = n.exhausted })
 		}
 	}
 }
 
 // describeCredits gives an alert about a budget with credits its details. With a plan, its figures become those of the period.
-func (t *txn) describeCredits(a *Alert, b *cachedBudget, details creditDetails) {
+func (t *txn) describeCredits(a *schema.Alert, b *cachedBudget, details creditDetails) {
 	if s, isOpen := t.planStanding(b); isOpen {
 		a.Budget.Cadence = s.Cadence
 		a.Budget.Start = s.Start

@@ -6,14 +6,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // NoteRefusal says that a budget has refused a call. Usage usually stops just short of a hard limit, so this is
 // how people hear that it stops calls. While something is left, the alert for reaching the limit is still to come.
 type NoteRefusal struct {
-	Budget BudgetKey `msgpack:"b"`
-	Limit  int64     `msgpack:"l"` // that refused the call
+	Budget lease.BudgetKey `msgpack:"b"`
+	Limit  int64           `msgpack:"l"` // that refused the call
 
 	// Early says that much of the limit was left. Its alert also leaves the one for a refusal near the limit.
 	Early bool `msgpack:"e,omitempty"`
@@ -23,7 +24,7 @@ type NoteRefusal struct {
 const nearMark = 1 << 62
 
 // mark returns what AlertState.Limits has once the refusal is reported. With something left it is negative, as no limit is.
-func (c NoteRefusal) mark(b *Budget, version Version) int64 {
+func (c NoteRefusal) mark(b *lease.Budget, version schema.Version) int64 {
 	switch {
 	case c.Early:
 		return ^c.Limit
@@ -34,7 +35,7 @@ func (c NoteRefusal) mark(b *Budget, version Version) int64 {
 }
 
 // wasReported reports whether people have heard of such a refusal at this limit, or of a graver one.
-func (c NoteRefusal) wasReported(b *Budget, version Version) bool {
+func (c NoteRefusal) wasReported(b *lease.Budget, version schema.Version) bool {
 	if b.Alerts == nil {
 		return false
 	}
@@ -45,8 +46,8 @@ func (c NoteRefusal) wasReported(b *Budget, version Version) bool {
 
 func (NoteRefusal) kind() kind { return kindNoteRefusal }
 
-func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
-	if c.Budget.Start > saturate.Add(t.s.now, MaxFuture.Milliseconds()) {
+func (t *txn) applyNoteRefusal(c NoteRefusal) *schema.Error {
+	if c.Budget.Start > saturate.Add(t.s.now, schema.MaxFuture.Milliseconds()) {
 		return nil
 	}
 	b := t.leasedBudget(c.Budget)
@@ -54,7 +55,7 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
 		return nil
 	}
 	r := t.s.records.get(c.Budget.Assignment)
-	if r.terms.RestOf != 0 || t.s.isObserved(r, Forever) || t.s.isWithheld(&b.Budget) {
+	if r.terms.RestOf != 0 || t.s.isObserved(r, schema.Forever) || t.s.isWithheld(&b.Budget) {
 		return nil
 	}
 	var alerts lease.AlertState
@@ -63,7 +64,7 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
 	}
 	alerts.AddLimit(c.mark(&b.Budget, t.s.version()))
 	b.Alerts = &alerts
-	t.budgetAlert(r, b, EventExhausted, nil)
+	t.budgetAlert(r, b, schema.EventExhausted, nil)
 	t.touch(&b.Budget)
 	return nil
 }
@@ -82,10 +83,10 @@ func (v *View) RefusalIsNews(c NoteRefusal) bool {
 }
 
 // isWithheld reports whether a paused plan keeps all of a balance's credits back. Such a balance is not used up.
-func (s *state) isWithheld(b *Budget) bool {
+func (s *state) isWithheld(b *lease.Budget) bool {
 	if b.Credits == nil || !b.Credits.IsPaused() || s.old(replay.PausedPlansAreUsedUp) {
 		return false
 	}
-	isPack := func(g CreditGrant) bool { return !credit.IsPlanGrantID(g.ID) }
+	isPack := func(g credit.CreditGrant) bool { return !credit.IsPlanGrantID(g.ID) }
 	return !slices.ContainsFunc(b.Credits.Grants, isPack)
 }

@@ -4,12 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // heard returns what an account was told, oldest first.
 func (r *rig) heard() (all []string) {
 	r.t.Helper()
-	alerts, _, err := r.m.ListAlerts("acme", AlertFilter{Event: "budget.*"}, 0, MaxPage)
+	alerts, _, err := r.m.ListAlerts("acme", AlertFilter{Event: "budget.*"}, 0, ledger.MaxPage)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -30,17 +34,19 @@ func (r *rig) hears(want ...string) {
 	}
 }
 
-func with(percents ...int) func(*Assignment) { return func(a *Assignment) { a.Thresholds = percents } }
+func with(percents ...int) func(*schema.Assignment) {
+	return func(a *schema.Assignment) { a.Thresholds = percents }
+}
 
 // use settles an event that nobody had set anything aside for.
-func (r *rig) use(k BudgetKey, id string, amount int64) {
+func (r *rig) use(k lease.BudgetKey, id string, amount int64) {
 	r.t.Helper()
-	r.must(Reconcile{Parts: []Part{{Node: 1, Boot: 1, Events: []Event{r.event(id, k, amount, 0, 1)}}}})
+	r.must(Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{r.event(id, k, amount, 0, 1)}}}})
 }
 
 func TestEachThresholdIsToldOnce(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(1000, with(50, 80, 100), per(EveryNever))
+	a := r.assign(1000, with(50, 80, 100), per(schema.EveryNever))
 	k := r.period(a)
 	r.use(k, "e1", 499)
 	r.hears()
@@ -50,7 +56,7 @@ func TestEachThresholdIsToldOnce(t *testing.T) {
 	first := "budget.threshold_reached 50 [] at 500 of 1000"
 	r.hears(first)
 
-	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c1", Event: "e3", Kind: KindVoid}, {ID: "c2", Event: "e1", Kind: KindVoid}}})
+	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c1", Event: "e3", Kind: schema.KindVoid}, {ID: "c2", Event: "e1", Kind: schema.KindVoid}}})
 	r.use(k, "e4", 600) // below and up again
 	r.reopen()          // and a node that has lost its memory
 	r.use(k, "e5", 1)
@@ -83,11 +89,11 @@ func TestEachThresholdIsToldOnce(t *testing.T) {
 func TestReplicasTellTheSameAfterARestart(t *testing.T) {
 	sum := func(restarts bool) uint64 {
 		r := newRig(t)
-		k := r.period(r.assign(1000, with(50, 80), per(EveryNever)))
+		k := r.period(r.assign(1000, with(50, 80), per(schema.EveryNever)))
 		for i, amount := range []int64{600, 300, 50, 40, 200} {
 			r.use(k, fmt.Sprint("e", i), amount)
 			if i == 1 {
-				r.must(Correct{Account: "acme", Items: []Correction{{ID: "c1", Event: "e0", Kind: KindVoid}}})
+				r.must(Correct{Account: "acme", Items: []Correction{{ID: "c1", Event: "e0", Kind: schema.KindVoid}}})
 			}
 			if restarts {
 				r.reopen()
@@ -104,7 +110,7 @@ func TestReplicasTellTheSameAfterARestart(t *testing.T) {
 
 func TestASoftLimitIsToldWhenItIsPassed(t *testing.T) {
 	r := newRig(t)
-	k := r.period(r.assign(100, per(EveryNever), func(a *Assignment) { a.Enforcement = Soft }))
+	k := r.period(r.assign(100, per(schema.EveryNever), func(a *schema.Assignment) { a.Enforcement = schema.Soft }))
 	r.use(k, "e1", 100)
 	r.hears()
 	r.use(k, "e2", 1)
@@ -114,36 +120,36 @@ func TestASoftLimitIsToldWhenItIsPassed(t *testing.T) {
 
 func TestALimitIsToldAgainOnceItWarnsOrRefusesInstead(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(100, per(EveryNever))
-	enforce := func(e Enforcement) {
+	a := r.assign(100, per(schema.EveryNever))
+	enforce := func(e schema.Enforcement) {
 		a.Enforcement = e
 		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *a}}})
 		r.reopen()
 	}
 	r.use(r.period(a), "e1", 100)
-	enforce(Soft)
+	enforce(schema.Soft)
 	r.use(r.period(a), "e2", 1)
-	enforce(Soft)
-	enforce(Hard)
+	enforce(schema.Soft)
+	enforce(schema.Hard)
 	r.hears("budget.exhausted at 100 of 100", "budget.soft_limit_exceeded at 101 of 100", "budget.exhausted at 101 of 100")
 }
 
 func TestPaceIsToldOnceAndNotInTheFirstTenth(t *testing.T) {
 	r := newRig(t)
-	k := r.period(r.assign(1000, per(EveryDay)))
-	k.Start += dayMS
-	r.now = k.Start + 2*hourMS // of 24
+	k := r.period(r.assign(1000, per(schema.EveryDay)))
+	k.Start += schema.DayMS
+	r.now = k.Start + 2*schema.HourMS // of 24
 	r.use(k, "e1", 200)
 	r.hears()
-	r.now = k.Start + 6*hourMS
+	r.now = k.Start + 6*schema.HourMS
 	r.use(k, "e2", 50) // exactly in time
 	r.hears()
 	r.use(k, "e3", 50)
 	r.use(k, "e4", 50)
 	r.hears("budget.pace at 300 of 1000")
 	alerts, _, _ := r.m.ListAlerts("acme", AlertFilter{}, 0, 1)
-	if got, want := alerts[0].Budget.ExhaustedAt, k.Start+20*hourMS; got != want {
-		t.Errorf("exhausted %d h into the day, want %d", (got-k.Start)/hourMS, (want-k.Start)/hourMS)
+	if got, want := alerts[0].Budget.ExhaustedAt, k.Start+20*schema.HourMS; got != want {
+		t.Errorf("exhausted %d h into the day, want %d", (got-k.Start)/schema.HourMS, (want-k.Start)/schema.HourMS)
 	}
 }
 
@@ -151,17 +157,17 @@ func TestAnAccountKeepsItsLatestAlerts(t *testing.T) {
 	r := newRig(t)
 	r.m.s.accounts["acme"].alertSeq = MaxAlerts - 2
 	for i := range 5 {
-		r.use(r.period(r.assign(1, per(EveryNever), func(a *Assignment) {
-			a.Capability = []string{CapRequests, CapTokens, CapInputTokens, CapOutputTokens, CapUSD}[i]
+		r.use(r.period(r.assign(1, per(schema.EveryNever), func(a *schema.Assignment) {
+			a.Capability = []string{schema.CapRequests, schema.CapTokens, schema.CapInputTokens, schema.CapOutputTokens, schema.CapUSD}[i]
 		})), fmt.Sprint("e", i), 1)
 	}
-	all, _, err := r.m.ListAlerts("acme", AlertFilter{}, 0, MaxPage)
+	all, _, err := r.m.ListAlerts("acme", AlertFilter{}, 0, ledger.MaxPage)
 	if err != nil || len(all) != 5 || all[0].Seq != MaxAlerts+3 {
 		t.Fatalf("%d alerts, %v", len(all), err)
 	}
 	n := 0
 	for key := range dump(t, r.m) {
-		if key[0] == tableAlert {
+		if key[0] == schema.TableAlert {
 			n++
 		}
 	}

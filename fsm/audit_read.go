@@ -2,8 +2,9 @@ package fsm
 
 import (
 	"encoding/binary"
-	"slices"
-	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // AuditFilter narrows the lists of audit entries; zero fields match all. From is inclusive, To exclusive.
@@ -22,19 +23,7 @@ type AuditFilter struct {
 	ActorAlias string
 }
 
-// sharedActions begin the actions that change the cluster. Its other entries, such as sign-ins, may be about any account's people.
-var sharedActions = []string{
-	"provider.", "price", "mcp_server.", "guardrail.", "sink.", "cost_report.", "capability.", "entity_type.",
-	"node.", "cluster.", "backup.", "token.", "signer.",
-}
-
-// changesShared reports whether an entry is a change of what all accounts share.
-func (e *AuditEntry) changesShared() bool {
-	begins := func(prefix string) bool { return strings.HasPrefix(e.Action, prefix) }
-	return e.Account == "" && e.Reason == "" && slices.ContainsFunc(sharedActions, begins)
-}
-
-func (f *AuditFilter) match(e *AuditEntry) bool {
+func (f *AuditFilter) match(e *schema.AuditEntry) bool {
 	switch n := len(f.Action); {
 	case n == 0:
 	case f.Action[n-1] == '.':
@@ -44,7 +33,7 @@ func (f *AuditFilter) match(e *AuditEntry) bool {
 	case e.Action != f.Action:
 		return false
 	}
-	isShared := f.WithShared && e.changesShared()
+	isShared := f.WithShared && e.ChangesShared()
 	isInScope := f.Account == "" || f.Account == e.Account || isShared
 	isByAlias := f.ActorAlias != "" && f.ActorAlias == e.Actor.ID
 	return isInScope &&
@@ -56,7 +45,7 @@ func (f *AuditFilter) match(e *AuditEntry) bool {
 
 // judge says what a list does with an entry. If the entries are in the order of their times, then
 // once one is beyond the filter's times, so are all that follow.
-func (f *AuditFilter) judge(e AuditEntry, inOrder bool) (AuditEntry, verdict, error) {
+func (f *AuditFilter) judge(e schema.AuditEntry, inOrder bool) (schema.AuditEntry, verdict, error) {
 	switch {
 	case inOrder && (!f.OldestFirst && f.From != 0 && e.At < f.From || f.OldestFirst && f.To != 0 && e.At >= f.To):
 		return e, stop, nil
@@ -67,14 +56,16 @@ func (f *AuditFilter) judge(e AuditEntry, inOrder bool) (AuditEntry, verdict, er
 }
 
 // ListAudit lists audit entries, newest first unless OldestFirst. It continues behind the entry
-// numbered after; 0 is the start. It reads at most maxScan entries, so a page may be short, or empty,
+// numbered after; 0 is the start. It reads at most MaxScan entries, so a page may be short, or empty,
 // and still have a next.
-func (m *Machine) ListAudit(f AuditFilter, after uint64, limit int) (items []AuditEntry, next uint64, err error) {
-	lower, upper := auditRange([]byte{tableAudit}, after, f.OldestFirst)
+func (m *Machine) ListAudit(
+	f AuditFilter, after uint64, limit int,
+) (items []schema.AuditEntry, next uint64, err error) {
+	lower, upper := auditRange([]byte{schema.TableAudit}, after, f.OldestFirst)
 	inOrder := m.timeNeverReset()
-	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (AuditEntry, verdict, error) {
-		var e AuditEntry
-		if err := DecodeValue(value, &e); err != nil {
+	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (schema.AuditEntry, verdict, error) {
+		var e schema.AuditEntry
+		if err := schema.DecodeValue(value, &e); err != nil {
 			return e, leave, err
 		}
 		return f.judge(e, inOrder)
@@ -83,10 +74,12 @@ func (m *Machine) ListAudit(f AuditFilter, after uint64, limit int) (items []Aud
 
 // ListAccountAudit is ListAudit for the trail of f.Account alone. after and next are numbers of that
 // trail. Its time depends on that account's entries only.
-func (m *Machine) ListAccountAudit(f AuditFilter, after uint64, limit int) (items []AuditEntry, next uint64, err error) {
-	lower, upper := auditRange(accountPrefix(tableAccountAudit, f.Account), after, f.OldestFirst)
+func (m *Machine) ListAccountAudit(
+	f AuditFilter, after uint64, limit int,
+) (items []schema.AuditEntry, next uint64, err error) {
+	lower, upper := auditRange(schema.AccountPrefix(schema.TableAccountAudit, f.Account), after, f.OldestFirst)
 	inOrder := m.timeNeverReset()
-	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (AuditEntry, verdict, error) {
+	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (schema.AuditEntry, verdict, error) {
 		e, err := m.auditEntry(value)
 		if err != nil {
 			return e, leave, err
@@ -96,11 +89,11 @@ func (m *Machine) ListAccountAudit(f AuditFilter, after uint64, limit int) (item
 }
 
 // auditEntry reads the entry whose number is stored in an account's trail.
-func (m *Machine) auditEntry(value []byte) (e AuditEntry, err error) {
+func (m *Machine) auditEntry(value []byte) (e schema.AuditEntry, err error) {
 	var seq uint64
-	if err = DecodeValue(value, &seq); err == nil {
-		err = m.readRows(func(r *rowReader) (err error) {
-			_, err = r.get(auditKey(seq), &e)
+	if err = schema.DecodeValue(value, &seq); err == nil {
+		err = m.readRows(func(r *ledger.Rows) (err error) {
+			_, err = r.Get(schema.AuditKey(seq), &e)
 			return err
 		})
 	}
@@ -110,7 +103,7 @@ func (m *Machine) auditEntry(value []byte) (e AuditEntry, err error) {
 // auditRange returns the bounds of the keys with a prefix and a sequence number behind after, in the
 // direction of reading. 0 is the start.
 func auditRange(prefix []byte, after uint64, oldestFirst bool) (lower, upper []byte) {
-	lower, upper = prefixRange(prefix)
+	lower, upper = schema.PrefixRange(prefix)
 	switch {
 	case after == 0:
 	case oldestFirst:
@@ -126,22 +119,22 @@ func auditRange(prefix []byte, after uint64, oldestFirst bool) (lower, upper []b
 // cut off counts as broken, because the replica remembers how long it was.
 func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 	m.mu.RLock()
-	last := trailEnd{m.s.auditSeq, m.s.auditHash}
+	last := schema.TrailEnd{Seq: m.s.auditSeq, Hash: m.s.auditHash}
 	m.mu.RUnlock()
 
 	var before [32]byte
-	accounts := map[string]trailEnd{}
-	lower, upper := tableRange(tableAudit)
+	accounts := map[string]schema.TrailEnd{}
+	lower, upper := schema.TableRange(schema.TableAudit)
 	err = m.scanRows(lower, upper, false, func(key, value []byte) (bool, error) {
-		var e AuditEntry
+		var e schema.AuditEntry
 		seq := entries + 1
-		sound := DecodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
-		if text := e.text(); sound {
-			want := chain(before, seq, text)
-			if e.legacy() {
-				want = e.legacyHash(before)
+		sound := schema.DecodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
+		if text := e.Text(); sound {
+			want := schema.ChainAuditEntry(before, seq, text)
+			if e.Legacy() {
+				want = e.LegacyHash(before)
 			}
-			sound = e.Hash == want && (seq != last.seq || e.Hash == last.hash) && e.follows(accounts[e.Account], text)
+			sound = e.Hash == want && (seq != last.Seq || e.Hash == last.Hash) && e.Follows(accounts[e.Account], text)
 		}
 		if !sound {
 			brokenAt = seq
@@ -149,55 +142,44 @@ func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 		}
 		entries, before = seq, e.Hash
 		if e.Account != "" {
-			accounts[e.Account] = trailEnd{e.AccountSeq, e.AccountHash}
+			accounts[e.Account] = schema.TrailEnd{Seq: e.AccountSeq, Hash: e.AccountHash}
 		}
 		return true, nil
 	})
-	if err == nil && brokenAt == 0 && entries < last.seq {
+	if err == nil && brokenAt == 0 && entries < last.Seq {
 		brokenAt = entries + 1
 	}
 	return entries, brokenAt, err
-}
-
-// follows reports whether the entry is the next one of its account's chain.
-func (e *AuditEntry) follows(end trailEnd, text []byte) bool {
-	if e.Account == "" {
-		return e.AccountSeq == 0
-	}
-	if e.legacy() && e.AccountSeq == 0 { // see chainLegacyAudit
-		return end.seq == 0
-	}
-	return e.AccountSeq == end.seq+1 && e.AccountHash == chain(end.hash, e.AccountSeq, text)
 }
 
 // VerifyAccountAudit is VerifyAudit for the chain of one account. Its time depends on that account's
 // entries only. The numbers are the account's own.
 func (m *Machine) VerifyAccountAudit(account string) (entries, brokenAt uint64, err error) {
 	m.mu.RLock()
-	last, err := m.s.trailEnd(m.store.db, account)
+	last, err := m.s.trailEnd(m.store.Db, account)
 	m.mu.RUnlock()
 	if err != nil {
 		return 0, 0, err
 	}
-	var end trailEnd
-	lower, upper := prefixRange(accountPrefix(tableAccountAudit, account))
+	var end schema.TrailEnd
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableAccountAudit, account))
 	err = m.scanRows(lower, upper, false, func(key, value []byte) (bool, error) {
-		seq := end.seq + 1
+		seq := end.Seq + 1
 		e, err := m.auditEntry(value)
-		if isStore(err) {
+		if ledger.IsReadFailure(err) {
 			return false, err
 		}
 		sound := err == nil && e.Account == account && e.AccountSeq == seq && binary.BigEndian.Uint64(key[len(lower):]) == seq &&
-			e.follows(end, e.text()) && (seq != last.seq || e.AccountHash == last.hash)
+			e.Follows(end, e.Text()) && (seq != last.Seq || e.AccountHash == last.Hash)
 		if !sound {
 			brokenAt = seq
 			return false, nil
 		}
-		end = trailEnd{e.AccountSeq, e.AccountHash}
+		end = schema.TrailEnd{Seq: e.AccountSeq, Hash: e.AccountHash}
 		return true, nil
 	})
-	if err == nil && brokenAt == 0 && end.seq < last.seq {
-		brokenAt = end.seq + 1
+	if err == nil && brokenAt == 0 && end.Seq < last.Seq {
+		brokenAt = end.Seq + 1
 	}
-	return end.seq, brokenAt, err
+	return end.Seq, brokenAt, err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -39,7 +40,7 @@ func (t *Terms) IsBalanceFor(o *Terms) bool {
 func (t *Terms) IsRestOfBalance() bool { return t.SharesCredits && t.RestOf != 0 }
 
 // BalanceFor returns an entity's budget with credits that counts the calls which a does, or nil.
-func (v *View) BalanceFor(entity string, a *Assignment) *Assignment {
+func (v *View) BalanceFor(entity string, a *schema.Assignment) *schema.Assignment {
 	if tn := v.s.accounts[a.Account]; tn != nil && tn.entities[entity] != nil {
 		if r := tn.entities[entity].balanceFor(newTerms(a)); r != nil {
 			return v.s.assignment(r)
@@ -58,7 +59,7 @@ func (m *treeNode) balanceFor(terms *Terms) *assignmentRecord {
 }
 
 // dividedBalance returns the entity's balance that shares its credits with allocations like a, or nil.
-func (p proposedTree) dividedBalance(entity string, a *Assignment) *Assignment {
+func (p proposedTree) dividedBalance(entity string, a *schema.Assignment) *schema.Assignment {
 	for r := range p.tn.entities[entity].records() {
 		if r.credits() == nil || !r.terms.CountsSameCalls(newTerms(a)) {
 			continue
@@ -75,7 +76,7 @@ func (p proposedTree) dividedBalance(entity string, a *Assignment) *Assignment {
 }
 
 // undividedBalance returns the balance that is nearer to a new allocation than any pool, or nil.
-func (p proposedTree) undividedBalance(a *Assignment) *assignmentRecord {
+func (p proposedTree) undividedBalance(a *schema.Assignment) *assignmentRecord {
 	for id := p.parentOf(a.Entity); id != "" && p.dividedBalance(id, a) == nil; id = p.parentOf(id) {
 		pool, balance := p.find(id, a), p.tn.entities[id].balanceFor(newTerms(a))
 		if pool != nil && !p.s.isPrepaid(pool) {
@@ -90,9 +91,9 @@ func (p proposedTree) undividedBalance(a *Assignment) *assignmentRecord {
 
 // allocatedBelow returns the allocations at and below an entity.
 func (tn *accountState) allocatedBelow(entity string) (all []*assignmentRecord) {
-	tn.walk(entity, func(e *Entity, _ int) bool {
+	tn.walk(entity, func(e *schema.Entity, _ int) bool {
 		for r := range tn.entities[e.ID].records() {
-			if r.terms.Mode == Allocated {
+			if r.terms.Mode == schema.Allocated {
 				all = append(all, r)
 			}
 		}
@@ -102,7 +103,7 @@ func (tn *accountState) allocatedBelow(entity string) (all []*assignmentRecord) 
 }
 
 // withOtherPeriods adds to some meters those of the allocations whose place in a balance the command may change.
-func (p proposedTree) withOtherPeriods(meters map[meter]bool) map[meter]bool {
+func (p proposedTree) withOtherPeriods(meters map[schema.Meter]bool) map[schema.Meter]bool {
 	all := maps.Clone(meters)
 	for num, a := range p.put {
 		if a == nil {
@@ -119,8 +120,8 @@ func (p proposedTree) withOtherPeriods(meters map[meter]bool) map[meter]bool {
 }
 
 // touchesBalance reports whether a is a divided balance, or an allocation somewhere below one.
-func (p proposedTree) touchesBalance(a *Assignment) bool {
-	for id := p.parentOf(a.Entity); a.Mode == Allocated && id != ""; id = p.parentOf(id) {
+func (p proposedTree) touchesBalance(a *schema.Assignment) bool {
+	for id := p.parentOf(a.Entity); a.Mode == schema.Allocated && id != ""; id = p.parentOf(id) {
 		if p.dividedBalance(id, a) != nil {
 			return true
 		}
@@ -130,7 +131,7 @@ func (p proposedTree) touchesBalance(a *Assignment) bool {
 
 // checkOnePeriod refuses an allocation of a balance whose calls another allocation counts too. The same credits would
 // be set aside twice.
-func (p proposedTree) checkOnePeriod(a, balance *Assignment) *Error {
+func (p proposedTree) checkOnePeriod(a, balance *schema.Assignment) *schema.Error {
 	for id := a.Entity; id != balance.Entity; id = p.parentOf(id) {
 		others := slices.Clone(p.added[id])
 		for r := range p.tn.entities[id].records() {
@@ -141,9 +142,10 @@ func (p proposedTree) checkOnePeriod(a, balance *Assignment) *Error {
 			}
 		}
 		for _, other := range others {
-			if other.Num != a.Num && other.Mode == Allocated && newTerms(other).CountsSameCalls(newTerms(a)) {
+			if other.Num != a.Num && other.Mode == schema.Allocated && newTerms(other).CountsSameCalls(newTerms(a)) {
 				const format = "%[1]s and %[3]s would both be allocated %[2]s from the same budget, but for different periods. Give both allocations the same period, or make one a cap (an independent limit)."
-				return conflict(format, message.Entity(a.Entity), message.Metric(a.Capability), message.Entity(other.Entity))
+				return schema.Conflict(format, message.Entity(a.Entity), message.Metric(a.Capability),
+					message.Entity(other.Entity))
 			}
 		}
 	}
@@ -161,7 +163,7 @@ type balanceShares struct {
 }
 
 func (s *state) sharesOfBalance(tn *accountState, balance *assignmentRecord, at int64) balanceShares {
-	shares := balanceShares{firstEnd: Forever}
+	shares := balanceShares{firstEnd: schema.Forever}
 	for _, d := range tn.divisions[balance.num] {
 		start, end := s.period(d.cadence, at)
 		sums := d.sumsIn(s, start)
@@ -175,10 +177,10 @@ func (s *state) sharesOfBalance(tn *accountState, balance *assignmentRecord, at 
 }
 
 // unallocatedCredits returns how much of a balance can still be allocated, and how much is. Overage cannot be.
-func (s *state) unallocatedCredits(tn *accountState, balance *Assignment, at int64) (left, given int64) {
+func (s *state) unallocatedCredits(tn *accountState, balance *schema.Assignment, at int64) (left, given int64) {
 	r := s.records.get(balance.Num)
 	b, shares := r.budgets.WithCreditsAt(s.zoneRules(), at), s.sharesOfBalance(tn, r, at)
-	unspent := saturate.Sub(saturate.Add(balance.limitAt(at), b.Credits.Net), b.Used)
+	unspent := saturate.Sub(saturate.Add(balance.LimitAt(at), b.Credits.Net), b.Used)
 	return max(0, saturate.Sub(unspent, shares.kept)), shares.given
 }
 
@@ -186,13 +188,13 @@ func (s *state) unallocatedCredits(tn *accountState, balance *Assignment, at int
 // had the plan renewed, and the new allowance belongs to the allocations' new periods.
 func (t *txn) presentOf(balance *assignmentRecord) int64 {
 	if p := balance.credits().PlanOrNil(); p != nil && p.Period.Open {
-		return min(max(t.s.now, p.Period.Start), t.s.now+clockSlack)
+		return min(max(t.s.now, p.Period.Start), t.s.now+schema.ClockSlack)
 	}
 	return t.s.now
 }
 
 // creditsChanged notes the rest of a balance, unless only the payers of its usage have changed.
-func (t *txn) creditsChanged(r *assignmentRecord, before, after *Budget, isFinal bool) {
+func (t *txn) creditsChanged(r *assignmentRecord, before, after *lease.Budget, isFinal bool) {
 	if !r.terms.Guarantee {
 		return
 	}
@@ -252,8 +254,8 @@ func (t *txn) storeRestOfBalance(tn *accountState, pool *assignmentRecord, limit
 	next.SharesCredits = true
 	next.UpdatedAt = t.s.now
 	next.Raises = nil
-	if until != Forever {
-		next.Raises = []Raise{{ID: periodEndRaise, Until: until}}
+	if until != schema.Forever {
+		next.Raises = []schema.Raise{{ID: periodEndRaise, Until: until}}
 	}
 	r := tn.rests[pool.num]
 	keepsEnd := r != nil && slices.Equal(r.raises(), next.Raises)
@@ -271,7 +273,7 @@ func (t *txn) storeRestOfBalance(tn *accountState, pool *assignmentRecord, limit
 		next.CreatedAt = r.created
 	}
 	r = t.storeAssignment(next)
-	if !keepsEnd && until != Forever {
+	if !keepsEnd && until != schema.Forever {
 		t.s.raiseEnds.expect(r, next.Raises[0])
 	}
 	return r
@@ -290,17 +292,17 @@ func (t *txn) tellShortBalance(pool *assignmentRecord, rest *cachedBudget, share
 		}
 	}
 	rest.Alerts = &lease.AlertState{Limits: []int64{shares.lastEnd}}
-	t.creditAlert(pool, pool.budgets, EventAllocationsShort, creditDetails{Allocated: shares.kept})
+	t.creditAlert(pool, pool.budgets, schema.EventAllocationsShort, creditDetails{Allocated: shares.kept})
 }
 
 // noteOverdrawnRests has the rests counted anew that some charges have taken beyond their limits, for tellShortBalance.
-func (t *txn) noteOverdrawnRests(tn *accountState, charges []Charge) {
+func (t *txn) noteOverdrawnRests(tn *accountState, charges []lease.Charge) {
 	for _, c := range charges {
 		r := tn.rests[c.Budget.Assignment]
 		if r == nil || !r.terms.IsRestOfBalance() {
 			continue
 		}
-		rest, _ := t.s.peek(BudgetKey{Assignment: r.num})
+		rest, _ := t.s.peek(lease.BudgetKey{Assignment: r.num})
 		if wasWithin := rest.Used-c.Amount <= rest.Limit; wasWithin && rest.Over() && rest.Alerts == nil {
 			t.recountLater(r.terms.RestOf)
 		}

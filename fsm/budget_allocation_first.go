@@ -5,31 +5,15 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A pool's first allocation turns its guarantee on. A pool that has allocations has either Guarantee or NoGuarantee, and
 // keeps that until a write names the other.
 
-// hasGuaranteeSetting reports whether the guarantee was ever turned on or off.
-func (a *Assignment) hasGuaranteeSetting() bool { return a.Guarantee || a.NoGuarantee }
-
-// setGuarantee turns the guarantee on or off. A budget without a hard limit has none.
-func (a *Assignment) setGuarantee(on bool) {
-	a.Guarantee = on && a.Leased()
-	a.NoGuarantee = !a.Guarantee
-}
-
-// keepDivisionOf gives a budget what the stored one knows of its allocations, as far as its write does not say.
-func (a *Assignment) keepDivisionOf(old *Assignment) {
-	a.SharesCredits = old.SharesCredits
-	if old.hasGuaranteeSetting() && !a.hasGuaranteeSetting() {
-		a.setGuarantee(old.Guarantee)
-	}
-}
-
 // unsetPools returns the pools that have allocations of some meters and no setting, with the setting that each is to
 // get. A pool is not guaranteed if one of its allocations is soft, or declines that for it.
-func (p proposedTree) unsetPools(meters map[meter]bool) map[uint64]bool {
+func (p proposedTree) unsetPools(meters map[schema.Meter]bool) map[uint64]bool {
 	reached := p.reach(meters)
 	placements, isPool := p.placements(reached), map[uint64]bool{}
 	for _, x := range placements {
@@ -37,7 +21,7 @@ func (p proposedTree) unsetPools(meters map[meter]bool) map[uint64]bool {
 	}
 	guarantees := map[uint64]bool{}
 	for num, x := range placements {
-		if x.pool.hasGuaranteeSetting() {
+		if x.pool.HasGuaranteeSetting() {
 			continue
 		}
 		declines := p.put[num] != nil && x.allocation.NoGuarantee && !isPool[num] && !reached.hasUnlisted(num)
@@ -53,8 +37,8 @@ func (p *assignmentPut) dividePools() {
 	if p.t.old(replay.PoolsAreNotGuaranteed) {
 		return
 	}
-	would, meters := p.proposedTree(), map[meter]bool{}
-	edit := func(num uint64) *Assignment {
+	would, meters := p.proposedTree(), map[schema.Meter]bool{}
+	edit := func(num uint64) *schema.Assignment {
 		if would.put[num] == nil {
 			old := p.t.s.assignment(p.t.s.records.get(num))
 			would.put[num] = new(*old)
@@ -63,32 +47,32 @@ func (p *assignmentPut) dividePools() {
 		return would.put[num]
 	}
 	for _, ch := range p.changes {
-		wasAllocation := ch.old != nil && ch.old.Mode == Allocated
-		if ch.next.Mode == Allocated && !wasAllocation {
+		wasAllocation := ch.old != nil && ch.old.Mode == schema.Allocated
+		if ch.next.Mode == schema.Allocated && !wasAllocation {
 			if balance := would.undividedBalance(ch.next); balance != nil {
 				edit(balance.num).SharesCredits = true
 			}
 		}
 		if would.mayReachUnsetPool(ch) {
-			meters[ch.next.meter()] = true
+			meters[ch.next.Meter()] = true
 		}
 	}
 	guarantees := would.unsetPools(meters)
 	for _, num := range slices.Sorted(maps.Keys(guarantees)) {
-		edit(num).setGuarantee(guarantees[num])
+		edit(num).SetGuarantee(guarantees[num])
 	}
 }
 
 // mayReachUnsetPool reports whether a change may give a pool its first allocation. Most do not.
 func (p proposedTree) mayReachUnsetPool(ch assignmentChange) bool {
 	a := ch.next
-	if a.Mode == Allocated {
-		if pool := p.carvedFrom(a); pool != nil && !pool.hasGuaranteeSetting() {
+	if a.Mode == schema.Allocated {
+		if pool := p.carvedFrom(a); pool != nil && !pool.HasGuaranteeSetting() {
 			return true
 		}
 	}
 	isNewPlace := ch.old == nil || ch.old.Default != ""
-	if isNewPlace && a.Subject == "" && len(p.tn.carved[a.meter()]) > 0 {
+	if isNewPlace && a.Subject == "" && len(p.tn.carved[a.Meter()]) > 0 {
 		for range p.tn.entities[a.Entity].children.from("") {
 			return true // it may come between allocations and their pool
 		}
@@ -102,9 +86,9 @@ func (t *txn) guaranteeNewPools(tn *accountState, entity string) {
 	if len(tn.carved) == 0 || t.syncsTree || t.old(replay.PoolsAreNotGuaranteed) {
 		return
 	}
-	meters := map[meter]bool{}
+	meters := map[schema.Meter]bool{}
 	for _, r := range tn.allocatedBelow(entity) {
-		if pool := tn.poolOf(r); pool != nil && !t.s.assignment(pool).hasGuaranteeSetting() {
+		if pool := tn.poolOf(r); pool != nil && !t.s.assignment(pool).HasGuaranteeSetting() {
 			meters[r.terms.meter()] = true
 		}
 	}
@@ -113,7 +97,7 @@ func (t *txn) guaranteeNewPools(tn *accountState, entity string) {
 		old := t.s.assignment(t.s.records.get(num))
 		next := *old
 		next.SharesCredits = t.s.isPrepaid(old)
-		next.setGuarantee(guarantees[num])
+		next.SetGuarantee(guarantees[num])
 		t.changeAssignment(tn, old, &next)
 	}
 }
@@ -121,7 +105,7 @@ func (t *txn) guaranteeNewPools(tn *accountState, entity string) {
 // markUnguaranteedPools has the stored pools that have allocations and no guarantee stay without one.
 func (t *txn) markUnguaranteedPools() {
 	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
-		tn, meters := t.s.accounts[account], map[meter]bool{}
+		tn, meters := t.s.accounts[account], map[schema.Meter]bool{}
 		if tn.purging {
 			continue
 		}

@@ -1,10 +1,15 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
 
-func atRoot(a *Assignment) { a.Entity = "acme" }
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
-func (r *rig) wantGuarantee(pool *Assignment, when string, on bool) {
+func atRoot(a *schema.Assignment) { a.Entity = "acme" }
+
+func (r *rig) wantGuarantee(pool *schema.Assignment, when string, on bool) {
 	r.t.Helper()
 	r.m.View(func(v *View) { pool = v.AssignmentByNum(pool.Num) })
 	if hasRest := r.restOf(pool) != nil; pool.Guarantee != on || pool.NoGuarantee == on || hasRest != on {
@@ -13,11 +18,11 @@ func (r *rig) wantGuarantee(pool *Assignment, when string, on bool) {
 }
 
 func TestAPoolsFirstAllocationDecidesItsGuarantee(t *testing.T) {
-	asIs := func(*Assignment) {}
-	declines := func(a *Assignment) { a.NoGuarantee = true }
-	soft := func(a *Assignment) { a.Enforcement = Soft }
+	asIs := func(*schema.Assignment) {}
+	declines := func(a *schema.Assignment) { a.NoGuarantee = true }
+	soft := func(a *schema.Assignment) { a.Enforcement = schema.Soft }
 	for name, c := range map[string]struct {
-		pool, allocation func(*Assignment)
+		pool, allocation func(*schema.Assignment)
 		on               bool
 	}{
 		"nothing is said":         {asIs, asIs, true},
@@ -39,42 +44,42 @@ func TestAPoolsFirstAllocationDecidesItsGuarantee(t *testing.T) {
 
 func TestAPoolThatAMoveGivesItsFirstAllocationIsGuaranteed(t *testing.T) {
 	r := newRig(t)
-	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "bo", Type: "user"}}})
+	r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "bo", Type: "user"}}})
 	r.assign(100, atRoot)
 	r.assign(10, allocatedTo("alice"))
-	pool := r.assign(50, func(a *Assignment) { a.Entity = "bo" })
+	pool := r.assign(50, func(a *schema.Assignment) { a.Entity = "bo" })
 	r.must(MoveEntity{Account: "acme", ID: "alice", Parent: "bo"})
 	r.wantGuarantee(pool, "after the move", true)
 }
 
 func TestAnUpgradeTurnsNoGuaranteeOn(t *testing.T) {
-	r := newRigAt(t, Version12)
+	r := newRigAt(t, schema.Version12)
 	pool := r.assign(100, atRoot)
 	r.assign(60, allocatedTo("alice"))
-	r.must(Upgrade{To: Version13})
+	r.must(Upgrade{To: schema.Version13})
 	r.assign(70, allocatedTo("alice"))
 	r.wantGuarantee(pool, "after the upgrade", false)
 }
 
 func TestAPoolTakesCreditsAndAnAllocationDoesNot(t *testing.T) {
-	pack := CreditTerms{ID: "pack", Amount: 5}
+	pack := credit.CreditTerms{ID: "pack", Amount: 5}
 	r := newRig(t)
 	pool, part := r.wallet(100, atRoot), r.wallet(10, allocatedTo("alice"))
-	part.refused(CodeConflict, part.granting(pack))
+	part.refused(schema.CodeConflict, part.granting(pack))
 	pool.grant(pack)
 	r.wantRest(pool.a, "after the grant", 0, 95)
-	r.refused(CodeConflict, DeleteAssignment{Account: "acme", ID: pool.a.ID})
+	r.refused(schema.CodeConflict, DeleteAssignment{Account: "acme", ID: pool.a.ID})
 	sound(t, r.m)
 }
 
 func TestABalanceIsNotDeletedUnderItsAllocations(t *testing.T) {
 	r := newRig(t)
 	balance := r.wallet(0, atRoot)
-	balance.grant(CreditTerms{ID: "pack", Amount: 100})
+	balance.grant(credit.CreditTerms{ID: "pack", Amount: 100})
 	part := r.assign(60, allocatedTo("alice"))
 	r.wantRest(balance.a, "at first", 0, 40)
 	r.must(VoidCredits{Account: "acme", Assignment: balance.a.ID, Grant: "pack"})
-	r.refused(CodeConflict, DeleteAssignment{Account: "acme", ID: balance.a.ID})
+	r.refused(schema.CodeConflict, DeleteAssignment{Account: "acme", ID: balance.a.ID})
 	r.must(DeleteAssignment{Account: "acme", ID: part.ID})
 	r.must(DeleteAssignment{Account: "acme", ID: balance.a.ID})
 	sound(t, r.m)

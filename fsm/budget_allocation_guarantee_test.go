@@ -7,32 +7,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-func guaranteed(a *Assignment) { a.Entity, a.Guarantee = "acme", true }
+func guaranteed(a *schema.Assignment) { a.Entity, a.Guarantee = "acme", true }
 
-func allocatedTo(entity string) func(*Assignment) {
-	return func(a *Assignment) { a.Entity, a.Mode = entity, Allocated }
+func allocatedTo(entity string) func(*schema.Assignment) {
+	return func(a *schema.Assignment) { a.Entity, a.Mode = entity, schema.Allocated }
 }
 
-func (r *rig) restOf(pool *Assignment) (rest *Assignment) {
+func (r *rig) restOf(pool *schema.Assignment) (rest *schema.Assignment) {
 	r.m.View(func(v *View) { rest = v.Rest(pool) })
 	return rest
 }
 
 // spendOn settles an event that charges the present periods of these assignments, and returns its id.
-func (r *rig) spendOn(amount int64, all ...*Assignment) string {
-	e := r.event(fmt.Sprint("e", r.index), BudgetKey{}, amount, 0, 1)
+func (r *rig) spendOn(amount int64, all ...*schema.Assignment) string {
+	e := r.event(fmt.Sprint("e", r.index), lease.BudgetKey{}, amount, 0, 1)
 	e.Charges = nil
 	for _, a := range all {
-		e.Charges = append(e.Charges, Charge{Budget: r.period(a), Amount: amount})
+		e.Charges = append(e.Charges, lease.Charge{Budget: r.period(a), Amount: amount})
 	}
 	r.must(settle(1, e))
 	return e.ID
 }
 
-func (r *rig) wantRest(pool *Assignment, when string, used, limit int64) {
+func (r *rig) wantRest(pool *schema.Assignment, when string, used, limit int64) {
 	r.t.Helper()
 	if b := r.budget(r.period(r.restOf(pool))); b.Used != used || b.Limit != limit {
 		r.t.Errorf("%s: the rest has used %d of %d, want %d of %d", when, b.Used, b.Limit, used, limit)
@@ -41,7 +43,7 @@ func (r *rig) wantRest(pool *Assignment, when string, used, limit int64) {
 
 func TestAGuaranteeInMidPeriodKeepsWhatAllocationsHaveLeft(t *testing.T) {
 	r := newRig(t)
-	pool := r.assign(100, func(a *Assignment) { a.Entity = "acme" })
+	pool := r.assign(100, func(a *schema.Assignment) { a.Entity = "acme" })
 	alice := r.assign(60, allocatedTo("alice"))
 	r.spendOn(10, alice, pool)
 	r.spendOn(20, pool)
@@ -50,7 +52,7 @@ func TestAGuaranteeInMidPeriodKeepsWhatAllocationsHaveLeft(t *testing.T) {
 
 	over := r.spendOn(55, alice, pool)
 	r.wantRest(pool, "the allocation is overdrawn by 5", 25, 40)
-	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c", Event: over, Kind: KindVoid}}})
+	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c", Event: over, Kind: schema.KindVoid}}})
 	r.wantRest(pool, "that event is voided", 20, 40)
 	r.assign(4, allocatedTo("alice"))
 	r.wantRest(pool, "the allocation is cut below its usage", 26, 96)
@@ -83,8 +85,8 @@ func TestWhatAPoolLosesByAForfeitComesOutOfItsRest(t *testing.T) {
 
 func TestWhatAPoolCarriesOverGoesToItsRest(t *testing.T) {
 	r := newRig(t)
-	pool := r.assign(100, guaranteed, per(EveryDay), func(a *Assignment) { a.CarryMax = 500 })
-	alice := r.assign(60, allocatedTo("alice"), per(EveryDay))
+	pool := r.assign(100, guaranteed, per(schema.EveryDay), func(a *schema.Assignment) { a.CarryMax = 500 })
+	alice := r.assign(60, allocatedTo("alice"), per(schema.EveryDay))
 	r.spendOn(30, alice, pool)
 	r.now += (24 * time.Hour).Milliseconds()
 	r.wantRest(pool, "before the next day's first call", 0, 110)
@@ -94,34 +96,34 @@ func TestWhatAPoolCarriesOverGoesToItsRest(t *testing.T) {
 
 func TestAGuaranteeNeedsHardLimits(t *testing.T) {
 	r := newRig(t)
-	pool := r.assign(100, func(a *Assignment) { a.Entity = "acme" })
-	soft := r.assign(10, allocatedTo("alice"), func(a *Assignment) { a.Enforcement = Soft })
+	pool := r.assign(100, func(a *schema.Assignment) { a.Entity = "acme" })
+	soft := r.assign(10, allocatedTo("alice"), func(a *schema.Assignment) { a.Enforcement = schema.Soft })
 	on := SetGuarantee{Account: "acme", Assignment: pool.ID, On: true}
-	if err := r.refused(CodeConflict, on); !strings.Contains(err.Message, "a soft limit on its allocation of requests") {
+	if err := r.refused(schema.CodeConflict, on); !strings.Contains(err.Message, "a soft limit on its allocation of requests") {
 		t.Errorf("with a soft allocation: %v", err)
 	}
 	r.assign(10, allocatedTo("alice"))
 	r.must(on)
-	r.refused(CodeConflict, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *soft}}})
+	r.refused(schema.CodeConflict, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *soft}}})
 	softPool := *pool
-	softPool.Guarantee, softPool.Enforcement = true, Soft
-	r.refused(CodeInvalid, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: softPool}}})
+	softPool.Guarantee, softPool.Enforcement = true, schema.Soft
+	r.refused(schema.CodeInvalid, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: softPool}}})
 }
 
 // Whatever changes, the rest has what the pool has beyond its allocations, now and in the next period.
 func TestTheRestFollowsItsPoolAndAllocations(t *testing.T) {
 	for seed := range uint64(20) {
 		r, random := newRig(t), rand.New(rand.NewPCG(seed, 0))
-		r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "bo", Type: "user"}, {ID: "cy", Type: "user"}}})
-		hourly := func(a *Assignment) {
-			a.Cadence.Every, a.CarryMax, a.CarryDebt = EveryHour, int64(seed%2)*300, seed%4 == 1
+		r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "bo", Type: "user"}, {ID: "cy", Type: "user"}}})
+		hourly := func(a *schema.Assignment) {
+			a.Cadence.Every, a.CarryMax, a.CarryDebt = schema.EveryHour, int64(seed%2)*300, seed%4 == 1
 		}
 		pool := r.assign(1000, guaranteed, hourly)
 		users := []string{"alice", "bo", "cy"}
 		for step := range 120 {
 			user := users[random.IntN(len(users))]
-			var own *Assignment
-			var chain []*Assignment // that a call of the user matches
+			var own *schema.Assignment
+			var chain []*schema.Assignment // that a call of the user matches
 			r.m.View(func(v *View) {
 				for e := v.Entity("acme", user); e != nil; e = v.Entity("acme", e.Parent) {
 					chain = append(chain, v.Assignments("acme", e.ID)...)
@@ -132,7 +134,10 @@ func TestTheRestFollowsItsPoolAndAllocations(t *testing.T) {
 			})
 			switch random.IntN(10) {
 			case 0, 1:
-				a := Assignment{ID: fmt.Sprint("asg_", step), Entity: user, Capability: CapRequests, Cadence: pool.Cadence, Limit: random.Int64N(500), Mode: []Mode{Cap, Allocated, Allocated}[random.IntN(3)]}
+				a := schema.Assignment{
+					ID: fmt.Sprint("asg_", step), Entity: user, Capability: schema.CapRequests, Cadence: pool.Cadence, Limit: random.Int64N(500),
+					Mode: []schema.Mode{schema.Cap, schema.Allocated, schema.Allocated}[random.IntN(3)],
+				}
 				r.apply(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a}}})
 			case 2:
 				if own.Num != pool.Num {
@@ -144,7 +149,9 @@ func TestTheRestFollowsItsPoolAndAllocations(t *testing.T) {
 				r.apply(ArchiveEntity{Account: "acme", ID: user, Archived: random.IntN(3) == 0})
 			case 5:
 				until := r.now + 1 + random.Int64N(2*time.Hour.Milliseconds())
-				r.apply(RaiseLimit{Account: "acme", Assignment: own.ID, Raise: Raise{ID: fmt.Sprint("rse_", step), Amount: random.Int64N(300) - 100, Until: until}})
+				r.apply(RaiseLimit{
+					Account: "acme", Assignment: own.ID, Raise: schema.Raise{ID: fmt.Sprint("rse_", step), Amount: random.Int64N(300) - 100, Until: until},
+				})
 			case 6:
 				r.now += random.Int64N(20 * time.Minute.Milliseconds())
 				r.must(Tick{})
@@ -163,7 +170,7 @@ func TestTheRestFollowsItsPoolAndAllocations(t *testing.T) {
 	}
 }
 
-func (r *rig) restAndItsFormula(pool *Assignment, users []string, at int64) (got, want string) {
+func (r *rig) restAndItsFormula(pool *schema.Assignment, users []string, at int64) (got, want string) {
 	start, _ := period.Newest().Period(pool.Cadence, at)
 	r.m.View(func(v *View) {
 		whole := v.Budget(pool, start)
@@ -173,7 +180,7 @@ func (r *rig) restAndItsFormula(pool *Assignment, users []string, at int64) (got
 				above = v.Entity("acme", above).Parent
 			}
 			for _, a := range v.Assignments("acme", user) {
-				if b := v.Budget(a, start); a.Mode == Allocated && above == "acme" && !v.Entity("acme", user).Archived {
+				if b := v.Budget(a, start); a.Mode == schema.Allocated && above == "acme" && !v.Entity("acme", user).Archived {
 					whole.Limit, whole.Used = whole.Limit-b.Limit, whole.Used-min(b.Used, b.Limit)
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A command is checked against the allocations that it can give other terms or another pool. Their pools have further
@@ -13,16 +14,16 @@ import (
 
 // affectedAllocations is what the check of a command reads of the allocations of some meters.
 type affectedAllocations struct {
-	meters map[meter]bool
+	meters map[schema.Meter]bool
 	// listed has the stored allocations that are read one by one, by number.
-	listed map[uint64]*Assignment
+	listed map[uint64]*schema.Assignment
 	// unlisted has, by pool, the sum of the limits of its other allocations, if it has any. They have no raises.
 	unlisted map[uint64]int64
 }
 
 // reach returns what the command can reach of the allocations of some meters.
-func (p proposedTree) reach(meters map[meter]bool) affectedAllocations {
-	x := affectedAllocations{meters: meters, listed: map[uint64]*Assignment{}, unlisted: map[uint64]int64{}}
+func (p proposedTree) reach(meters map[schema.Meter]bool) affectedAllocations {
+	x := affectedAllocations{meters: meters, listed: map[uint64]*schema.Assignment{}, unlisted: map[uint64]int64{}}
 	if p.s.old(replay.AllPoolsAreChecked) || p.s.checksAllPools {
 		for m := range meters {
 			maps.Copy(x.listed, p.tn.carved[m])
@@ -43,7 +44,7 @@ func (p proposedTree) reach(meters map[meter]bool) affectedAllocations {
 	for _, pool := range pools {
 		for _, d := range p.tn.divisions[pool.Num] {
 			irregular := maps.Keys(d.raised)
-			if !pool.hasGuaranteeSetting() { // each of them has a say in it
+			if !pool.HasGuaranteeSetting() { // each of them has a say in it
 				irregular = maps.Keys(d.limits)
 			}
 			for r := range irregular {
@@ -56,7 +57,7 @@ func (p proposedTree) reach(meters map[meter]bool) affectedAllocations {
 }
 
 func (x affectedAllocations) list(tn *accountState, r *assignmentRecord) {
-	if m := r.terms.meter(); r.terms.Mode == Allocated && x.meters[m] {
+	if m := r.terms.meter(); r.terms.Mode == schema.Allocated && x.meters[m] {
 		x.listed[r.num] = tn.carved[m][r.num]
 	}
 }
@@ -92,7 +93,7 @@ func (p proposedTree) disturbed() (all []*assignmentRecord) {
 
 // changesPool reports whether the allocations below a budget depend on more of its write than the limit. next is nil for
 // a deletion.
-func (p proposedTree) changesPool(old *Terms, next *Assignment) bool {
+func (p proposedTree) changesPool(old *Terms, next *schema.Assignment) bool {
 	if next == nil || old.Default != "" || p.touchesBalance(next) {
 		return true
 	}
@@ -100,10 +101,10 @@ func (p proposedTree) changesPool(old *Terms, next *Assignment) bool {
 }
 
 // poolsIn returns the budgets that the command writes and the pools of the listed allocations, by number.
-func (p proposedTree) poolsIn(x affectedAllocations) map[uint64]*Assignment {
-	pools := map[uint64]*Assignment{}
+func (p proposedTree) poolsIn(x affectedAllocations) map[uint64]*schema.Assignment {
+	pools := map[uint64]*schema.Assignment{}
 	for num, a := range p.put {
-		if a != nil && x.meters[a.meter()] {
+		if a != nil && x.meters[a.Meter()] {
 			pools[num] = a
 		}
 	}
@@ -113,7 +114,7 @@ func (p proposedTree) poolsIn(x affectedAllocations) map[uint64]*Assignment {
 	return pools
 }
 
-func (x affectedAllocations) sumUnlisted(p proposedTree, pools map[uint64]*Assignment) {
+func (x affectedAllocations) sumUnlisted(p proposedTree, pools map[uint64]*schema.Assignment) {
 	listedIn := map[*division][]int64{}
 	for num, a := range x.listed {
 		d := p.tn.filedIn[p.s.records.get(num)]
@@ -138,9 +139,9 @@ func (x affectedAllocations) hasUnlisted(pool uint64) bool {
 }
 
 // allocated returns the listed and the new allocations on entities that are not archived, by number.
-func (p proposedTree) allocated(x affectedAllocations) []*Assignment {
-	var out []*Assignment
-	keep := func(a *Assignment) {
+func (p proposedTree) allocated(x affectedAllocations) []*schema.Assignment {
+	var out []*schema.Assignment
+	keep := func(a *schema.Assignment) {
 		staysArchived := p.tn.entities[a.Entity].Archived && !p.restored[a.Entity]
 		if !staysArchived && !p.archived[a.Entity] {
 			out = append(out, a)
@@ -152,10 +153,10 @@ func (p proposedTree) allocated(x affectedAllocations) []*Assignment {
 		}
 	}
 	for _, a := range p.put {
-		if a != nil && a.Mode == Allocated && x.meters[a.meter()] {
+		if a != nil && a.Mode == schema.Allocated && x.meters[a.Meter()] {
 			keep(a)
 		}
 	}
-	slices.SortFunc(out, func(a, b *Assignment) int { return cmp.Compare(a.Num, b.Num) })
+	slices.SortFunc(out, func(a, b *schema.Assignment) int { return cmp.Compare(a.Num, b.Num) })
 	return out
 }

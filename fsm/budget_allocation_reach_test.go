@@ -8,13 +8,16 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/invariants"
 )
 
 // rootIsOwners lets nobody with roles divide a pool of the root.
 type rootIsOwners struct{ Module }
 
-func (rootIsOwners) MayAllocate(_ ModuleView, by Actor, pool *Assignment, _ bool) bool {
+func (rootIsOwners) MayAllocate(_ ModuleView, by schema.Actor, pool *schema.Assignment, _ bool) bool {
 	return by.Type == ActorToken || pool.Entity != "acme"
 }
 
@@ -35,23 +38,27 @@ func (g divisionGame) entity() string {
 
 func (g divisionGame) oneIn(n int) bool { return g.random.IntN(n) == 0 }
 
-func (g divisionGame) cadence() Cadence {
-	return Cadence{Every: []Every{EveryHour, EveryHour, EveryHour, EveryHour, EveryDay, EveryNever}[g.random.IntN(6)], Timezone: "UTC"}
+func (g divisionGame) cadence() schema.Cadence {
+	return schema.Cadence{
+		Every: []schema.Every{
+			schema.EveryHour, schema.EveryHour, schema.EveryHour, schema.EveryHour, schema.EveryDay, schema.EveryNever,
+		}[g.random.IntN(6)], Timezone: "UTC",
+	}
 }
 
 func (g divisionGame) budget(entity string) AssignmentPut {
-	a := Assignment{ID: fmt.Sprint("asg_", g.random.Uint64()), Entity: entity, Capability: CapRequests, Cadence: g.cadence()}
+	a := schema.Assignment{ID: fmt.Sprint("asg_", g.random.Uint64()), Entity: entity, Capability: schema.CapRequests, Cadence: g.cadence()}
 	a.Limit = g.random.Int64N(3000>>(2*g.m.s.accounts["acme"].depth(entity)-2) + 20)
 	switch {
 	case entity != "acme" && !g.oneIn(4):
-		a.Mode = Allocated
+		a.Mode = schema.Allocated
 	case g.oneIn(10):
 		a.Unlimited = true
-	case a.Cadence.Every != EveryNever && g.oneIn(4):
+	case a.Cadence.Every != schema.EveryNever && g.oneIn(4):
 		a.CarryMax, a.CarryDebt = 50, true
 	}
 	if g.oneIn(12) {
-		a.Enforcement = Soft
+		a.Enforcement = schema.Soft
 	}
 	a.NoGuarantee = g.oneIn(10)
 	return AssignmentPut{Assignment: a}
@@ -60,14 +67,14 @@ func (g divisionGame) budget(entity string) AssignmentPut {
 // spend returns an event that charges an entity's budgets, and those above it.
 func (g divisionGame) spend(entity string) Body {
 	amount := 1 + g.random.Int64N(120)
-	e := g.event(fmt.Sprint("e", g.index), BudgetKey{}, amount, 0, 1)
+	e := g.event(fmt.Sprint("e", g.index), lease.BudgetKey{}, amount, 0, 1)
 	e.Charges = nil
 	g.m.View(func(v *View) {
 		for at := v.Entity("acme", entity); at != nil; at = v.Entity("acme", at.Parent) {
 			for _, a := range v.Assignments("acme", at.ID) {
-				e.Charges = append(e.Charges, Charge{Budget: g.period(a), Amount: amount})
+				e.Charges = append(e.Charges, lease.Charge{Budget: g.period(a), Amount: amount})
 				if rest := v.RestFor(a, entity); rest != nil {
-					e.Charges = append(e.Charges, Charge{Budget: g.period(rest), Amount: amount})
+					e.Charges = append(e.Charges, lease.Charge{Budget: g.period(rest), Amount: amount})
 				}
 			}
 		}
@@ -76,8 +83,8 @@ func (g divisionGame) spend(entity string) Body {
 }
 
 func (g divisionGame) command() Body {
-	stored := slices.DeleteFunc(g.m.s.list(), func(a *Assignment) bool { return a.RestOf != 0 })
-	a := &Assignment{ID: "asg_none"}
+	stored := slices.DeleteFunc(g.m.s.list(), func(a *schema.Assignment) bool { return a.RestOf != 0 })
+	a := &schema.Assignment{ID: "asg_none"}
 	if len(stored) > 0 {
 		a = stored[g.random.IntN(len(stored))]
 	}
@@ -90,7 +97,7 @@ func (g divisionGame) command() Body {
 	case 2:
 		return ArchiveEntity{Account: "acme", ID: g.entity(), Archived: g.oneIn(4)}
 	case 3, 4:
-		raise := Raise{ID: id, Amount: g.random.Int64N(400) - 100, Until: g.now + 1 + g.random.Int64N(2*hourMS)}
+		raise := schema.Raise{ID: id, Amount: g.random.Int64N(400) - 100, Until: g.now + 1 + g.random.Int64N(2*schema.HourMS)}
 		return RaiseLimit{Account: "acme", Assignment: a.ID, Raise: raise}
 	case 5:
 		if len(a.Raises) > 0 {
@@ -98,16 +105,16 @@ func (g divisionGame) command() Body {
 		}
 		return SetGuarantee{Account: "acme", Assignment: a.ID, On: !g.oneIn(3)}
 	case 6, 7:
-		return GrantCredits{Account: "acme", Assignment: a.ID, Terms: CreditTerms{ID: id, Amount: 1 + g.random.Int64N(500)}}
+		return GrantCredits{Account: "acme", Assignment: a.ID, Terms: credit.CreditTerms{ID: id, Amount: 1 + g.random.Int64N(500)}}
 	case 8:
-		g.now += g.random.Int64N(hourMS / 2)
+		g.now += g.random.Int64N(schema.HourMS / 2)
 		return Tick{}
 	case 9:
 		put := eachUser("each", g.entity(), g.random.Int64N(300))
-		put.Default.Budgets[0].Cadence.Every = EveryHour
+		put.Default.Budgets[0].Cadence.Every = schema.EveryHour
 		return put
 	case 10:
-		return ApplyDefaults{Account: "acme", Spenders: []Spender{{Entity: g.entity()}, {Entity: g.entity()}}}
+		return ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: g.entity()}, {Entity: g.entity()}}}
 	case 11, 12, 13, 14:
 		return g.spend(g.entity())
 	}
@@ -123,7 +130,7 @@ func (r *rig) wantFiled() {
 	r.t.Helper()
 	s, tn := r.m.s, r.m.s.accounts["acme"]
 	want, got := map[uint64]uint64{}, map[uint64]uint64{}
-	fresh := &accountState{restMeters: map[meter]int{}}
+	fresh := &accountState{restMeters: map[schema.Meter]int{}}
 	for x := range s.records.all() {
 		if x.terms.RestOf != 0 {
 			fresh.countRest(x.terms, 1)
@@ -159,12 +166,12 @@ func (r *rig) wantFiled() {
 
 // One replica reads what a command reaches, and keeps sums. The other reads every allocation, and keeps none.
 func TestAReachDecidesAsTheWholeAccountDoes(t *testing.T) {
-	outcomes := map[Code]int{}
+	outcomes := map[schema.Code]int{}
 	for seed := range uint64(40) {
 		g, whole := divisionGame{newRig(t), rand.New(rand.NewPCG(seed, 0))}, newRig(t)
 		apply := func(actor string, body Body) {
 			g.index++
-			data, err := Encode(&Command{At: g.now, Leader: 1, Actor: Actor{Type: actor, ID: "who"}, Body: withSums(t, g.m, body)})
+			data, err := Encode(&Command{At: g.now, Leader: 1, Actor: schema.Actor{Type: actor, ID: "who"}, Body: withSums(t, g.m, body)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -172,7 +179,7 @@ func TestAReachDecidesAsTheWholeAccountDoes(t *testing.T) {
 			for _, d := range whole.m.s.accounts["acme"].filedIn {
 				d.periods, d.stale = nil, nil
 			}
-			var refusals [2]*Error
+			var refusals [2]*schema.Error
 			for i, m := range []*Machine{g.m, whole.m} {
 				m.s.modules = map[uint8]Module{1: rootIsOwners{}}
 				out, err := m.Apply([]Entry{{Index: g.index, Term: 1, Data: data}})
@@ -193,7 +200,7 @@ func TestAReachDecidesAsTheWholeAccountDoes(t *testing.T) {
 			if i > 2 {
 				parent = fmt.Sprint("e", g.random.IntN(min(i, 5)))
 			}
-			apply(ActorToken, PutEntities{Account: "acme", Items: []Entity{{ID: fmt.Sprint("e", i), Type: "user", Parent: parent}}})
+			apply(ActorToken, PutEntities{Account: "acme", Items: []schema.Entity{{ID: fmt.Sprint("e", i), Type: "user", Parent: parent}}})
 		}
 		for step := range 200 {
 			apply([]string{ActorToken, ActorToken, ActorToken, ActorMember, ActorEmbed}[g.random.IntN(5)], g.command())
@@ -205,7 +212,7 @@ func TestAReachDecidesAsTheWholeAccountDoes(t *testing.T) {
 			}
 		}
 	}
-	if outcomes[CodeConflict] == 0 || outcomes[CodeForbid] == 0 {
+	if outcomes[schema.CodeConflict] == 0 || outcomes[schema.CodeForbid] == 0 {
 		t.Errorf("the refusals %v lack a kind", outcomes)
 	}
 }
@@ -216,7 +223,7 @@ func (r *rig) customers(n int, budgets func(customer, user string) []AssignmentP
 		entities, put := PutEntities{Account: "acme"}, PutAssignments{Account: "acme"}
 		for i := from; i < min(n, from+100); i++ {
 			customer, user := fmt.Sprint("c", i), fmt.Sprint("u", i)
-			entities.Items = append(entities.Items, Entity{ID: customer, Type: "user"}, Entity{ID: user, Type: "user", Parent: customer})
+			entities.Items = append(entities.Items, schema.Entity{ID: customer, Type: "user"}, schema.Entity{ID: user, Type: "user", Parent: customer})
 			put.Items = append(put.Items, budgets(customer, user)...)
 		}
 		r.must(entities)
@@ -228,25 +235,26 @@ func TestAnAllocationCostsTheSameAmongManyCustomers(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("the assertions read every allocation")
 	}
-	monthly := func(entity string, limit int64, mode Mode) AssignmentPut {
-		return AssignmentPut{Assignment: Assignment{
-			ID: "asg_" + entity, Entity: entity, Capability: CapRequests, Cadence: Cadence{Every: EveryMonth, Timezone: "UTC"}, Limit: limit, Mode: mode,
+	monthly := func(entity string, limit int64, mode schema.Mode) AssignmentPut {
+		return AssignmentPut{Assignment: schema.Assignment{
+			ID: "asg_" + entity, Entity: entity, Capability: schema.CapRequests, Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"},
+			Limit: limit, Mode: mode,
 		}}
 	}
 	for name, ofCustomer := range map[string]func(customer, user string) []AssignmentPut{
-		"one pool": func(_, user string) []AssignmentPut { return []AssignmentPut{monthly(user, 1, Allocated)} },
+		"one pool": func(_, user string) []AssignmentPut { return []AssignmentPut{monthly(user, 1, schema.Allocated)} },
 		"a pool each": func(customer, user string) []AssignmentPut {
-			return []AssignmentPut{monthly(customer, 100, Allocated), monthly(user, 1, Allocated)}
+			return []AssignmentPut{monthly(customer, 100, schema.Allocated), monthly(user, 1, schema.Allocated)}
 		},
 	} {
 		cost := func(customers int) float64 {
 			r := newRig(t)
-			r.must(putAll(monthly("acme", 1_000_000, Cap)))
+			r.must(putAll(monthly("acme", 1_000_000, schema.Cap)))
 			r.customers(customers, ofCustomer)
 			limit := int64(1)
 			return testing.AllocsPerRun(10, func() {
 				limit++
-				r.must(putAll(monthly("u7", limit, Allocated)))
+				r.must(putAll(monthly("u7", limit, schema.Allocated)))
 				r.must(ArchiveEntity{Account: "acme", ID: "c8", Archived: limit%2 == 0})
 			})
 		}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/invariants"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -18,7 +19,7 @@ import (
 // division has the allocations of a pool that have one cadence. Only a balance has several divisions.
 type division struct {
 	pool    uint64
-	cadence Cadence
+	cadence schema.Cadence
 	// limits has each allocation, with the limit that it adds to total.
 	limits map[*assignmentRecord]int64
 	total  wideSum
@@ -57,9 +58,9 @@ type allocatedPart struct {
 }
 
 func (s *state) partOf(r *assignmentRecord, start int64) allocatedPart {
-	b, isStored := s.peek(BudgetKey{Assignment: r.num, Start: start})
+	b, isStored := s.peek(lease.BudgetKey{Assignment: r.num, Start: start})
 	if !isStored {
-		b.Limit = lease.Ceiling(r.limit, raisedIn(r.raises(), start), 0)
+		b.Limit = lease.Ceiling(r.limit, schema.RaisedIn(r.raises(), start), 0)
 	}
 	return allocatedPart{limit: b.Limit, used: b.Used, unraised: max(0, lease.Ceiling(r.limit, 0, b.Carried)-b.Used)}
 }
@@ -146,7 +147,7 @@ func (d *division) markStale(r *assignmentRecord) {
 func (t *txn) noteTouchedAllocations() {
 	for _, c := range t.touched {
 		r := t.s.records.get(c.assignment())
-		if r == nil || r.terms.Mode != Allocated {
+		if r == nil || r.terms.Mode != schema.Allocated {
 			continue
 		}
 		if d := t.s.accounts[r.account()].filedIn[r]; d != nil {
@@ -156,7 +157,7 @@ func (t *txn) noteTouchedAllocations() {
 }
 
 // division returns the allocations of a pool that have a cadence, or nil.
-func (tn *accountState) division(pool uint64, c Cadence) *division {
+func (tn *accountState) division(pool uint64, c schema.Cadence) *division {
 	for _, d := range tn.divisions[pool] {
 		if d.cadence == c {
 			return d

@@ -6,6 +6,10 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // How long the proposer of a command counts. The leader finishes what is left.
@@ -19,8 +23,8 @@ const (
 
 // historyFor returns the amounts of the sums that a command needs, or nil if it needs none.
 func (m *Machine) historyFor(
-	ctx context.Context, account string, sums []BackfillSum, isForCall bool,
-) (*SealedLines, error) {
+	ctx context.Context, account string, sums []schema.BackfillSum, isForCall bool,
+) (*schema.SealedLines, error) {
 	if len(sums) == 0 {
 		return nil, nil
 	}
@@ -38,7 +42,7 @@ func (m *Machine) historyFor(
 }
 
 // backfillsOf returns the sums that a command's new budgets need, without amounts.
-func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
+func (m *Machine) backfillsOf(c *PutAssignments) (sums []schema.BackfillSum) {
 	m.View(func(v *View) {
 		p := assignmentPut{t: &txn{s: v.s}, tn: v.s.accounts[c.Account]}
 		for _, item := range c.Items {
@@ -47,7 +51,7 @@ func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
 				continue
 			}
 			p.normalize(a)
-			if ValidateCadence("cadence", a.Cadence) != nil || p.existing(a) != nil {
+			if schema.ValidateCadence("cadence", a.Cadence) != nil || p.existing(a) != nil {
 				continue
 			}
 			sums = append(sums, v.s.backfillFor(p.tn, a.Spender(), a))
@@ -58,11 +62,13 @@ func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
 
 // backfillsDue returns the sums that an ApplyDefaults needs for some spenders, without amounts. It includes the counts
 // that are unfinished, up to a state.
-func (m *Machine) backfillsDue(account string, spenders []Spender, upTo BackfillState) (sums []BackfillSum) {
-	known := map[sumKey]bool{}
-	add := func(sum BackfillSum) {
-		if !known[sum.key()] {
-			known[sum.key()] = true
+func (m *Machine) backfillsDue(
+	account string, spenders []schema.Spender, upTo schema.BackfillState,
+) (sums []schema.BackfillSum) {
+	known := map[schema.BackfillKey]bool{}
+	add := func(sum schema.BackfillSum) {
+		if !known[sum.Key()] {
+			known[sum.Key()] = true
 			sums = append(sums, sum)
 		}
 	}
@@ -77,7 +83,9 @@ func (m *Machine) backfillsDue(account string, spenders []Spender, upTo Backfill
 	return sums
 }
 
-func (s *state) eachBackfillDue(tn *accountState, sp Spender, upTo BackfillState, visit func(BackfillSum)) {
+func (s *state) eachBackfillDue(
+	tn *accountState, sp schema.Spender, upTo schema.BackfillState, visit func(schema.BackfillSum),
+) {
 	for _, step := range s.steps(tn, sp) {
 		isNew := step.r == nil && step.to.backfills
 		if isNew || s.mayLackUsage(tn, step) {
@@ -99,7 +107,7 @@ func (s *state) eachBackfillDue(tn *accountState, sp Spender, upTo BackfillState
 // Backfill has commit propose what some spenders lack of their earlier usage. It counts for as long as ctx allows, reads
 // the lines that several spenders share once, and ends at the first error. The commands have their History.
 func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Body) error) error {
-	sums := m.backfillsDue(c.Account, c.Spenders, BackfillRunning)
+	sums := m.backfillsDue(c.Account, c.Spenders, schema.BackfillRunning)
 	if len(sums) == 0 {
 		return nil
 	}
@@ -108,14 +116,15 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 		return err
 	}
 	bySpender := sumsBySpender(h.Used)
-	waiting := slices.DeleteFunc(slices.Clone(c.Spenders), func(sp Spender) bool { return bySpender[sp.folded()] == nil })
+	waiting := slices.DeleteFunc(slices.Clone(c.Spenders),
+		func(sp schema.Spender) bool { return bySpender[sp.Folded()] == nil })
 	for c.Spenders = range slices.Chunk(waiting, MaxSpenders) {
 		if err := m.addNewLines(ctx, c.Account, h, bySpender); err != nil {
 			return err
 		}
-		c.History = &SealedLines{Through: h.Through}
+		c.History = &schema.SealedLines{Through: h.Through}
 		for _, sp := range c.Spenders {
-			for _, sum := range bySpender[sp.folded()] {
+			for _, sum := range bySpender[sp.Folded()] {
 				c.History.Used = append(c.History.Used, *sum)
 			}
 		}
@@ -127,12 +136,14 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 }
 
 // addNewLines adds the lines that have come during a long count, so that no entry has to read them.
-func (m *Machine) addNewLines(ctx context.Context, account string, h *SealedLines, sums spenderSums) error {
+func (m *Machine) addNewLines(
+	ctx context.Context, account string, h *schema.SealedLines, sums ledger.SpenderSums,
+) error {
 	origin := cmp.Or(m.origin, m)
-	return origin.ReadLedger(ctx, account, func(l *Reader) error {
+	return origin.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		names := origin.Names(account)
-		err := l.each(&LedgerFilter{}, h.Through, allLines, func(line *Line) error {
-			sums.add(names, line.Event)
+		err := l.Each(&ledger.Filter{}, h.Through, ledger.AllLines, func(line *schema.Line) error {
+			sums.Add(names, line.Event)
 			h.Through = line.Seq
 			return nil
 		})
@@ -145,18 +156,18 @@ func (v *View) NextAssignment() uint64 { return v.s.nextAssignment }
 
 // Uncounted returns a command for each account whose budgets have unfinished counts, for Backfill. It looks at the
 // assignments from a number on, and at the counts up to a state.
-func (v *View) Uncounted(from uint64, upTo BackfillState) (all []ApplyDefaults) {
-	byAccount := map[string]map[Spender]bool{}
+func (v *View) Uncounted(from uint64, upTo schema.BackfillState) (all []ApplyDefaults) {
+	byAccount := map[string]map[schema.Spender]bool{}
 	for num := range v.s.uncounted {
 		r := v.s.records.get(num)
 		if r == nil || num < from || r.terms.Count > upTo {
 			continue
 		}
 		if byAccount[r.account()] == nil {
-			byAccount[r.account()] = map[Spender]bool{}
+			byAccount[r.account()] = map[schema.Spender]bool{}
 		}
 		sum := v.s.backfillOf(r)
-		byAccount[r.account()][sum.spender()] = true
+		byAccount[r.account()][sum.Spender()] = true
 	}
 	for _, account := range slices.Sorted(maps.Keys(byAccount)) {
 		all = append(all, ApplyDefaults{Account: account, Spenders: slices.SortedFunc(maps.Keys(byAccount[account]), compareSpenders)})
@@ -164,23 +175,23 @@ func (v *View) Uncounted(from uint64, upTo BackfillState) (all []ApplyDefaults) 
 	return all
 }
 
-func compareSpenders(a, b Spender) int {
+func compareSpenders(a, b schema.Spender) int {
 	return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Subject, b.Subject))
 }
 
 // BusiestValues returns the values of a default's subject that have used the most of its limits in their present periods,
 // the busiest first. They are at most half of what the default admits, so that new callers find a place. If ctx ends, it
 // chooses among those that it has found.
-func (m *Machine) BusiestValues(ctx context.Context, d *Default) (values []Spender) {
-	all := Spender{d.Under, d.Subject + ":"}
-	limits := map[sumKey]int64{}
-	var wanted []BackfillSum
+func (m *Machine) BusiestValues(ctx context.Context, d *schema.Default) (values []schema.Spender) {
+	all := schema.Spender{Entity: d.Under, Subject: d.Subject + ":"}
+	limits := map[schema.BackfillKey]int64{}
+	var wanted []schema.BackfillSum
 	m.View(func(v *View) {
 		tn := v.s.liveAccount(d.Account)
 		for i := 0; tn != nil && i < len(d.Budgets); i++ {
 			if b := v.s.defaultBudget(tn, all, d, &d.Budgets[i]); v.s.backfills(d, b) {
 				sum := v.s.backfillFor(tn, all, b)
-				limits[sum.key()] = b.Limit
+				limits[sum.Key()] = b.Limit
 				wanted = append(wanted, sum)
 			}
 		}
@@ -189,15 +200,15 @@ func (m *Machine) BusiestValues(ctx context.Context, d *Default) (values []Spend
 		return nil
 	}
 	_, found, _ := m.countUsage(ctx, d.Account, wanted, 0)
-	shares := map[Spender]float64{}
+	shares := map[schema.Spender]float64{}
 	for _, sum := range found {
-		key := sum.key()
+		key := sum.Key()
 		key.Spender = all
 		if sum.Amount > 0 {
-			shares[sum.spender()] = max(shares[sum.spender()], float64(sum.Amount)/float64(max(1, limits[key])))
+			shares[sum.Spender()] = max(shares[sum.Spender()], float64(sum.Amount)/float64(max(1, limits[key])))
 		}
 	}
-	values = slices.SortedFunc(maps.Keys(shares), func(a, b Spender) int {
+	values = slices.SortedFunc(maps.Keys(shares), func(a, b schema.Spender) int {
 		return cmp.Or(cmp.Compare(shares[b], shares[a]), compareSpenders(a, b))
 	})
 	values = values[:min(len(values), MaxSandboxSample, (d.Max+1)/2)]
@@ -207,4 +218,41 @@ func (m *Machine) BusiestValues(ctx context.Context, d *Default) (values []Spend
 		}
 	})
 	return values
+}
+
+// countUsage fills in the amounts of some sums. After an error, those that it has not completed are Unfinished.
+// A Subject without a value stands for all values: found then gets a sum for each value that has lines.
+func (m *Machine) countUsage(
+	ctx context.Context, account string, sums []schema.BackfillSum, maxLines int,
+) (h *schema.SealedLines, found []*schema.BackfillSum, err error) {
+	h = &schema.SealedLines{Used: sums}
+	var count *ledger.UsageCount
+	m.View(func(v *View) { count = ledger.NewUsageCount(sums, maxLines, v.s.accounts[account].withinSince) })
+	if m.origin != nil { // a sandbox has no ledger
+		m = m.origin
+	}
+	err = m.ReadLedger(ctx, account, func(l *ledger.Reader) (err error) {
+		names := m.Names(account)
+		if h.Through, err = l.Last(); err != nil {
+			return err
+		}
+		found, err = count.Run(l, names)
+		return err
+	})
+	return h, found, err
+}
+
+// withinSince returns a time from which all of an entity's lines have a customer in their chains. The customer may be "".
+func (tn *accountState) withinSince(entity, customer string) int64 {
+	if tn == nil || customer == "" {
+		return period.MinTime
+	}
+	since := int64(period.MinTime)
+	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
+		if m.ID == customer {
+			return since
+		}
+		since = max(since, m.UpdatedAt+ledger.BackfillSlack) // a move sets it, and so does the entity's creation
+	}
+	return period.MaxTime
 }

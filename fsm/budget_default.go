@@ -7,49 +7,13 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
-)
-
-// Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
-// pass through Under. It is never changed in place. budget_default_apply.go says how they get them.
-type Default struct {
-	Account   string       `msgpack:"account"`
-	ID        string       `msgpack:"id"`
-	Under     string       `msgpack:"under"`
-	Type      string       `msgpack:"type,omitempty"`
-	Subject   string       `msgpack:"subject,omitempty"`   // its name; exactly one of Type and Subject is set
-	Budgets   []Assignment `msgpack:"budgets"`             // without entity and id
-	Max       int          `msgpack:"max,omitempty"`       // values of the subject
-	IdleDays  int          `msgpack:"idle_days,omitempty"` // after which a value is forgotten
-	CreatedAt int64        `msgpack:"created_at"`
-	UpdatedAt int64        `msgpack:"updated_at"`
-
-	// ApprovalLimits say how much leads may add to each of its budgets in a period. They ascend by
-	// capability.
-	ApprovalLimits []Quantity `msgpack:"approval_limits,omitempty"`
-
-	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"` // ascending by entity and budget
-
-	// CustomerManaged lets embedded views change it and go beyond it; see embed_ceiling.go.
-	CustomerManaged bool `msgpack:"customer_managed,omitempty"`
-
-	// Backfill has its new budgets begin with their period's usage; see budget_default_backfill.go.
-	Backfill bool `msgpack:"backfill,omitempty"`
-}
-
-// Limits of defaults, and what they have unless they say otherwise.
-const (
-	MaxDefaults       = 1_000 // under one entity
-	MaxDefaultBudgets = 16
-	MaxValues         = 10_000_000
-	MaxIdleDays       = 3_650
-	DefaultMaxValues  = 100_000
-	DefaultIdleDays   = 35
 )
 
 // PutDefault creates or replaces a default.
 type PutDefault struct {
-	Default Default `msgpack:"d"`
+	Default schema.Default `msgpack:"d"`
 }
 
 // DeleteDefault deletes a default, and with it the budgets that it gave.
@@ -63,16 +27,16 @@ func (DeleteDefault) kind() kind { return kindDeleteDefault }
 
 // defaults are the defaults of one account.
 type defaults struct {
-	byID    map[string]*Default
-	under   map[string][]*Default // by entity, ascending by id
-	typed   int                   // how many have a Type
-	changes changeLog             // where entries may have left spenders behind
+	byID    map[string]*schema.Default
+	under   map[string][]*schema.Default // by entity, ascending by id
+	typed   int                          // how many have a Type
+	changes changeLog                    // where entries may have left spenders behind
 
-	withTeams int                 // how many have team limits
-	ofVendor  map[string]*Default // byID without the CustomerManaged ones, of which there may be very many
-	ofMembers map[string]*Default // those of byID that are for members
-	subjects  map[string]int      // how many each subject has
-	followers map[string]int      // how many assignments name each default, which may be gone
+	withTeams int                        // how many have team limits
+	ofVendor  map[string]*schema.Default // byID without the CustomerManaged ones, of which there may be very many
+	ofMembers map[string]*schema.Default // those of byID that are for members
+	subjects  map[string]int             // how many each subject has
+	followers map[string]int             // how many assignments name each default, which may be gone
 }
 
 // countFollower adds n to the followers of the default that some terms name. terms may be nil.
@@ -89,13 +53,13 @@ func (ds *defaults) countFollower(terms *Terms, n int) {
 	}
 }
 
-func (ds *defaults) add(d *Default) {
+func (ds *defaults) add(d *schema.Default) {
 	if ds.byID == nil {
-		ds.byID, ds.under = map[string]*Default{}, map[string][]*Default{}
-		ds.ofVendor, ds.subjects = map[string]*Default{}, map[string]int{}
-		ds.ofMembers = map[string]*Default{}
+		ds.byID, ds.under = map[string]*schema.Default{}, map[string][]*schema.Default{}
+		ds.ofVendor, ds.subjects = map[string]*schema.Default{}, map[string]int{}
+		ds.ofMembers = map[string]*schema.Default{}
 	}
-	if d.Subject == SubjectMember {
+	if d.Subject == schema.SubjectMember {
 		ds.ofMembers[d.ID] = d
 	}
 	if !d.CustomerManaged {
@@ -103,7 +67,8 @@ func (ds *defaults) add(d *Default) {
 	}
 	ds.subjects[d.Subject]++
 	ds.byID[d.ID] = d
-	at, _ := slices.BinarySearchFunc(ds.under[d.Under], d.ID, func(d *Default, id string) int { return cmp.Compare(d.ID, id) })
+	at, _ := slices.BinarySearchFunc(ds.under[d.Under], d.ID,
+		func(d *schema.Default, id string) int { return cmp.Compare(d.ID, id) })
 	ds.under[d.Under] = slices.Insert(ds.under[d.Under], at, d)
 	if d.Type != "" {
 		ds.typed++
@@ -113,14 +78,15 @@ func (ds *defaults) add(d *Default) {
 	}
 }
 
-func (ds *defaults) remove(d *Default) {
+func (ds *defaults) remove(d *schema.Default) {
 	delete(ds.byID, d.ID)
 	delete(ds.ofVendor, d.ID)
 	delete(ds.ofMembers, d.ID)
 	if ds.subjects[d.Subject]--; ds.subjects[d.Subject] == 0 {
 		delete(ds.subjects, d.Subject)
 	}
-	if ds.under[d.Under] = slices.DeleteFunc(ds.under[d.Under], func(o *Default) bool { return o == d }); len(ds.under[d.Under]) == 0 {
+	if ds.under[d.Under] = slices.DeleteFunc(ds.under[d.Under],
+		func(o *schema.Default) bool { return o == d }); len(ds.under[d.Under]) == 0 {
 		delete(ds.under, d.Under)
 	}
 	if d.Type != "" {
@@ -131,13 +97,13 @@ func (ds *defaults) remove(d *Default) {
 	}
 }
 
-func (t *txn) applyPutDefault(c PutDefault) *Error {
+func (t *txn) applyPutDefault(c PutDefault) *schema.Error {
 	d := &c.Default
 	tn, err := t.account(d.Account)
 	if err != nil {
 		return err
 	}
-	d.normalize()
+	d.Normalize()
 	if err := cmp.Or(t.checkDefault(tn, d), tn.defaults.admit(t.s.version(), d)); err != nil {
 		return err
 	}
@@ -149,35 +115,35 @@ func (t *txn) applyPutDefault(c PutDefault) *Error {
 	d.CreatedAt, d.UpdatedAt = t.s.now, t.s.now
 	old := tn.defaults.byID[d.ID]
 	if old != nil {
-		if old.equal(d) {
+		if old.Equal(d) {
 			return nil
 		}
-		from, d.CreatedAt = old.document(), old.CreatedAt
+		from, d.CreatedAt = old.Document(), old.CreatedAt
 		tn.defaults.remove(old)
 	}
 	tn.defaults.add(d)
-	t.put(defaultKey(tn.ID, d.ID), d)
+	t.put(schema.DefaultKey(tn.ID, d.ID), d)
 	t.defaultChanged(tn, d)
-	if old != nil && !old.coversSame(d) {
+	if old != nil && !old.CoversSame(d) {
 		t.defaultChanged(tn, old)
 	}
-	t.audit(actionDefaultPut, tn.ID, d.ID, from, d.document())
+	t.audit(schema.ActionDefaultPut, tn.ID, d.ID, from, d.Document())
 	return nil
 }
 
-func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
+func (t *txn) applyDeleteDefault(c DeleteDefault) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
 	}
 	d := tn.defaults.byID[c.ID]
 	if d == nil {
-		return notFound("There is no default budget with the ID %[2]q.", c.Account, c.ID)
+		return schema.NotFound("There is no default budget with the ID %[2]q.", c.Account, c.ID)
 	}
 	tn.defaults.remove(d)
-	t.del(defaultKey(tn.ID, d.ID))
+	t.del(schema.DefaultKey(tn.ID, d.ID))
 	t.defaultChanged(tn, d)
-	t.audit(actionDefaultDelete, tn.ID, d.ID, d.document(), nil)
+	t.audit(schema.ActionDefaultDelete, tn.ID, d.ID, d.Document(), nil)
 	return nil
 }
 
@@ -190,7 +156,7 @@ func (t *txn) defaultsChanged(tn *accountState, top string) {
 
 // defaultChanged is defaultsChanged for one default. One customer's must not disturb the other customers, so nodes look
 // only at its spenders, if they are few. Those of a default that the customer manages follow within this entry.
-func (t *txn) defaultChanged(tn *accountState, d *Default) {
+func (t *txn) defaultChanged(tn *accountState, d *schema.Default) {
 	spenders, areFew := tn.fewSpendersOf(d)
 	isForAll := d.Under == tn.ID && !d.CustomerManaged
 	if !areFew || isForAll {
@@ -212,15 +178,16 @@ func (t *txn) defaultChanged(tn *accountState, d *Default) {
 }
 
 // subjectsChanged tells nodes where a default concerns values. They also remember those that have had no budget.
-func (t *txn) subjectsChanged(tn *accountState, d *Default) {
+func (t *txn) subjectsChanged(tn *accountState, d *schema.Default) {
 	note := func(entity, name string) {
-		t.changes.c.Subjects = append(t.changes.c.Subjects, SpenderID{tn.ID, Spender{entity, name}})
+		t.changes.c.Subjects = append(t.changes.c.Subjects,
+			SpenderID{tn.ID, schema.Spender{Entity: entity, Subject: name}})
 	}
 	if d.Subject != "" {
 		note(d.Under, d.Subject)
 	}
 	if unknown := UnknownSubjectFor(d.Type); unknown != "" {
-		tn.walk(d.Under, func(e *Entity, _ int) bool {
+		tn.walk(d.Under, func(e *schema.Entity, _ int) bool {
 			note(e.ID, unknown)
 			return true
 		})
@@ -228,65 +195,38 @@ func (t *txn) subjectsChanged(tn *accountState, d *Default) {
 }
 
 // fewSpendersOf returns those to whom a default gives budgets, unless that takes a look at more than MaxBulk.
-func (tn *accountState) fewSpendersOf(d *Default) (all []Spender, areFew bool) {
+func (tn *accountState) fewSpendersOf(d *schema.Default) (all []schema.Spender, areFew bool) {
 	if d.Subject != "" {
-		return tn.fewValues(poolKey{d.Under, d.Subject})
+		return tn.fewValues(schema.PoolKey{Entity: d.Under, Name: d.Subject})
 	}
 	visits := 0
-	tn.walk(d.Under, func(e *Entity, _ int) bool {
+	tn.walk(d.Under, func(e *schema.Entity, _ int) bool {
 		if e.Type == d.Type {
-			all = append(all, Spender{Entity: e.ID})
+			all = append(all, schema.Spender{Entity: e.ID})
 		}
-		unknown := poolKey{e.ID, UnknownSubjectFor(d.Type)}
+		unknown := schema.PoolKey{Entity: e.ID, Name: UnknownSubjectFor(d.Type)}
 		values, _ := tn.fewValues(unknown)
 		all = append(all, values...)
 		visits += 1 + len(tn.pools[unknown])
-		return visits <= MaxBulk
+		return visits <= schema.MaxBulk
 	})
-	return all, visits <= MaxBulk
+	return all, visits <= schema.MaxBulk
 }
 
 // fewValues returns the values of a pool, unless they are more than MaxBulk.
-func (tn *accountState) fewValues(k poolKey) (all []Spender, areFew bool) {
+func (tn *accountState) fewValues(k schema.PoolKey) (all []schema.Spender, areFew bool) {
 	values := tn.pools[k]
-	if len(values) > MaxBulk {
+	if len(values) > schema.MaxBulk {
 		return nil, false
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		all = append(all, Spender{Entity: k.entity, Subject: values[key].subject})
+		all = append(all, schema.Spender{Entity: k.Entity, Subject: values[key].subject})
 	}
 	return all, true
 }
 
-func (d *Default) coversSame(o *Default) bool {
-	return d.Under == o.Under && d.Type == o.Type && d.Subject == o.Subject
-}
-
-func (d *Default) normalize() {
-	d.Under = cmp.Or(d.Under, d.Account)
-	if d.Subject != "" {
-		d.Max, d.IdleDays = cmp.Or(d.Max, DefaultMaxValues), cmp.Or(d.IdleDays, DefaultIdleDays)
-	}
-	for i, b := range d.Budgets {
-		if b.Unlimited {
-			b.Limit = 0
-		}
-		d.Budgets[i] = Assignment{
-			Capability: b.Capability, Cadence: b.Cadence.Normal(), Models: NewModels(b.Models), Limit: b.Limit, Unlimited: b.Unlimited,
-			Enforcement: cmp.Or(b.Enforcement, Hard), Mode: Cap, Thresholds: b.Thresholds, LowBalance: b.LowBalance,
-			CarryMax: b.CarryMax, CarryDebt: b.CarryDebt,
-		}
-	}
-}
-
-func (d *Default) equal(o *Default) bool {
-	return d.coversSame(o) && d.CustomerManaged == o.CustomerManaged && d.Backfill == o.Backfill && d.Max == o.Max && d.IdleDays == o.IdleDays &&
-		slices.Equal(d.ApprovalLimits, o.ApprovalLimits) && slices.Equal(d.TeamLimits, o.TeamLimits) &&
-		slices.EqualFunc(d.Budgets, o.Budgets, func(a, b Assignment) bool { return a.measuresSame(&b) && a.limitsAs(&b) })
-}
-
-func (t *txn) checkDefault(tn *accountState, d *Default) *Error {
-	var f Faults
+func (t *txn) checkDefault(tn *accountState, d *schema.Default) *schema.Error {
+	var f schema.Faults
 	f.ID("id", "default's ID", d.ID)
 	switch under := tn.entities[d.Under]; {
 	case under == nil:
@@ -298,70 +238,77 @@ func (t *txn) checkDefault(tn *accountState, d *Default) *Error {
 	case (d.Type == "") == (d.Subject == ""):
 		f.Add("type", "Choose who gets this default budget. Set either \"type\" (such as team or key) or \"subject\" (member, or a tag such as end_user), but not both.")
 	case d.Subject != "":
-		if err := CheckSubjectName(d.Subject); err != nil {
-			f.Add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, MaxSubjectNameBytes)
+		if err := schema.CheckSubjectName(d.Subject); err != nil {
+			f.Add("subject", "A tag's name must have 1 to %[2]d characters from a to z, 0 to 9 and _, such as end_user.", err, schema.MaxSubjectNameBytes)
 		}
-		t.checkProviderPlace(&f, "under", d.Subject, EntityID{Account: tn.ID, ID: d.Under})
-		if d.Max < 1 || d.Max > MaxValues {
-			f.Add("max", "The maximum number of people or tag values for this default budget is out of range. Enter a number from 1 to %[2]d.", d.Max, MaxValues)
+		t.checkProviderPlace(&f, "under", d.Subject, schema.EntityID{Account: tn.ID, ID: d.Under})
+		if d.Max < 1 || d.Max > schema.MaxValues {
+			f.Add("max", "The maximum number of people or tag values for this default budget is out of range. Enter a number from 1 to %[2]d.", d.Max, schema.MaxValues)
 		}
-		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
-			f.Add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, MaxIdleDays)
+		if d.IdleDays < 1 || d.IdleDays > schema.MaxIdleDays {
+			f.Add("idle_days", "The number of idle days must be between 1 and %[2]d. The budget of a person or tag is removed once it has been unused for that many days.", d.IdleDays, schema.MaxIdleDays)
 		}
-	case d.Type != TypeKey && t.s.types[d.Type] == nil:
-		f.Add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(TypeKey))
+	case d.Type != schema.TypeKey && t.s.types[d.Type] == nil:
+		f.Add("type", "There is no entity type %[1]q. %[2]s", d.Type, t.s.typeAdvice(schema.TypeKey))
 	case d.Max != 0:
 		f.Add("max", "You can set a maximum number of recipients only on a default budget for people or tags. Remove the maximum from this default budget.")
 	case d.IdleDays != 0:
 		f.Add("idle_days", "You can set a number of idle days only on a default budget for people or tags. Remove the idle days from this default budget.")
 	}
-	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
-		f.Add("budgets", "This default budget has %[1]d limits. Give it 1 to %[2]d.", len(d.Budgets), MaxDefaultBudgets)
+	if len(d.Budgets) == 0 || len(d.Budgets) > schema.MaxDefaultBudgets {
+		f.Add("budgets", "This default budget has %[1]d limits. Give it 1 to %[2]d.", len(d.Budgets),
+			schema.MaxDefaultBudgets)
 		return f.Err()
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
-		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" && d.Subject != SubjectMember:
+		case d.Type != "" && t.old(replay.OnlyMembersHaveApprovalLimits), d.Type == "" &&
+			d.Subject != schema.SubjectMember:
 			f.Add(field, "This default budget is not for members, so team leads cannot approve increases to it. Remove the approval limit for team leads.")
-		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
+		case !slices.ContainsFunc(d.Budgets, func(b schema.Assignment) bool { return b.Capability == q.Capability }):
 			f.Add(field, "Team leads have an approval limit for %s, but this default budget does not limit %[1]s. Add a limit on %[1]s, or remove the approval limit.", message.Metric(q.Capability))
-		case q.Amount < 1 || q.Amount > MaxAmount:
+		case q.Amount < 1 || q.Amount > schema.MaxAmount:
 			f.Add(field, "The amount that team leads may approve must be more than 0 and at most %[3]s.", q.Amount,
-				MaxAmount, t.s.amounts(q.Capability).text(MaxAmount, ""))
+				schema.MaxAmount, t.s.amounts(q.Capability).Text(schema.MaxAmount, ""))
 		}
 	}
 	if d.Backfill && d.Subject != "" && t.old(replay.BudgetsStartAtZero) {
 		f.Add("backfill", "This default budget cannot count earlier usage until every node in the cluster is upgraded. Finish the upgrade, or turn off counting earlier usage.")
 	}
 	t.checkTeamLimits(&f, tn, d)
-	d.checkCustomerManaged(&f)
+	d.CheckCustomerManaged(&f)
 	p := assignmentPut{t: t, tn: tn, list: "budgets"}
 	for i := range d.Budgets {
 		b := &d.Budgets[i]
 		p.checkMeter(&f, i, b)
 		p.checkNumbers(&f, i, b)
-		if first := slices.IndexFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) }); first < i {
-			f.Add(item("budgets", i), "Budgets %[2]d and %[3]d in the list have the same metric, period and models. A default budget can have only one of them, so remove the other.", first, first+1, i+1)
+		if first := slices.IndexFunc(d.Budgets,
+			func(o schema.Assignment) bool { return o.MeasuresSame(b) }); first < i {
+			f.Add(schema.ItemField("budgets", i), "Budgets %[2]d and %[3]d in the list have the same metric, period and models. A default budget can have only one of them, so remove the other.", first, first+1, i+1)
 		}
 	}
 	return f.Err()
 }
 
 // admit refuses a default that is one too many, or that leaves it open which of two limits applies.
-func (ds *defaults) admit(version Version, d *Default) *Error {
-	if beside := ds.under[d.Under]; !version.Old(replay.DefaultsAreCountedByAccount) && len(beside) >= MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
-		return conflict("%s has %d default budgets, which is the limit. Delete one first.", message.Entity(d.Under), MaxDefaults)
+func (ds *defaults) admit(version schema.Version, d *schema.Default) *schema.Error {
+	if beside := ds.under[d.Under]; !version.Old(replay.DefaultsAreCountedByAccount) &&
+		len(beside) >= schema.MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
+		return schema.Conflict("%s has %d default budgets, which is the limit. Delete one first.",
+			message.Entity(d.Under), schema.MaxDefaults)
 	}
-	if version.Old(replay.DefaultsAreCountedByAccount) && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
-		return conflict("The account %q has %d default budgets, which is the limit. Delete one first.", d.Account, MaxDefaults)
+	if version.Old(replay.DefaultsAreCountedByAccount) && ds.byID[d.ID] == nil && len(ds.byID) >= schema.MaxDefaults {
+		return schema.Conflict("The account %q has %d default budgets, which is the limit. Delete one first.",
+			d.Account, schema.MaxDefaults)
 	}
 	for _, other := range ds.under[d.Under] {
-		if other.ID == d.ID || !other.coversSame(d) || other.CustomerManaged != d.CustomerManaged {
+		if other.ID == d.ID || !other.CoversSame(d) || other.CustomerManaged != d.CustomerManaged {
 			continue
 		}
 		for i := range d.Budgets {
-			if slices.ContainsFunc(other.Budgets, func(o Assignment) bool { return o.measuresSame(&d.Budgets[i]) }) {
-				return conflict("The default budget %[1]q already gives each %[2]s under %[3]s a budget with the same metric, period and models. Change that default budget instead.", other.ID, d.Type+d.Subject, message.Entity(d.Under), i)
+			if slices.ContainsFunc(other.Budgets,
+				func(o schema.Assignment) bool { return o.MeasuresSame(&d.Budgets[i]) }) {
+				return schema.Conflict("The default budget %[1]q already gives each %[2]s under %[3]s a budget with the same metric, period and models. Change that default budget instead.", other.ID, d.Type+d.Subject, message.Entity(d.Under), i)
 			}
 		}
 	}
@@ -369,7 +316,7 @@ func (ds *defaults) admit(version Version, d *Default) *Error {
 }
 
 // Default returns a default of an account, or nil.
-func (v *View) Default(account, id string) *Default {
+func (v *View) Default(account, id string) *schema.Default {
 	if tn := v.s.accounts[account]; tn != nil {
 		return tn.defaults.byID[id]
 	}
@@ -377,7 +324,7 @@ func (v *View) Default(account, id string) *Default {
 }
 
 // Defaults returns the defaults of an account, ascending by id.
-func (v *View) Defaults(account string) []*Default {
+func (v *View) Defaults(account string) []*schema.Default {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return nil
@@ -385,12 +332,12 @@ func (v *View) Defaults(account string) []*Default {
 	return sortedDefaults(tn.defaults.byID)
 }
 
-func sortedDefaults(byID map[string]*Default) []*Default {
-	return slices.SortedFunc(maps.Values(byID), func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
+func sortedDefaults(byID map[string]*schema.Default) []*schema.Default {
+	return slices.SortedFunc(maps.Values(byID), func(a, b *schema.Default) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // DefaultsUnder returns the defaults that are set at an entity, ascending by id. The caller must not change the list.
-func (v *View) DefaultsUnder(account, entity string) []*Default {
+func (v *View) DefaultsUnder(account, entity string) []*schema.Default {
 	if tn := v.s.accounts[account]; tn != nil {
 		return tn.defaults.under[entity]
 	}
@@ -398,7 +345,7 @@ func (v *View) DefaultsUnder(account, entity string) []*Default {
 }
 
 // DefaultsNear is Defaults, but may leave out those that are outside a part of the account.
-func (v *View) DefaultsNear(account string, part Subtrees) (all []*Default) {
+func (v *View) DefaultsNear(account string, part Subtrees) (all []*schema.Default) {
 	ids, isSmall := v.SmallPart(account, part)
 	if !isSmall {
 		return v.Defaults(account)
@@ -406,13 +353,13 @@ func (v *View) DefaultsNear(account string, part Subtrees) (all []*Default) {
 	for _, id := range ids {
 		all = append(all, v.DefaultsUnder(account, id)...)
 	}
-	slices.SortFunc(all, func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b *schema.Default) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 
 // ApprovalLimit returns how much leads may add to a budget in a period, or 0. It also counts for an exception from
 // the default.
-func (v *View) ApprovalLimit(a *Assignment) (limit int64) {
+func (v *View) ApprovalLimit(a *schema.Assignment) (limit int64) {
 	for _, d := range v.defaultsBehind(a) {
 		for _, q := range d.ApprovalLimits {
 			if q.Capability == a.Capability {
@@ -424,7 +371,7 @@ func (v *View) ApprovalLimit(a *Assignment) (limit int64) {
 }
 
 // defaultsBehind returns the nearest defaults that give a budget, or from which it is an exception.
-func (v *View) defaultsBehind(a *Assignment) (found []*Default) {
+func (v *View) defaultsBehind(a *schema.Assignment) (found []*schema.Default) {
 	collect := func(under, entityType, subject string) {
 		for _, d := range v.DefaultsUnder(a.Account, under) {
 			if d.Type == entityType && d.Subject == subject && v.s.defaultGives(d, a) {
@@ -437,7 +384,7 @@ func (v *View) defaultsBehind(a *Assignment) (found []*Default) {
 		return found
 	}
 	if d := v.Default(a.Account, a.Default); d != nil {
-		return []*Default{d}
+		return []*schema.Default{d}
 	}
 	holder := v.Entity(a.Account, a.Entity)
 	for e := holder; e != nil && found == nil; e = v.Entity(a.Account, e.Parent) {
@@ -447,57 +394,13 @@ func (v *View) defaultsBehind(a *Assignment) (found []*Default) {
 }
 
 // FarthestDefault returns the highest default that would give a budget if nothing nearer replaced it, or nil.
-func (v *View) FarthestDefault(a *Assignment) (farthest *Default) {
+func (v *View) FarthestDefault(a *schema.Assignment) (farthest *schema.Default) {
 	if tn := v.s.accounts[a.Account]; tn != nil {
-		tn.eachDefaultFor(a.Spender(), func(d *Default) {
+		tn.eachDefaultFor(a.Spender(), func(d *schema.Default) {
 			if v.s.defaultGives(d, a) {
 				farthest = d
 			}
 		})
 	}
 	return farthest
-}
-
-type defaultDocument struct {
-	ID       string                  `json:"id"`
-	Under    string                  `json:"under"`
-	Type     string                  `json:"type,omitempty"`
-	Subject  string                  `json:"subject,omitempty"`
-	Budgets  []defaultBudgetDocument `json:"budgets"`
-	Max      int                     `json:"max,omitempty"`
-	IdleDays int                     `json:"idle_days,omitempty"`
-
-	ApprovalLimits  map[string]int64    `json:"approval_limits,omitempty"`
-	TeamLimits      []teamLimitDocument `json:"team_limits,omitempty"`
-	CustomerManaged bool                `json:"customer_managed,omitempty"`
-	Backfill        bool                `json:"backfill,omitempty"`
-}
-
-type defaultBudgetDocument struct {
-	Capability  string          `json:"capability"`
-	Limit       *int64          `json:"limit"`
-	Cadence     cadenceDocument `json:"cadence"`
-	Models      []string        `json:"models,omitempty"`
-	Enforcement Enforcement     `json:"enforcement"`
-	Thresholds  []int           `json:"alert_thresholds"`
-	LowBalance  int64           `json:"low_balance,omitempty"`
-	CarryOver   *CarryDocument  `json:"carry_over,omitempty"`
-}
-
-func (d *Default) document() any {
-	doc := defaultDocument{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays, ApprovalLimits: map[string]int64{}}
-	for _, q := range d.ApprovalLimits {
-		doc.ApprovalLimits[q.Capability] = q.Amount
-	}
-	for _, b := range d.Budgets {
-		x := defaultBudgetDocument{Capability: b.Capability, Cadence: cadenceDocumentOf(b.Cadence), Models: b.Models, Enforcement: b.Enforcement, Thresholds: list(b.Thresholds), LowBalance: b.LowBalance}
-		x.CarryOver = b.CarryDocument()
-		if !b.Unlimited {
-			x.Limit = &b.Limit
-		}
-		doc.Budgets = append(doc.Budgets, x)
-	}
-	doc.TeamLimits, doc.CustomerManaged = d.teamLimitDocuments(), d.CustomerManaged
-	doc.Backfill = d.Backfill
-	return doc
 }

@@ -1,15 +1,11 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"iter"
 	"slices"
-	"strings"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
-	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What a default gives a spender is an ordinary assignment that follows the default. So leases, raises,
@@ -25,41 +21,21 @@ import (
 // only the first one changes anything. So concurrent first calls share one budget, and a change applies to
 // everybody as soon as its write is answered.
 
-// Spender has budgets of its own: an entity, or one value of a subject at an entity.
-type Spender struct {
-	Entity  string `msgpack:"e"`
-	Subject string `msgpack:"s,omitempty"` // name, colon and value; empty: the entity itself
-}
-
-// SubjectName returns the name in a spender's Subject.
-func (sp Spender) SubjectName() string {
-	name, _, _ := strings.Cut(sp.Subject, ":")
-	return name
-}
-
-// NormalSubject returns a value of a subject as a Spender has it: a member is known in lower case.
-func NormalSubject(subject string) string {
-	if strings.HasPrefix(subject, SubjectMember+":") {
-		return modelname.Fold(subject)
-	}
-	return subject
-}
-
 // MaxSpenders bounds the spenders of one command, which then takes a few milliseconds.
 const MaxSpenders = 256
 
 // ApplyDefaults makes, changes and deletes the assignments of spenders as the defaults say. It may be
 // repeated, and passes over a spender that cannot have any.
 type ApplyDefaults struct {
-	Account  string       `msgpack:"a"`
-	Spenders []Spender    `msgpack:"s"`
-	Called   bool         `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
-	History  *SealedLines `msgpack:"h,omitempty"` // for the budgets that count their period
+	Account  string              `msgpack:"a"`
+	Spenders []schema.Spender    `msgpack:"s"`
+	Called   bool                `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
+	History  *schema.SealedLines `msgpack:"h,omitempty"` // for the budgets that count their period
 }
 
 func (ApplyDefaults) kind() kind { return kindApplyDefaults }
 
-func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
+func (t *txn) applyApplyDefaults(c ApplyDefaults) *schema.Error {
 	tn, err := t.spendersOf(c.Account, c.Spenders)
 	if err == nil {
 		err = t.takeBackfills(tn, c.History)
@@ -83,31 +59,31 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 	return nil
 }
 
-func (t *txn) spendersOf(account string, spenders []Spender) (*accountState, *Error) {
+func (t *txn) spendersOf(account string, spenders []schema.Spender) (*accountState, *schema.Error) {
 	if len(spenders) > MaxSpenders {
-		return nil, Invalid("spenders", "This request updates the budgets of %d teams, customers, keys, people or tag values. Send at most %d at a time.", len(spenders), MaxSpenders)
+		return nil, schema.Invalid("spenders", "This request updates the budgets of %d teams, customers, keys, people or tag values. Send at most %d at a time.", len(spenders), MaxSpenders)
 	}
 	return t.account(account)
 }
 
 // due is a budget that a default gives a spender.
 type due struct {
-	from *Default
-	*Assignment
+	from *schema.Default
+	*schema.Assignment
 	team string // whose team limit it has; empty: none
 
-	ceiling   *Assignment // what the nearest of the vendor's defaults gives; may be nil
-	backfills bool        // a new budget begins with its period's usage
+	ceiling   *schema.Assignment // what the nearest of the vendor's defaults gives; may be nil
+	backfills bool               // a new budget begins with its period's usage
 }
 
 // dues returns what the defaults give a spender. Of several with one meter, the nearest counts; but see due.meet.
-func (s *state) dues(tn *accountState, sp Spender) (all []due) {
+func (s *state) dues(tn *accountState, sp schema.Spender) (all []due) {
 	team := ""
 	if tn.defaults.withTeams > 0 {
 		team = s.teamOf(tn, sp)
 	}
-	isUnknown := IsUnknownSubject(sp.SubjectName()) && !s.old(replay.UnknownNamesHaveNoLimits)
-	add := func(d *Default) {
+	isUnknown := schema.IsUnknownSubject(sp.SubjectName()) && !s.old(replay.UnknownNamesHaveNoLimits)
+	add := func(d *schema.Default) {
 		for i := range d.Budgets {
 			b, limitedBy := tn.budgetForTeam(d, i, team)
 			b = s.defaultBudget(tn, sp, d, b)
@@ -115,7 +91,7 @@ func (s *state) dues(tn *accountState, sp Spender) (all []due) {
 			if !d.CustomerManaged {
 				next.ceiling = b
 			}
-			isAlike := func(x due) bool { return x.from.Type == d.Type && x.measuresSame(b) }
+			isAlike := func(x due) bool { return x.from.Type == d.Type && x.MeasuresSame(b) }
 			if nearer := slices.IndexFunc(all, isAlike); nearer >= 0 {
 				all[nearer] = all[nearer].meet(next)
 			} else {
@@ -125,14 +101,14 @@ func (s *state) dues(tn *accountState, sp Spender) (all []due) {
 	}
 	tn.eachDefaultFor(sp, add)
 	if isUnknown {
-		tn.eachDefaultForUnknown(sp.pool(), add)
+		tn.eachDefaultForUnknown(sp.Pool(), add)
 		return lowestDues(all)
 	}
 	return all
 }
 
 // eachDefaultFor visits the defaults that cover a spender, the nearest first.
-func (tn *accountState) eachDefaultFor(sp Spender, visit func(*Default)) {
+func (tn *accountState) eachDefaultFor(sp schema.Spender, visit func(*schema.Default)) {
 	m := tn.entities[sp.Entity]
 	add := func(under, kind, subject string) {
 		for _, d := range tn.defaults.under[under] {
@@ -152,9 +128,9 @@ func (tn *accountState) eachDefaultFor(sp Spender, visit func(*Default)) {
 }
 
 // dueLike returns the due that an assignment follows or replaces.
-func (s *state) dueLike(tn *accountState, a *Assignment) (x due, found bool) {
+func (s *state) dueLike(tn *accountState, a *schema.Assignment) (x due, found bool) {
 	for _, x := range s.dues(tn, a.Spender()) {
-		if x.measuresSame(a) {
+		if x.MeasuresSame(a) {
 			return x, true
 		}
 	}
@@ -164,11 +140,11 @@ func (s *state) dueLike(tn *accountState, a *Assignment) (x due, found bool) {
 // isChildKey reports whether an entity is a key that another key has made. It spends from that one's
 // budgets.
 func (tn *accountState) isChildKey(m *treeNode) bool {
-	return m.Type == TypeKey && m.Parent != "" && tn.entities[m.Parent].Type == TypeKey
+	return m.Type == schema.TypeKey && m.Parent != "" && tn.entities[m.Parent].Type == schema.TypeKey
 }
 
 // records yields a spender's assignments, ascending by number.
-func (tn *accountState) records(sp Spender) iter.Seq[*assignmentRecord] {
+func (tn *accountState) records(sp schema.Spender) iter.Seq[*assignmentRecord] {
 	return func(yield func(*assignmentRecord) bool) {
 		var r *assignmentRecord
 		if sp.Subject != "" {
@@ -190,7 +166,7 @@ type step struct {
 }
 
 // steps returns what a spender is behind by.
-func (s *state) steps(tn *accountState, sp Spender) (steps []step) {
+func (s *state) steps(tn *accountState, sp schema.Spender) (steps []step) {
 	dues := s.dues(tn, sp)
 	for r := range tn.records(sp) {
 		i := slices.IndexFunc(dues, func(x due) bool { return r.measures(x.Assignment) })
@@ -218,32 +194,32 @@ func (s *state) steps(tn *accountState, sp Spender) (steps []step) {
 // follows reports whether r has the terms of a due with its meter.
 func (r *assignmentRecord) follows(x due) bool {
 	t := r.terms
-	return t.Default == x.from.ID && x.limitsAs(&Assignment{
+	return t.Default == x.from.ID && x.LimitsAs(&schema.Assignment{
 		Limit: r.limit, Unlimited: t.Unlimited, Enforcement: t.Enforcement, Thresholds: t.Thresholds, LowBalance: t.LowBalance,
 		CarryMax: t.CarryMax, CarryDebt: t.CarryDebt,
 	})
 }
 
 // assignment returns the due as an assignment of a spender, in place of old unless that is nil.
-func (x due) assignment(sp Spender, old *Assignment, now int64) *Assignment {
+func (x due) assignment(sp schema.Spender, old *schema.Assignment, now int64) *schema.Assignment {
 	a := *x.Assignment
 	a.Account, a.Entity, a.Subject, a.Default = x.from.Account, sp.Entity, sp.Subject, x.from.ID
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = now, now, now
 	if old != nil {
 		a.ID, a.Num, a.BirthFrom, a.CreatedAt, a.Raises = old.ID, old.Num, old.BirthFrom, old.CreatedAt, old.Raises
-		a.keepCountOf(old)
+		a.KeepCountOf(old)
 		if old.SharesCredits {
-			a.keepDivisionOf(old)
+			a.KeepDivisionOf(old)
 		}
 	}
 	return &a
 }
 
 // follow brings a spender's assignments in line with the defaults.
-func (t *txn) follow(tn *accountState, sp Spender) { t.followSince(tn, sp, t.s.now) }
+func (t *txn) follow(tn *accountState, sp schema.Spender) { t.followSince(tn, sp, t.s.now) }
 
 // followSince is follow for a spender whose billing day may have changed at a time.
-func (t *txn) followSince(tn *accountState, sp Spender, at int64) {
+func (t *txn) followSince(tn *accountState, sp schema.Spender, at int64) {
 	var gone []*assignmentRecord
 	steps, endsException := t.s.steps(tn, sp), false
 	t.skipForgottenUsage(tn, sp, steps)
@@ -251,7 +227,7 @@ func (t *txn) followSince(tn *accountState, sp Spender, at int64) {
 		switch {
 		case s.r == nil:
 			a := s.to.assignment(sp, nil, t.s.now)
-			a.ID = followerID(t.s.now, t.s.nextAssignment)
+			a.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
 			left, changesDay := t.inheritanceIn(tn, steps, a, at)
 			if s.to.backfills && !changesDay {
 				t.createBackfilled(tn, a)
@@ -260,7 +236,7 @@ func (t *txn) followSince(tn *accountState, sp Spender, at int64) {
 			}
 		case s.to.from == nil && t.s.outlivesDefault(s.r):
 			old := t.s.assignment(s.r)
-			t.changeAssignment(tn, old, old.detached(t.s.now))
+			t.changeAssignment(tn, old, old.Detached(t.s.now))
 		case s.to.from == nil:
 			gone = append(gone, s.r) // last, so that a value keeps its place
 		case t.s.mayLackUsage(tn, s) && !t.isCounted(tn, sp, s):
@@ -279,29 +255,15 @@ func (t *txn) followSince(tn *accountState, sp Spender, at int64) {
 	}
 }
 
-// detached returns an assignment as the spender's own, after its default has gone.
-func (a Assignment) detached(now int64) *Assignment {
-	a.Default, a.UpdatedAt = "", now
-	return &a
-}
-
-// followerID returns the id of an assignment that no request has named.
-func followerID(now int64, num uint64) string {
-	var u ulid.ULID
-	_ = u.SetTime(uint64(now)) // maxCommandTime keeps it in range
-	binary.BigEndian.PutUint64(u[8:], num)
-	return assignmentIDPrefix + u.String()
-}
-
 // newcomer is a spender that the entry under way has made or changed.
 type newcomer struct {
 	tn *accountState
-	Spender
+	schema.Spender
 }
 
 // welcome has a spender follow the defaults when the command is through, so that it is not behind from the
 // start.
-func (t *txn) welcome(tn *accountState, sp Spender) {
+func (t *txn) welcome(tn *accountState, sp schema.Spender) {
 	if tn.defaults.typed > 0 || sp.Subject != "" {
 		t.newcomers = append(t.newcomers, newcomer{tn, sp})
 	}
@@ -309,7 +271,7 @@ func (t *txn) welcome(tn *accountState, sp Spender) {
 
 func (t *txn) welcomeAll() {
 	for i, n := range t.newcomers {
-		if i >= MaxBulk {
+		if i >= schema.MaxBulk {
 			n.tn.defaults.changes.add(t.index, n.Entity)
 		} else if n.Subject == "" || n.tn.value(n.Spender) != nil {
 			t.follow(n.tn, n.Spender)
@@ -319,18 +281,18 @@ func (t *txn) welcomeAll() {
 
 // returnToDefault lets an assignment follow the default that it replaces, with what it has used. It
 // reports whether there is one.
-func (t *txn) returnToDefault(tn *accountState, a *Assignment) bool {
+func (t *txn) returnToDefault(tn *accountState, a *schema.Assignment) bool {
 	x, found := t.s.dueLike(tn, a)
 	if found {
 		t.changeAssignment(tn, a, x.assignment(a.Spender(), a, t.s.now))
-		t.audit(actionAssignmentDelete, tn.ID, a.ID, a.document(), nil)
+		t.audit(schema.ActionAssignmentDelete, tn.ID, a.ID, a.Document(), nil)
 	}
 	return found
 }
 
 // Behind reports whether a spender's assignments differ from what the defaults, its policies or its plan say, or
 // wait for their count.
-func (v *View) Behind(account string, sp Spender) bool {
+func (v *View) Behind(account string, sp schema.Spender) bool {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return false
@@ -340,7 +302,7 @@ func (v *View) Behind(account string, sp Spender) bool {
 
 // BudgetsOf returns a spender's assignments as its next call would meet them. Those that are still to be
 // made have no ID and no Num.
-func (v *View) BudgetsOf(account string, sp Spender) (all []*Assignment) {
+func (v *View) BudgetsOf(account string, sp schema.Spender) (all []*schema.Assignment) {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return nil
@@ -353,7 +315,7 @@ func (v *View) BudgetsOf(account string, sp Spender) (all []*Assignment) {
 		} else if steps[i].to.from != nil {
 			all = append(all, steps[i].to.assignment(sp, a, v.s.now))
 		} else if v.s.outlivesDefault(r) {
-			all = append(all, a.detached(v.s.now))
+			all = append(all, a.Detached(v.s.now))
 		}
 	}
 	for _, s := range steps {
@@ -366,22 +328,22 @@ func (v *View) BudgetsOf(account string, sp Spender) (all []*Assignment) {
 
 // IsExempt reports whether a budget of a default, which need not be stored, would pass over an entity or a value of its
 // subject: one that has an exception, a team limit or a nearer default, or a key that another key has made.
-func (v *View) IsExempt(d *Default, b *Assignment, entityOrValue string) bool {
+func (v *View) IsExempt(d *schema.Default, b *schema.Assignment, entityOrValue string) bool {
 	tn := v.s.accounts[d.Account]
 	if tn == nil {
 		return false
 	}
-	sp := Spender{Entity: entityOrValue}
+	sp := schema.Spender{Entity: entityOrValue}
 	if d.Subject != "" {
-		sp = Spender{Entity: d.Under, Subject: v.SpelledSubject(d.Account, d.Subject+":"+entityOrValue)}
+		sp = schema.Spender{Entity: d.Under, Subject: v.SpelledSubject(d.Account, d.Subject+":"+entityOrValue)}
 	} else if m := tn.entities[sp.Entity]; m != nil && tn.isChildKey(m) {
 		return true
 	}
 	b = v.s.defaultBudget(tn, sp, d, b)
-	return slices.ContainsFunc(v.OwnBudgetsOf(d.Account, sp), func(own *Assignment) bool {
+	return slices.ContainsFunc(v.OwnBudgetsOf(d.Account, sp), func(own *schema.Assignment) bool {
 		from := tn.defaults.byID[own.Default]
 		isException := from == nil || v.LimitingTeam(own) != ""
 		isNearer := from != nil && !tn.within(d.Under, from.Under)
-		return own.measuresSame(b) && (isException || isNearer)
+		return own.MeasuresSame(b) && (isException || isNearer)
 	})
 }

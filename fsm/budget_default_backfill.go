@@ -1,20 +1,21 @@
 package fsm
 
 import (
-	"crypto/sha256"
 	"maps"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A default with Backfill gives budgets that count their period; see budget_count.go. This file says which of them do, and
 // what becomes of a budget that another default has given.
 
 // backfills reports whether a new budget of a default begins with its period's usage.
-func (s *state) backfills(d *Default, b *Assignment) bool {
+func (s *state) backfills(d *schema.Default, b *schema.Assignment) bool {
 	switch {
-	case !d.Backfill || b.Cadence.Every == EveryNever:
+	case !d.Backfill || b.Cadence.Every == schema.EveryNever:
 		return false
 	case s.old(replay.BudgetsStartAtZero):
 		return len(b.Models) == 0
@@ -40,7 +41,7 @@ func (t *txn) backfillSubjectDefaults() {
 			d.Backfill = true
 			tn.defaults.remove(old)
 			tn.defaults.add(&d)
-			t.put(defaultKey(account, id), &d)
+			t.put(schema.DefaultKey(account, id), &d)
 		}
 	}
 }
@@ -60,23 +61,23 @@ func (s *state) mayLackUsage(tn *accountState, x step) bool {
 }
 
 // isCounted reports whether this entry has the sum for a step's budget, and the budget has used at least that.
-func (t *txn) isCounted(tn *accountState, sp Spender, x step) bool {
+func (t *txn) isCounted(tn *accountState, sp schema.Spender, x step) bool {
 	wanted := t.s.backfillFor(tn, sp, x.to.Assignment)
-	sum, isSummed := t.backfills[wanted.key()]
-	b, _ := t.s.peek(BudgetKey{Assignment: x.r.num, Start: wanted.Start})
+	sum, isSummed := t.backfills[wanted.Key()]
+	b, _ := t.s.peek(lease.BudgetKey{Assignment: x.r.num, Start: wanted.Start})
 	return isSummed && !sum.Unfinished && sum.Amount <= b.Used
 }
 
 // recount replaces a step's budget by one that begins with its period's usage, or leaves that to an entry that has the sum.
-func (t *txn) recount(tn *accountState, sp Spender, x step) {
+func (t *txn) recount(tn *accountState, sp schema.Spender, x step) {
 	a := x.to.assignment(sp, nil, t.s.now)
 	wanted := t.s.backfillFor(tn, sp, a)
-	if _, isSummed := t.backfills[wanted.key()]; !isSummed {
+	if _, isSummed := t.backfills[wanted.Key()]; !isSummed {
 		t.awaitBackfill(tn, sp.Entity)
 		return
 	}
 	t.deleteAssignment(tn, x.r)
-	a.ID = followerID(t.s.now, t.s.nextAssignment)
+	a.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
 	t.createBackfilled(tn, a)
 }
 
@@ -90,7 +91,7 @@ func (t *txn) awaitBackfill(tn *accountState, entity string) {
 }
 
 // createBackfilled makes a default's budget that counts its period.
-func (t *txn) createBackfilled(tn *accountState, a *Assignment) {
+func (t *txn) createBackfilled(tn *accountState, a *schema.Assignment) {
 	if t.old(replay.BudgetsStartAtZero) {
 		t.createIfSummed(tn, a)
 		return
@@ -99,33 +100,23 @@ func (t *txn) createBackfilled(tn *accountState, a *Assignment) {
 	t.createAssignment(tn, a, 0)
 }
 
-// forgottenPrefix begins the keys of the rows that say when somebody has had a value forgotten. They have no names.
-func forgottenPrefix(account, subject string) []byte {
-	hash := sha256.Sum256([]byte(subject))
-	return slices.Concat(accountPrefix(tablePlanUsage, account), []byte("f"), hash[:16])
-}
-
-func forgottenKey(account string, sp Spender) []byte {
-	return append(forgottenPrefix(account, sp.Subject), sp.Entity...)
-}
-
 // noteForgotten has a value's next budgets start at zero, which is what a person who forgets the value wants.
-func (t *txn) noteForgotten(tn *accountState, sp Spender) {
+func (t *txn) noteForgotten(tn *accountState, sp schema.Spender) {
 	if slices.ContainsFunc(t.s.dues(tn, sp), func(x due) bool { return x.backfills }) {
-		t.put(forgottenKey(tn.ID, sp), t.s.now)
+		t.put(schema.ForgottenKey(tn.ID, sp), t.s.now)
 	}
 }
 
 // skipForgottenUsage changes the steps of a value that has come back after noteForgotten.
-func (t *txn) skipForgottenUsage(tn *accountState, sp Spender, steps []step) {
+func (t *txn) skipForgottenUsage(tn *accountState, sp schema.Spender, steps []step) {
 	if sp.Subject == "" || !slices.ContainsFunc(steps, func(x step) bool { return x.to.backfills }) {
 		return
 	}
 	var at int64
-	if wasForgotten, _ := t.get(forgottenKey(tn.ID, sp), &at); !wasForgotten {
+	if wasForgotten, _ := t.Get(schema.ForgottenKey(tn.ID, sp), &at); !wasForgotten {
 		return
 	}
-	t.del(forgottenKey(tn.ID, sp))
+	t.del(schema.ForgottenKey(tn.ID, sp))
 	for i := range steps {
 		if to := &steps[i].to; to.backfills && to.from.CreatedAt <= at {
 			to.backfills = false
@@ -139,7 +130,7 @@ func (m *Machine) Subtree(account, top string) (ids []string) {
 		if v.Entity(account, top) == nil {
 			return
 		}
-		v.s.accounts[account].walk(top, func(e *Entity, _ int) bool {
+		v.s.accounts[account].walk(top, func(e *schema.Entity, _ int) bool {
 			ids = append(ids, e.ID)
 			return true
 		})

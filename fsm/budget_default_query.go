@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // changeLog says below which entities the latest entries may have left spenders behind. It is not replicated.
@@ -76,7 +80,7 @@ func (m *Machine) TidyBelow(account string, tops []string, now int64, commit fun
 	}
 	slices.Sort(entities)
 	for some := range slices.Chunk(slices.Compact(entities), MaxSpenders) {
-		var behind []Spender
+		var behind []schema.Spender
 		var withValues []string
 		m.View(func(v *View) { behind, withValues = v.untidy(account, some) })
 		if len(behind) > 0 {
@@ -85,7 +89,8 @@ func (m *Machine) TidyBelow(account string, tops []string, now int64, commit fun
 			}
 		}
 		for _, id := range withValues {
-			if err := m.tidyValuesIn(account, subjectKey(account, Spender{Entity: id}), now, commit); err != nil {
+			if err := m.tidyValuesIn(account, schema.SubjectKey(account, schema.Spender{Entity: id}), now,
+				commit); err != nil {
 				return err
 			}
 		}
@@ -94,13 +99,13 @@ func (m *Machine) TidyBelow(account string, tops []string, now int64, commit fun
 }
 
 // untidy returns those of some entities that are behind, and those that have values of subjects.
-func (v *View) untidy(account string, entities []string) (behind []Spender, withValues []string) {
+func (v *View) untidy(account string, entities []string) (behind []schema.Spender, withValues []string) {
 	tn := v.s.liveAccount(account)
 	if tn == nil {
 		return nil, nil
 	}
 	for _, id := range entities {
-		if sp := (Spender{Entity: id}); v.Behind(account, sp) {
+		if sp := (schema.Spender{Entity: id}); v.Behind(account, sp) {
 			behind = append(behind, sp)
 		}
 		if len(tn.poolNames[id]) > 0 {
@@ -115,7 +120,7 @@ func (v *View) untidy(account string, entities []string) (behind []Spender, with
 // error.
 func (m *Machine) Tidy(account string, now int64, commit func(Body) error) error {
 	for after, more := "", true; more; {
-		var behind []Spender
+		var behind []schema.Spender
 		m.View(func(v *View) { behind, after, more = v.entitiesBehind(account, after) })
 		if len(behind) > 0 {
 			if err := commit(ApplyDefaults{Account: account, Spenders: behind}); err != nil {
@@ -123,12 +128,12 @@ func (m *Machine) Tidy(account string, now int64, commit func(Body) error) error
 			}
 		}
 	}
-	return m.tidyValuesIn(account, accountPrefix(tableSubject, account), now, commit)
+	return m.tidyValuesIn(account, schema.AccountPrefix(schema.TableSubject, account), now, commit)
 }
 
 // tidyValuesIn tidies the values whose keys have a prefix.
 func (m *Machine) tidyValuesIn(account string, prefix []byte, now int64, commit func(Body) error) error {
-	for after := (Spender{}); ; {
+	for after := (schema.Spender{}); ; {
 		values, err := m.listValues(account, prefix, after, MaxSpenders)
 		if err != nil || len(values) == 0 {
 			return err
@@ -141,7 +146,7 @@ func (m *Machine) tidyValuesIn(account string, prefix []byte, now int64, commit 
 }
 
 // entitiesBehind looks at the next MaxSpenders entities after an id.
-func (v *View) entitiesBehind(account, after string) (behind []Spender, last string, more bool) {
+func (v *View) entitiesBehind(account, after string) (behind []schema.Spender, last string, more bool) {
 	tn := v.s.liveAccount(account)
 	if tn == nil {
 		return nil, "", false
@@ -151,15 +156,15 @@ func (v *View) entitiesBehind(account, after string) (behind []Spender, last str
 		if visits++; visits > MaxSpenders {
 			return behind, last, true
 		}
-		if last = m.ID; v.Behind(account, Spender{Entity: m.ID}) {
-			behind = append(behind, Spender{Entity: m.ID})
+		if last = m.ID; v.Behind(account, schema.Spender{Entity: m.ID}) {
+			behind = append(behind, schema.Spender{Entity: m.ID})
 		}
 	}
 	return behind, last, false
 }
 
-func (m *Machine) tidyValues(account string, values []Spender, now int64, commit func(Body) error) error {
-	var behind, idle []Spender
+func (m *Machine) tidyValues(account string, values []schema.Spender, now int64, commit func(Body) error) error {
+	var behind, idle []schema.Spender
 	m.View(func(v *View) {
 		tn, held := v.s.accounts[account], sync.OnceValue(v.s.heldAssignments)
 		for _, sp := range values {
@@ -185,47 +190,38 @@ func (m *Machine) tidyValues(account string, values []Spender, now int64, commit
 
 // ListValues lists the values at an entity whose Subject begins as that of like does, ascending. after and
 // next are subjects.
-func (m *Machine) ListValues(account string, like Spender, after string, limit int) (items []Spender, next string, err error) {
-	limit = pageSize(limit)
-	items, err = m.listValues(account, subjectKey(account, like), Spender{like.Entity, after}, limit+1)
+func (m *Machine) ListValues(
+	account string, like schema.Spender, after string, limit int,
+) (items []schema.Spender, next string, err error) {
+	limit = ledger.PageSize(limit)
+	items, err = m.listValues(account, schema.SubjectKey(account, like),
+		schema.Spender{Entity: like.Entity, Subject: after}, limit+1)
 	if len(items) > limit {
 		items, next = items[:limit], items[limit-1].Subject
 	}
 	return items, next, err
 }
 
-func (m *Machine) listValues(account string, prefix []byte, behind Spender, limit int) (items []Spender, err error) {
-	lower, upper := prefixRange(prefix)
-	if from := after(subjectKey(account, behind)); bytes.Compare(from, upper) >= 0 {
+func (m *Machine) listValues(
+	account string, prefix []byte, behind schema.Spender, limit int,
+) (items []schema.Spender, err error) {
+	lower, upper := schema.PrefixRange(prefix)
+	if from := schema.KeyAfter(schema.SubjectKey(account, behind)); bytes.Compare(from, upper) >= 0 {
 		return nil, nil
 	} else if bytes.Compare(from, lower) > 0 {
 		lower = from
 	}
 	err = m.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
-		_, sp := splitSubjectKey(key)
+		_, sp := schema.SplitSubjectKey(key)
 		items = append(items, sp)
 		return len(items) < limit, nil
 	})
 	return items, err
 }
 
-func defaultKey(account, id string) []byte {
-	return append(accountPrefix(tableDefault, account), id...)
-}
-
-func subjectKey(account string, sp Spender) []byte {
-	return slices.Concat(accountPrefix(tableSubject, account), []byte(sp.Entity), []byte{0}, []byte(sp.Subject))
-}
-
-func splitSubjectKey(key []byte) (account string, sp Spender) {
-	id, rest, _ := bytes.Cut(key[1:], []byte{0})
-	entity, subject, _ := bytes.Cut(rest, []byte{0})
-	return string(id), Spender{string(entity), string(subject)}
-}
-
 // defaults reads the defaults, and when each value of a subject was last seen.
 func (l *loader) defaults() {
-	whole(l, tableDefault, func(d *Default) error {
+	whole(l, schema.TableDefault, func(d *schema.Default) error {
 		tn := l.s.accounts[d.Account]
 		if tn == nil {
 			return fmt.Errorf("its account %q is missing", d.Account)
@@ -236,13 +232,13 @@ func (l *loader) defaults() {
 	if l.err != nil {
 		return
 	}
-	lower, upper := tableRange(tableSubject)
-	l.err = scan(l.st.db, lower, upper, false, func(key, value []byte) (bool, error) {
-		account, sp := splitSubjectKey(key)
+	lower, upper := schema.TableRange(schema.TableSubject)
+	l.err = store.Scan(l.st.Db, lower, upper, false, func(key, value []byte) (bool, error) {
+		account, sp := schema.SplitSubjectKey(key)
 		tn := l.s.accounts[account]
 		if tn == nil || tn.value(sp) == nil {
 			return false, fmt.Errorf("a value of subject %q at %q in account %q has no assignment", sp.SubjectName(), sp.Entity, account)
 		}
-		return true, DecodeValue(value, &tn.value(sp).day)
+		return true, schema.DecodeValue(value, &tn.value(sp).day)
 	})
 }

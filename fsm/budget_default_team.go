@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -14,18 +15,10 @@ import (
 // Invariant: an entry that changes a member's team, or what is above that team, either gives the member the new limit or
 // leaves them behind on every node (INV5).
 
-// TeamLimit is the limit that one budget of a default has for the members of a team, and of the teams below it.
-type TeamLimit struct {
-	Entity    string `msgpack:"e"` // a team, a project or an org
-	Budget    int    `msgpack:"b"` // index in Default.Budgets
-	Limit     int64  `msgpack:"l"`
-	Unlimited bool   `msgpack:"u,omitempty"`
-}
-
 // MaxTeamLimits bounds the team limits of one default.
 const MaxTeamLimits = 1_000
 
-func compareTeamLimits(a, b TeamLimit) int {
+func compareTeamLimits(a, b schema.TeamLimit) int {
 	return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Budget, b.Budget))
 }
 
@@ -58,7 +51,7 @@ type addressBook interface {
 // valuesOf returns all values of a subject that name the same as one does. The books use the first.
 func (s *state) valuesOf(account, subject, value string) []string {
 	directory, _ := s.memberDirectory()
-	if book, ok := directory.(addressBook); ok && subject == SubjectMember {
+	if book, ok := directory.(addressBook); ok && subject == schema.SubjectMember {
 		if all := book.KnownAs(account, value); all != nil {
 			return all
 		}
@@ -68,18 +61,13 @@ func (s *state) valuesOf(account, subject, value string) []string {
 
 // bookedSubject is NormalSubject with a member's first address.
 func (s *state) bookedSubject(account, subject string) string {
-	name, value, _ := strings.Cut(NormalSubject(subject), ":")
+	name, value, _ := strings.Cut(schema.NormalSubject(subject), ":")
 	return name + ":" + s.valuesOf(account, name, value)[0]
 }
 
-// memberEmail returns the email of a spender that is a member.
-func (sp Spender) memberEmail() (email string, isMember bool) {
-	return strings.CutPrefix(sp.Subject, SubjectMember+":")
-}
-
 // teamOf returns the team of a spender that is a member, or "".
-func (s *state) teamOf(tn *accountState, sp Spender) string {
-	email, isMember := sp.memberEmail()
+func (s *state) teamOf(tn *accountState, sp schema.Spender) string {
+	email, isMember := sp.MemberEmail()
 	directory, _ := s.memberDirectory()
 	if !isMember || directory == nil {
 		return ""
@@ -89,9 +77,10 @@ func (s *state) teamOf(tn *accountState, sp Spender) string {
 
 // budgetForTeam returns a budget of a default as the members of a team get it. from is the nearest entity with a team
 // limit, or empty.
-func (tn *accountState) budgetForTeam(d *Default, budget int, team string) (b *Assignment, from string) {
+func (tn *accountState) budgetForTeam(d *schema.Default, budget int, team string) (b *schema.Assignment, from string) {
 	for m := tn.entities[team]; m != nil; m = tn.entities[m.Parent] {
-		if i, found := slices.BinarySearchFunc(d.TeamLimits, TeamLimit{Entity: m.ID, Budget: budget}, compareTeamLimits); found {
+		if i, found := slices.BinarySearchFunc(d.TeamLimits, schema.TeamLimit{Entity: m.ID, Budget: budget},
+			compareTeamLimits); found {
 			return d.BudgetOf(d.TeamLimits[i]), m.ID
 		}
 	}
@@ -99,13 +88,13 @@ func (tn *accountState) budgetForTeam(d *Default, budget int, team string) (b *A
 }
 
 // BudgetForTeam returns a budget of a default as the members of a team get it.
-func (v *View) BudgetForTeam(d *Default, budget int, team string) *Assignment {
+func (v *View) BudgetForTeam(d *schema.Default, budget int, team string) *schema.Assignment {
 	b, _ := v.s.accounts[d.Account].budgetForTeam(d, budget, team)
 	return b
 }
 
 // LimitingTeam returns the entity whose team limit a member's budget has, or "".
-func (v *View) LimitingTeam(a *Assignment) string {
+func (v *View) LimitingTeam(a *schema.Assignment) string {
 	tn := v.s.accounts[a.Account]
 	if tn == nil || a.Default == "" {
 		return ""
@@ -114,20 +103,10 @@ func (v *View) LimitingTeam(a *Assignment) string {
 	return x.team
 }
 
-// BudgetOf returns the default's budget with one of its team limits.
-func (d *Default) BudgetOf(l TeamLimit) *Assignment {
-	b := d.Budgets[l.Budget]
-	b.Limit, b.Unlimited = l.Limit, l.Unlimited
-	if b.Unlimited {
-		b.Limit, b.CarryMax, b.CarryDebt = 0, 0, false
-	}
-	return &b
-}
-
 // checkTeamLimits checks the team limits in the order of the request.
-func (t *txn) checkTeamLimits(f *Faults, tn *accountState, d *Default) {
+func (t *txn) checkTeamLimits(f *schema.Faults, tn *accountState, d *schema.Default) {
 	const list = "team_limits"
-	if len(d.TeamLimits) > 0 && d.Subject != SubjectMember {
+	if len(d.TeamLimits) > 0 && d.Subject != schema.SubjectMember {
 		f.Add(list, "Only a default budget for members can have limits by team. Remove the team limits.")
 		return
 	}
@@ -136,17 +115,18 @@ func (t *txn) checkTeamLimits(f *Faults, tn *accountState, d *Default) {
 		return
 	}
 	for i, l := range d.TeamLimits {
-		field, team := item(list, i), tn.entities[l.Entity]
+		field, team := schema.ItemField(list, i), tn.entities[l.Entity]
 		isBelow := team != nil && l.Entity != d.Under && tn.within(l.Entity, d.Under)
-		first := slices.IndexFunc(d.TeamLimits, func(o TeamLimit) bool { return compareTeamLimits(o, l) == 0 })
+		first := slices.IndexFunc(d.TeamLimits, func(o schema.TeamLimit) bool { return compareTeamLimits(o, l) == 0 })
 		switch {
 		case !isBelow || t.isKey(team.Type):
 			f.Add(field+".entity", "There is no team or customer with the ID %q under %s. Choose one that the default budget applies to.", l.Entity, message.Entity(d.Under))
 		case l.Budget < 0 || l.Budget >= len(d.Budgets):
 			f.Add(field, "The team limit for %s does not match any limit in this default budget. Use the same metric, period and models as the limit that you want to override, or remove the team limit.", message.Entity(l.Entity))
-		case l.Limit < 0 || l.Limit > MaxAmount:
-			f.Add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit, MaxAmount,
-				t.s.amounts(d.Budgets[l.Budget].Capability).text(MaxAmount, ""))
+		case l.Limit < 0 || l.Limit > schema.MaxAmount:
+			f.Add(field+".limit", "The team's limit must be between 0 and %[3]s, or unlimited.", l.Limit,
+				schema.MaxAmount,
+				t.s.amounts(d.Budgets[l.Budget].Capability).Text(schema.MaxAmount, ""))
 		case first < i:
 			f.Add(field, "%s has two limits for the same budget. Keep only one.", message.Entity(l.Entity))
 		}
@@ -167,29 +147,9 @@ func (x *Txn) MemberTeamChanged(account, member, email string) {
 		return
 	}
 	for _, d := range sortedDefaults(tn.defaults.ofMembers) {
-		sp := Spender{d.Under, SubjectMember + ":" + email}
+		sp := schema.Spender{Entity: d.Under, Subject: schema.SubjectMember + ":" + email}
 		if len(d.TeamLimits) > 0 && tn.value(sp) != nil {
 			t.follow(tn, sp)
 		}
 	}
-}
-
-type teamLimitDocument struct {
-	Entity     string          `json:"entity"`
-	Capability string          `json:"capability"`
-	Limit      *int64          `json:"limit"`
-	Cadence    cadenceDocument `json:"cadence"`
-	Models     []string        `json:"models,omitempty"`
-}
-
-func (d *Default) teamLimitDocuments() (all []teamLimitDocument) {
-	for _, l := range d.TeamLimits {
-		b := d.BudgetOf(l)
-		x := teamLimitDocument{Entity: l.Entity, Capability: b.Capability, Cadence: cadenceDocumentOf(b.Cadence), Models: b.Models}
-		if !b.Unlimited {
-			x.Limit = &b.Limit
-		}
-		all = append(all, x)
-	}
-	return all
 }

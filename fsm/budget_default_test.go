@@ -9,24 +9,28 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
-func requestsPer(every Every, limit int64) []Assignment {
-	return []Assignment{{Capability: CapRequests, Cadence: Cadence{Every: every, Timezone: "UTC"}, Limit: limit}}
+func requestsPer(every schema.Every, limit int64) []schema.Assignment {
+	return []schema.Assignment{{Capability: schema.CapRequests, Cadence: schema.Cadence{Every: every, Timezone: "UTC"}, Limit: limit}}
 }
 
 func eachUser(id, under string, limit int64) PutDefault {
-	return PutDefault{Default{Account: "acme", ID: id, Under: under, Type: "user", Budgets: requestsPer(EveryDay, limit)}}
+	return PutDefault{schema.Default{Account: "acme", ID: id, Under: under, Type: "user", Budgets: requestsPer(schema.EveryDay, limit)}}
 }
 
-func eachEndUser(every Every, most, idleDays int) PutDefault {
-	return PutDefault{Default{Account: "acme", ID: "users", Subject: "end_user", Max: most, IdleDays: idleDays, Budgets: requestsPer(every, 100)}}
+func eachEndUser(every schema.Every, most, idleDays int) PutDefault {
+	return PutDefault{schema.Default{Account: "acme", ID: "users", Subject: "end_user", Max: most, IdleDays: idleDays, Budgets: requestsPer(every, 100)}}
 }
 
-func endUser(value string) Spender { return Spender{"acme", "end_user:" + value} }
+func endUser(value string) schema.Spender {
+	return schema.Spender{Entity: "acme", Subject: "end_user:" + value}
+}
 
-func called(spenders ...Spender) ApplyDefaults {
+func called(spenders ...schema.Spender) ApplyDefaults {
 	return ApplyDefaults{Account: "acme", Spenders: spenders, Called: true}
 }
 
@@ -38,7 +42,7 @@ func (r *rig) tidy() {
 }
 
 // has returns the assignments that a spender has, whatever the defaults say.
-func (r *rig) has(sp Spender) (all []*Assignment) {
+func (r *rig) has(sp schema.Spender) (all []*schema.Assignment) {
 	r.m.View(func(v *View) {
 		v.EachAssignment("acme", sp, func(num uint64, _ *Terms) { all = append(all, v.AssignmentByNum(num)) })
 	})
@@ -46,7 +50,7 @@ func (r *rig) has(sp Spender) (all []*Assignment) {
 }
 
 // shows checks a spender's budgets, written as "used/limit default".
-func (r *rig) shows(sp Spender, want string) {
+func (r *rig) shows(sp schema.Spender, want string) {
 	r.t.Helper()
 	var got []string
 	for _, a := range r.has(sp) {
@@ -58,22 +62,22 @@ func (r *rig) shows(sp Spender, want string) {
 	}
 }
 
-func (r *rig) spend(sp Spender, amount int64) {
+func (r *rig) spend(sp schema.Spender, amount int64) {
 	r.must(settle(1, r.event(fmt.Sprint("evt-", r.index), r.period(r.has(sp)[0]), amount, 0, 0)))
 }
 
 func TestAnEntityHasItsOwnBudgetOrThatOfTheNearestDefault(t *testing.T) {
 	r := newRig(t)
-	alice, bob := Spender{Entity: "alice"}, Spender{Entity: "bob"}
-	r.must(PutEntityTypes{Items: []EntityType{{ID: "team"}}})
-	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "eng", Type: "team"}}})
+	alice, bob := schema.Spender{Entity: "alice"}, schema.Spender{Entity: "bob"}
+	r.must(PutEntityTypes{Items: []schema.EntityType{{ID: "team"}}})
+	r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "eng", Type: "team"}}})
 	r.must(eachUser("all", "", 20))
 	r.must(eachUser("eng", "eng", 50))
 	r.tidy()
 	r.shows(alice, "0/20 all")
-	r.shows(Spender{Entity: "eng"}, "")
+	r.shows(schema.Spender{Entity: "eng"}, "")
 
-	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "bob", Type: "user", Parent: "eng"}}})
+	r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "bob", Type: "user", Parent: "eng"}}})
 	r.shows(bob, "0/50 eng") // in the entry that made the entity
 
 	r.spend(alice, 7)
@@ -84,10 +88,10 @@ func TestAnEntityHasItsOwnBudgetOrThatOfTheNearestDefault(t *testing.T) {
 	r.shows(alice, "7/50 eng")
 
 	id := r.has(alice)[0].ID
-	r.refused(CodeConflict, DeleteAssignment{Account: "acme", ID: id})
+	r.refused(schema.CodeConflict, DeleteAssignment{Account: "acme", ID: id})
 	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *r.has(alice)[0]}}})
 	r.shows(alice, "7/50 eng") // a list that is sent back makes no exception
-	r.assign(50, per(EveryDay))
+	r.assign(50, per(schema.EveryDay))
 	r.must(eachUser("eng", "eng", 60))
 	r.tidy()
 	r.reopen()
@@ -106,45 +110,45 @@ func TestAnEntityHasItsOwnBudgetOrThatOfTheNearestDefault(t *testing.T) {
 
 func TestNothingIsCarvedFromADefault(t *testing.T) {
 	r := newRig(t)
-	r.must(PutEntityTypes{Items: []EntityType{{ID: "agent"}}})
+	r.must(PutEntityTypes{Items: []schema.EntityType{{ID: "agent"}}})
 	r.must(eachUser("all", "", 20))
-	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "bot", Type: "agent", Parent: "alice"}}})
+	r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "bot", Type: "agent", Parent: "alice"}}})
 	r.tidy()
-	part := requestsPer(EveryDay, 5)[0]
-	part.ID, part.Entity, part.Mode = "asg_bot", "bot", Allocated
+	part := requestsPer(schema.EveryDay, 5)[0]
+	part.ID, part.Entity, part.Mode = "asg_bot", "bot", schema.Allocated
 	put := PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: part}}}
-	r.refused(CodeConflict, put)
-	own := r.assign(20, per(EveryDay))
+	r.refused(schema.CodeConflict, put)
+	own := r.assign(20, per(schema.EveryDay))
 	r.must(put)
-	r.refused(CodeConflict, DeleteAssignment{Account: "acme", ID: own.ID})
+	r.refused(schema.CodeConflict, DeleteAssignment{Account: "acme", ID: own.ID})
 }
 
 func TestBadDefaultsNameTheField(t *testing.T) {
 	r := newRig(t)
-	for field, edit := range map[string]func(d *Default){
-		"under":                 func(d *Default) { d.Under = "nobody" },
-		"type":                  func(d *Default) { d.Type = "user" },
-		"subject":               func(d *Default) { d.Subject = "End User" },
-		"max":                   func(d *Default) { d.Max = -1 },
-		"idle_days":             func(d *Default) { d.IdleDays = MaxIdleDays + 1 },
-		"budgets":               func(d *Default) { d.Budgets = nil },
-		"budgets[1]":            func(d *Default) { d.Budgets = append(d.Budgets, d.Budgets[0]) },
-		"budgets[0].models":     func(d *Default) { d.Budgets[0].Models = Models{"gpt-4o, o3"} },
-		"budgets[0].capability": func(d *Default) { d.Budgets[0].Capability = "euros" },
+	for field, edit := range map[string]func(d *schema.Default){
+		"under":                 func(d *schema.Default) { d.Under = "nobody" },
+		"type":                  func(d *schema.Default) { d.Type = "user" },
+		"subject":               func(d *schema.Default) { d.Subject = "End User" },
+		"max":                   func(d *schema.Default) { d.Max = -1 },
+		"idle_days":             func(d *schema.Default) { d.IdleDays = schema.MaxIdleDays + 1 },
+		"budgets":               func(d *schema.Default) { d.Budgets = nil },
+		"budgets[1]":            func(d *schema.Default) { d.Budgets = append(d.Budgets, d.Budgets[0]) },
+		"budgets[0].models":     func(d *schema.Default) { d.Budgets[0].Models = schema.Models{"gpt-4o, o3"} },
+		"budgets[0].capability": func(d *schema.Default) { d.Budgets[0].Capability = "euros" },
 	} {
-		put := eachEndUser(EveryDay, 0, 0)
+		put := eachEndUser(schema.EveryDay, 0, 0)
 		edit(&put.Default)
-		if err := r.refused(CodeInvalid, put); len(err.Fields) != 1 || err.Fields[0].Field != field {
+		if err := r.refused(schema.CodeInvalid, put); len(err.Fields) != 1 || err.Fields[0].Field != field {
 			t.Errorf("%s: %+v", field, err.Fields)
 		}
 	}
 	r.must(eachUser("a", "", 1))
-	r.refused(CodeConflict, eachUser("b", "", 2))
+	r.refused(schema.CodeConflict, eachUser("b", "", 2))
 }
 
 func TestValuesEndAtMaxAndIdleOnesMakeRoom(t *testing.T) {
 	r := newRig(t)
-	r.must(eachEndUser(EveryDay, 2, 3))
+	r.must(eachEndUser(schema.EveryDay, 2, 3))
 	audits := r.m.s.auditSeq
 	r.must(called(endUser("a"), endUser("b"), endUser("c"), endUser("a")))
 	r.shows(endUser("a"), "0/100 users")
@@ -152,14 +156,14 @@ func TestValuesEndAtMaxAndIdleOnesMakeRoom(t *testing.T) {
 	if r.m.s.auditSeq != audits {
 		t.Error("first calls fill the audit trail")
 	}
-	r.now += 2 * msPerDay
+	r.now += 2 * schema.MsPerDay
 	r.spend(endUser("a"), 1)
 	r.reopen()
 
 	var idleFrom int64
 	r.m.View(func(v *View) { idleFrom = v.Value("acme", endUser("b")).IdleFrom })
-	r.now = idleFrom + msPerDay - 1
-	r.must(ForgetValues{Account: "acme", Spenders: []Spender{endUser("b")}})
+	r.now = idleFrom + schema.MsPerDay - 1
+	r.must(ForgetValues{Account: "acme", Spenders: []schema.Spender{endUser("b")}})
 	r.shows(endUser("b"), "0/100 users") // a node may have decided a call just before idleFrom
 	r.now++
 	r.tidy()
@@ -178,55 +182,47 @@ func TestValuesEndAtMaxAndIdleOnesMakeRoom(t *testing.T) {
 
 func TestAValueIsKeptWhileItsSpendOrItsExceptionCounts(t *testing.T) {
 	r := newRig(t)
-	r.must(eachEndUser(EveryNever, 0, 1))
+	r.must(eachEndUser(schema.EveryNever, 0, 1))
 	r.must(called(endUser("spent"), endUser("idle")))
 	r.spend(endUser("spent"), 1)
-	exception := requestsPer(EveryNever, 500)[0]
+	exception := requestsPer(schema.EveryNever, 500)[0]
 	exception.ID, exception.Entity, exception.Subject = "asg_vip", "acme", "end_user:vip"
 	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: exception}}})
-	r.now += 400 * msPerDay
+	r.now += 400 * schema.MsPerDay
 	r.must(Tick{})
 	r.reopen()
 	r.tidy()
 	r.shows(endUser("spent"), "1/100 users")
 	r.shows(endUser("vip"), "0/500")
 	r.shows(endUser("idle"), "")
-	r.shows(Spender{Entity: "acme"}, "")
-	r.must(ForgetValues{Account: "acme", Spenders: []Spender{endUser("spent")}, Force: true})
+	r.shows(schema.Spender{Entity: "acme"}, "")
+	r.must(ForgetValues{Account: "acme", Spenders: []schema.Spender{endUser("spent")}, Force: true})
 	r.shows(endUser("spent"), "")
 }
 
 func TestACorrectionGivesABudgetForSomeModelsItsShare(t *testing.T) {
 	r := newRig(t)
-	opus := r.assign(1000, func(a *Assignment) { a.Capability, a.Models = CapUSD, Models{"Claude-Opus-*"} })
+	opus := r.assign(1000, func(a *schema.Assignment) { a.Capability, a.Models = schema.CapUSD, schema.Models{"Claude-Opus-*"} })
 	e := r.event("evt", r.period(opus), 30, 0, 0)
-	e.Model, e.Usage = "claude-haiku-5", []Quantity{{CapUSD, 100}}
-	e.Billing = &Billing{Parts: []CallPart{{Model: "claude-haiku-5", Usage: []Quantity{{CapUSD, 70}}}, {Model: "claude-opus-5", Usage: []Quantity{{CapUSD, 30}}}}}
+	e.Model, e.Usage = "claude-haiku-5", []schema.Quantity{{Capability: schema.CapUSD, Amount: 100}}
+	e.Billing = &schema.Billing{Parts: []schema.CallPart{
+		{
+			Model: "claude-haiku-5", Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 70}},
+		}, {Model: "claude-opus-5", Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 30}}},
+	}}
 	r.must(settle(1, e))
 	for i, step := range []struct {
 		c    Correction
 		used int64
 	}{
-		{Correction{Kind: KindAdjust, Usage: []Quantity{{CapUSD, 50}}}, 30}, // the first part bears it
-		{Correction{Kind: KindAdjust, Usage: []Quantity{{CapUSD, 20}}}, 20},
-		{Correction{Kind: KindVoid}, 0},
+		{Correction{Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 50}}}, 30}, // the first part bears it
+		{Correction{Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 20}}}, 20},
+		{Correction{Kind: schema.KindVoid}, 0},
 	} {
 		step.c.ID, step.c.Event = fmt.Sprint("c", i), "evt"
 		r.must(Correct{Account: "acme", Items: []Correction{step.c}})
 		if used := r.budget(r.period(opus)).Used; used != step.used {
 			t.Errorf("after correction %d: used %d, want %d", i, used, step.used)
-		}
-	}
-}
-
-func TestModelsAreListedUnderTheirUsualNames(t *testing.T) {
-	m := NewModels([]string{"GPT-4o", "claude-opus-*"})
-	for name, want := range map[string]bool{
-		"gpt-4o": true, "GPT-4O": true, "openai/gpt-4o": true, "gpt-4o-2024-08-06": true, "azure/eu/gpt-4o-2024-08-06": true,
-		"claude-opus-5": true, "gpt-4o-mini": false, "claude-sonnet-5": false, "": false,
-	} {
-		if m.Has(name) != want {
-			t.Errorf("%q: %v", name, !want)
 		}
 	}
 }
@@ -241,15 +237,17 @@ func TestReplicasAgreeOnDefaults(t *testing.T) {
 		defer r.m.Close()
 		entities := []string{"acme", "alice", "bob", "carol"}
 		entity := rapid.SampledFrom(entities)
-		spender := rapid.Custom(func(rt *rapid.T) Spender {
-			return Spender{entity.Draw(rt, "entity"), rapid.SampledFrom([]string{"", "end_user:a", "end_user:b", "member:m"}).Draw(rt, "subject")}
+		spender := rapid.Custom(func(rt *rapid.T) schema.Spender {
+			return schema.Spender{
+				Entity: entity.Draw(rt, "entity"), Subject: rapid.SampledFrom([]string{"", "end_user:a", "end_user:b", "member:m"}).Draw(rt, "subject"),
+			}
 		})
 		for range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			sp, id, limit := spender.Draw(rt, "spender"), rapid.SampledFrom([]string{"x", "y"}).Draw(rt, "id"), rapid.Int64Range(0, 99).Draw(rt, "limit")
-			budgets := requestsPer(rapid.SampledFrom([]Every{EveryDay, EveryNever}).Draw(rt, "every"), limit)
+			budgets := requestsPer(rapid.SampledFrom([]schema.Every{schema.EveryDay, schema.EveryNever}).Draw(rt, "every"), limit)
 			switch has := r.has(sp); rapid.IntRange(0, 9).Draw(rt, "act") {
 			case 0, 1:
-				d := Default{Account: "acme", ID: id, Under: sp.Entity, Type: "user", Budgets: budgets}
+				d := schema.Default{Account: "acme", ID: id, Under: sp.Entity, Type: "user", Budgets: budgets}
 				if sp.Subject != "" {
 					d.Type, d.Subject, d.IdleDays = "", sp.SubjectName(), 1
 				}
@@ -257,7 +255,9 @@ func TestReplicasAgreeOnDefaults(t *testing.T) {
 			case 2:
 				r.apply(DeleteDefault{Account: "acme", ID: id})
 			case 3:
-				r.apply(PutEntities{Account: "acme", Items: []Entity{{ID: sp.Entity, Type: "user"}}}, MoveEntity{Account: "acme", ID: sp.Entity, Parent: entity.Draw(rt, "to")})
+				r.apply(PutEntities{
+					Account: "acme", Items: []schema.Entity{{ID: sp.Entity, Type: "user"}},
+				}, MoveEntity{Account: "acme", ID: sp.Entity, Parent: entity.Draw(rt, "to")})
 			case 4, 5:
 				r.must(called(sp))
 			case 6:
@@ -272,8 +272,8 @@ func TestReplicasAgreeOnDefaults(t *testing.T) {
 					r.spend(sp, limit)
 				}
 			default:
-				r.now += limit * hourMS
-				r.must(ForgetValues{Account: "acme", Spenders: []Spender{sp}})
+				r.now += limit * schema.HourMS
+				r.must(ForgetValues{Account: "acme", Spenders: []schema.Spender{sp}})
 				r.reopen()
 			}
 		}
@@ -293,14 +293,14 @@ func TestReplicasAgreeOnDefaults(t *testing.T) {
 
 func TestABudgetOfADefaultCarriesOver(t *testing.T) {
 	r := newRig(t)
-	alice, put := Spender{Entity: "alice"}, eachUser("users", "acme", 100)
+	alice, put := schema.Spender{Entity: "alice"}, eachUser("users", "acme", 100)
 	r.must(put)
 	r.tidy()
 	put.Default.Budgets[0].CarryMax = 30
 	r.must(put)
 	r.tidy()
 	r.spend(alice, 10)
-	r.now += dayMS
+	r.now += schema.DayMS
 	r.spend(alice, 1)
 	r.shows(alice, "1/130 users")
 }
@@ -310,7 +310,7 @@ func TestTidyingBelowTheChangesIsEnough(t *testing.T) {
 	for seed := range uint64(15) {
 		g := divisionGame{newRig(t), rand.New(rand.NewPCG(seed, 0))}
 		for i := range gameEntities {
-			g.must(PutEntities{Account: "acme", Items: []Entity{{ID: fmt.Sprint("e", i), Type: "user", Parent: []string{"", "e0", "e1"}[min(i, i%3)]}}})
+			g.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: fmt.Sprint("e", i), Type: "user", Parent: []string{"", "e0", "e1"}[min(i, i%3)]}}})
 		}
 		tidy := g.index
 		for range 80 {
@@ -322,7 +322,9 @@ func TestTidyingBelowTheChangesIsEnough(t *testing.T) {
 			put.Default.CustomerManaged = g.oneIn(4)
 			g.apply([]Body{
 				put, put, DeleteDefault{Account: "acme", ID: id}, MoveEntity{Account: "acme", ID: g.entity(), Parent: g.entity()},
-				called(Spender{g.entity(), "end_user:ada"}, Spender{g.entity(), SubjectUnknownEntity + ":bo"}),
+				called(schema.Spender{Entity: g.entity(), Subject: "end_user:ada"}, schema.Spender{
+					Entity: g.entity(), Subject: schema.SubjectUnknownEntity + ":bo",
+				}),
 			}[g.random.IntN(5)])
 			if g.oneIn(2) {
 				continue
@@ -356,12 +358,12 @@ func TestALeaderThatHasMissedChangesTidiesTheWholeAccount(t *testing.T) {
 
 func TestADefaultSeesTheCreditsOfAFollowerThatHasMovedAway(t *testing.T) {
 	r := newRig(t)
-	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "cy", Type: "user", Parent: "alice"}, {ID: "bo", Type: "user", Parent: "cy"}}})
+	r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "cy", Type: "user", Parent: "alice"}, {ID: "bo", Type: "user", Parent: "cy"}}})
 	put := eachUser("prepaid", "alice", 0)
-	put.Default.Budgets[0].Cadence.Every = EveryNever
+	put.Default.Budgets[0].Cadence.Every = schema.EveryNever
 	r.must(put)
 	r.tidy()
-	r.must(GrantCredits{Account: "acme", Assignment: r.has(Spender{Entity: "bo"})[0].ID, Terms: CreditTerms{ID: "pack", Amount: 5}})
+	r.must(GrantCredits{Account: "acme", Assignment: r.has(schema.Spender{Entity: "bo"})[0].ID, Terms: credit.CreditTerms{ID: "pack", Amount: 5}})
 	for _, parent := range []string{"alice", "acme"} {
 		r.must(MoveEntity{Account: "acme", ID: "cy", Parent: parent})
 		if near := r.m.s.accounts["acme"].prepaidNear(&put.Default); len(near) != 1 {

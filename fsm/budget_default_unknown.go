@@ -3,7 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a name without an entity has no budgets, so a misspelt user would escape the limit that each user has.
@@ -11,52 +12,31 @@ import (
 // So a node counts such a name as a value of a built-in subject, at the call's customer or else at the root. The value
 // gets what the defaults would give an entity in that place. Its type is not known, so the lowest limit of any type applies.
 
-// The subjects whose values are names without an entity.
-const (
-	// SubjectUnknownEntity gets the defaults of what may stand within a customer.
-	SubjectUnknownEntity = "unknown_entity"
-	// SubjectUnknownCustomer gets the defaults of customers. Only a call that names nothing that exists has it.
-	SubjectUnknownCustomer = "unknown_customer"
-)
-
-// SharedUnknownName is the value of the names that find no place. It is admitted beyond the bound on values.
-const SharedUnknownName = "*"
-
-// IsUnknownSubject reports whether a subject's values are names without an entity.
-func IsUnknownSubject(name string) bool {
-	return name == SubjectUnknownEntity || name == SubjectUnknownCustomer
-}
-
 // UnknownSubjectFor returns the subject whose values get the defaults for an entity type, or "".
 func UnknownSubjectFor(entityType string) string {
 	switch entityType {
-	case "", TypeKey:
+	case "", schema.TypeKey:
 		return ""
 	case TypeCustomer:
-		return SubjectUnknownCustomer
+		return schema.SubjectUnknownCustomer
 	}
-	return SubjectUnknownEntity
-}
-
-func (sp Spender) isSharedByUnknownNames() bool {
-	name, value, _ := strings.Cut(sp.Subject, ":")
-	return IsUnknownSubject(name) && value == SharedUnknownName
+	return schema.SubjectUnknownEntity
 }
 
 // eachDefaultForUnknown visits the defaults for entities that cover a pool of unknown names, the nearest first. It leaves
 // out the types of the pool's entity and of those above it: a name within an org is not another org.
-func (tn *accountState) eachDefaultForUnknown(k poolKey, visit func(*Default)) {
-	if !IsUnknownSubject(k.name) {
+func (tn *accountState) eachDefaultForUnknown(k schema.PoolKey, visit func(*schema.Default)) {
+	if !schema.IsUnknownSubject(k.Name) {
 		return
 	}
 	var places []*treeNode
-	for m := tn.entities[k.entity]; m != nil; m = tn.entities[m.Parent] {
+	for m := tn.entities[k.Entity]; m != nil; m = tn.entities[m.Parent] {
 		places = append(places, m)
 	}
 	for _, place := range places {
 		for _, d := range tn.defaults.under[place.ID] {
 			isTypeOfPlace := slices.ContainsFunc(places, func(m *treeNode) bool { return m.Type == d.Type })
-			if UnknownSubjectFor(d.Type) == k.name && !isTypeOfPlace {
+			if UnknownSubjectFor(d.Type) == k.Name && !isTypeOfPlace {
 				visit(d)
 			}
 		}
@@ -71,7 +51,7 @@ func lowestDues(all []due) (lowest []due) {
 	})
 	for _, x := range all {
 		x.backfills = false
-		if !slices.ContainsFunc(lowest, func(o due) bool { return o.measuresSame(x.Assignment) }) {
+		if !slices.ContainsFunc(lowest, func(o due) bool { return o.MeasuresSame(x.Assignment) }) {
 			lowest = append(lowest, x)
 		}
 	}
@@ -83,7 +63,7 @@ func (x due) leniency() int {
 	switch {
 	case x.Unlimited:
 		return 2
-	case x.Enforcement == Soft:
+	case x.Enforcement == schema.Soft:
 		return 1
 	}
 	return 0

@@ -4,55 +4,24 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A budget that never resets has no time zone. But a zone is part of a budget's identity, and releases up to 0.5.0
 // have stored the one that they were given. So before a write is proposed, each such budget gets the zone of the
 // stored budget that it means, and otherwise UTC. The log's commands are applied as they always were.
 
-// isLifetime reports whether a budget never resets. One with an unknown zone is left for validation to refuse.
-func (a *Assignment) isLifetime() bool {
-	if a.Cadence.Every != EveryNever {
-		return false
-	}
-	_, err := period.Location(a.Cadence.Normal().Timezone)
-	return err == nil
-}
-
-// differsAtMostInZone reports whether a budget that never resets counts what another does.
-func (a *Assignment) differsAtMostInZone(o *Assignment) bool {
-	return o.Cadence.Every == EveryNever && a.Capability == o.Capability && slices.Equal(a.Scope, o.Scope) && slices.Equal(a.Models, o.Models)
-}
-
-// takeZone gives a budget the zone of the stored budget that it means, and reports whether there is one. Of stored twins
-// it means the one with its own zone, so that each can still be changed.
-func (a *Assignment) takeZone(stored []*Assignment) bool {
-	stored = slices.DeleteFunc(slices.Clone(stored), func(o *Assignment) bool { return !a.differsAtMostInZone(o) })
-	if len(stored) > 0 && !slices.ContainsFunc(stored, func(o *Assignment) bool { return o.Cadence == a.Cadence }) {
-		a.Cadence.Timezone = stored[0].Cadence.Timezone
-	}
-	return len(stored) > 0
-}
-
 // DropZones takes the zones from those of some budgets that never reset. stored are the budgets that they may replace,
 // in groups: the first group that has a budget's kind decides.
-func DropZones(budgets []Assignment, stored ...[]*Assignment) {
+func DropZones(budgets []schema.Assignment, stored ...[]*schema.Assignment) {
 	for i := range budgets {
 		budgets[i].DropZone(stored...)
 	}
 }
 
-// DropZone is DropZones for one budget.
-func (a *Assignment) DropZone(stored ...[]*Assignment) {
-	if a.isLifetime() && !slices.ContainsFunc(stored, a.takeZone) {
-		a.Cadence.Timezone = "UTC"
-	}
-}
-
 // Pointers returns budgets as a group for DropZones.
-func Pointers(budgets []Assignment) []*Assignment {
-	all := make([]*Assignment, len(budgets))
+func Pointers(budgets []schema.Assignment) []*schema.Assignment {
+	all := make([]*schema.Assignment, len(budgets))
 	for i := range budgets {
 		all[i] = &budgets[i]
 	}
@@ -60,20 +29,21 @@ func Pointers(budgets []Assignment) []*Assignment {
 }
 
 // OwnBudgetsOf is BudgetsOf without the budgets of policies.
-func (v *View) OwnBudgetsOf(account string, sp Spender) []*Assignment {
-	return slices.DeleteFunc(v.BudgetsOf(account, sp), func(a *Assignment) bool { return a.Policy != "" })
+func (v *View) OwnBudgetsOf(account string, sp schema.Spender) []*schema.Assignment {
+	return slices.DeleteFunc(v.BudgetsOf(account, sp), func(a *schema.Assignment) bool { return a.Policy != "" })
 }
 
 // BudgetsMeantBy returns the budgets that one of a spender may mean, as groups for DropZone. An allocation has to be of
 // its pool's kind.
-func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
-	stored := [][]*Assignment{v.OwnBudgetsOf(a.Account, a.Spender())}
-	for e := v.Entity(a.Account, a.Entity); a.Mode == Allocated && e != nil && e.Parent != ""; e = v.Entity(a.Account, e.Parent) {
+func (v *View) BudgetsMeantBy(a *schema.Assignment) [][]*schema.Assignment {
+	stored := [][]*schema.Assignment{v.OwnBudgetsOf(a.Account, a.Spender())}
+	for e := v.Entity(a.Account, a.Entity); a.Mode == schema.Allocated && e != nil &&
+		e.Parent != ""; e = v.Entity(a.Account, e.Parent) {
 		balance := v.BalanceFor(e.Parent, a)
 		if balance != nil && balance.SharesCredits {
-			return append(stored, []*Assignment{balance})
+			return append(stored, []*schema.Assignment{balance})
 		}
-		stored = append(stored, v.OwnBudgetsOf(a.Account, Spender{Entity: e.Parent}))
+		stored = append(stored, v.OwnBudgetsOf(a.Account, schema.Spender{Entity: e.Parent}))
 		if balance != nil { // no pool further up is meant
 			break
 		}
@@ -83,7 +53,7 @@ func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
 
 // DefaultBudgetsFor returns the budgets that an account's defaults give to a type, or to the values of a subject.
 // It leaves out those that are in the billing period of a customer to which an entity does not belong.
-func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (all []*Assignment) {
+func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (all []*schema.Assignment) {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return nil
@@ -105,13 +75,13 @@ func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (a
 
 // defaultsAround returns the defaults whose cadences a new budget for a type at or below an entity may mean, by id. What
 // is set for one customer is none of another's business.
-func (v *View) defaultsAround(tn *accountState, entity, entityType string) map[string]*Default {
-	around := map[string]*Default{}
+func (v *View) defaultsAround(tn *accountState, entity, entityType string) map[string]*schema.Default {
+	around := map[string]*schema.Default{}
 	switch {
 	case v.meansAnyDefault(tn, entity):
 		maps.Copy(around, tn.defaults.ofVendor)
-	case entityType != TypeKey && tn.entities[entity] != nil:
-		tn.walk(entity, func(e *Entity, _ int) bool {
+	case entityType != schema.TypeKey && tn.entities[entity] != nil:
+		tn.walk(entity, func(e *schema.Entity, _ int) bool {
 			for _, d := range tn.defaults.under[e.ID] {
 				if !d.CustomerManaged {
 					around[d.ID] = d
@@ -130,11 +100,11 @@ func (v *View) defaultsAround(tn *accountState, entity, entityType string) map[s
 
 // meansAnyDefault reports whether the defaults of other branches count at an entity, as they do in a company's account.
 func (v *View) meansAnyDefault(tn *accountState, entity string) bool {
-	return len(tn.defaults.ofVendor) <= MaxDefaults && v.CustomerOf(tn.ID, entity) == nil
+	return len(tn.defaults.ofVendor) <= schema.MaxDefaults && v.CustomerOf(tn.ID, entity) == nil
 }
 
 // DefaultBudgetsAbove returns the budgets that defaults give to the children of an entity that have a type.
-func (v *View) DefaultBudgetsAbove(account, entity, entityType string) (all []*Assignment) {
+func (v *View) DefaultBudgetsAbove(account, entity, entityType string) (all []*schema.Assignment) {
 	for e := v.Entity(account, entity); e != nil && entityType != ""; e = v.Entity(account, e.Parent) {
 		for _, d := range v.s.accounts[account].defaults.under[e.ID] {
 			if d.Type == entityType {
@@ -147,22 +117,22 @@ func (v *View) DefaultBudgetsAbove(account, entity, entityType string) (all []*A
 
 // DropDefaultZones is DropZones for the budgets of a default. If all credits of its spenders are in one zone, a new
 // default takes that one, and an old one may be given it: that mends the twins which an earlier release has made.
-func (v *View) DropDefaultZones(d *Default) {
+func (v *View) DropDefaultZones(d *schema.Default) {
 	tn := v.s.accounts[d.Account]
 	if tn == nil {
 		return
 	}
-	var own []*Assignment
+	var own []*schema.Assignment
 	if old := tn.defaults.byID[d.ID]; old != nil {
 		own = Pointers(old.Budgets)
 	}
 	for i := range d.Budgets {
 		b := &d.Budgets[i]
-		if !b.isLifetime() {
+		if !b.IsLifetime() {
 			continue
 		}
-		given, kept := b.Cadence, slices.ContainsFunc(own, func(o *Assignment) bool { return o.measuresSame(b) })
-		var credited []*Assignment
+		given, kept := b.Cadence, slices.ContainsFunc(own, func(o *schema.Assignment) bool { return o.MeasuresSame(b) })
+		var credited []*schema.Assignment
 		if !kept { // so the usual write looks at no spender
 			credited = v.creditedIn(tn, d, b)
 		}
@@ -173,16 +143,18 @@ func (v *View) DropDefaultZones(d *Default) {
 }
 
 // creditedIn returns one of the budgets of b's kind in which d's spenders have a credit balance, if all have one zone.
-func (v *View) creditedIn(tn *accountState, d *Default, b *Assignment) (one []*Assignment) {
+func (v *View) creditedIn(tn *accountState, d *schema.Default, b *schema.Assignment) (one []*schema.Assignment) {
 	for _, r := range tn.prepaidNear(d) {
-		kind := Assignment{Capability: r.terms.Capability, Cadence: r.terms.Cadence, Scope: r.terms.Scope, Models: r.terms.Models}
+		kind := schema.Assignment{
+			Capability: r.terms.Capability, Cadence: r.terms.Cadence, Scope: r.terms.Scope, Models: r.terms.Models,
+		}
 		switch known := len(one) > 0; {
-		case known && kind.Cadence == one[0].Cadence || !b.differsAtMostInZone(&kind):
+		case known && kind.Cadence == one[0].Cadence || !b.DiffersAtMostInZone(&kind):
 		case !tn.gives(d, r) || !r.hasCreditBalance(v.s.zoneRules(), v.s.now):
 		case known:
 			return nil
 		default:
-			one = []*Assignment{new(kind)}
+			one = []*schema.Assignment{new(kind)}
 		}
 	}
 	return one

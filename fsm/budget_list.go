@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
 
@@ -35,7 +37,7 @@ func (f *AssignmentFilter) match(tn *accountState, r *assignmentRecord) bool {
 
 // fewRecords returns some records among which are all of an entity, a subject's value and a part. An entity's include
 // those of its subjects. ok is false if they are too many.
-func (v *View) fewRecords(tn *accountState, sp Spender, p Subtrees) (all []*assignmentRecord, ok bool) {
+func (v *View) fewRecords(tn *accountState, sp schema.Spender, p Subtrees) (all []*assignmentRecord, ok bool) {
 	var values []*subjectValue
 	switch {
 	case sp.Entity != "" && sp.Subject != "":
@@ -45,7 +47,7 @@ func (v *View) fewRecords(tn *accountState, sp Spender, p Subtrees) (all []*assi
 			values = append(values, x)
 		}
 		if len(values) > maxSmallPart {
-			return v.fewRecords(tn, Spender{}, p)
+			return v.fewRecords(tn, schema.Spender{}, p)
 		}
 	default:
 		entities, ok := v.entitiesOf(tn, sp.Entity, p)
@@ -55,7 +57,7 @@ func (v *View) fewRecords(tn *accountState, sp Spender, p Subtrees) (all []*assi
 		for _, m := range entities {
 			all = slices.AppendSeq(all, m.records())
 			for _, name := range tn.poolNames[m.ID] {
-				pool := tn.pools[poolKey{m.ID, name}]
+				pool := tn.pools[schema.PoolKey{Entity: m.ID, Name: name}]
 				if len(values)+len(pool) > maxSmallPart {
 					return nil, false
 				}
@@ -84,35 +86,40 @@ func (v *View) entitiesOf(tn *accountState, id string, p Subtrees) (all []*treeN
 }
 
 // ListAssignments lists an account's assignments by id, which is by time of creation. Unless the filter leaves few, it
-// reads at most maxScan, so a page may be short, or empty, and still have a next.
-func (m *Machine) ListAssignments(account string, f AssignmentFilter, after string, limit int) (items []Assignment, next string, err error) {
+// reads at most MaxScan, so a page may be short, or empty, and still have a next.
+func (m *Machine) ListAssignments(
+	account string, f AssignmentFilter, after string, limit int,
+) (items []schema.Assignment, next string, err error) {
 	if err := CheckCursor(after); err != nil {
 		return nil, "", err
 	}
 	few := false
-	m.View(func(v *View) { items, next, few = v.fewAssignments(account, &f, after, pageSize(limit)) })
+	m.View(func(v *View) { items, next, few = v.fewAssignments(account, &f, after, ledger.PageSize(limit)) })
 	if few {
 		return items, next, nil
 	}
-	return page(m, accountPrefix(tableAssignmentID, account), after, limit, func(value []byte) (a Assignment, ok bool, err error) {
-		var num uint64
-		err = DecodeValue(value, &num)
-		m.View(func(v *View) {
-			r := v.s.records.get(num) // nil: it has been deleted since
-			if ok = r != nil && f.match(v.s.accounts[account], r); ok {
-				a = *v.s.assignment(r)
-			}
+	return page(m, schema.AccountPrefix(schema.TableAssignmentID, account), after, limit,
+		func(value []byte) (a schema.Assignment, ok bool, err error) {
+			var num uint64
+			err = schema.DecodeValue(value, &num)
+			m.View(func(v *View) {
+				r := v.s.records.get(num) // nil: it has been deleted since
+				if ok = r != nil && f.match(v.s.accounts[account], r); ok {
+					a = *v.s.assignment(r)
+				}
+			})
+			return a, ok, err
 		})
-		return a, ok, err
-	})
 }
 
-func (v *View) fewAssignments(account string, f *AssignmentFilter, after string, limit int) (items []Assignment, next string, few bool) {
+func (v *View) fewAssignments(
+	account string, f *AssignmentFilter, after string, limit int,
+) (items []schema.Assignment, next string, few bool) {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return nil, "", true
 	}
-	sp := Spender{f.Entity, f.Subject}
+	sp := schema.Spender{Entity: f.Entity, Subject: f.Subject}
 	records, few := slices.Collect(tn.records(sp)), true
 	if f.Entity == "" {
 		records, few = v.fewRecords(tn, sp, f.Part)

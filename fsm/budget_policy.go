@@ -3,8 +3,10 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A policy's budgets are ordinary assignments of the entities that it is bound to. Two things about them need the
@@ -20,53 +22,40 @@ import (
 type PolicySource interface {
 	// Deferred calls f for each policy of an entity whose last write has left its entities behind, with the budgets
 	// that it gives. The order is the same on every replica.
-	Deferred(account, entity string, f func(policy string, budgets []Assignment))
+	Deferred(account, entity string, f func(policy string, budgets []schema.Assignment))
 	// Budgets returns the budgets of a policy.
-	Budgets(account, policy string) []Assignment
+	Budgets(account, policy string) []schema.Assignment
 	// Allowance returns a policy's allowance, or nil.
 	Allowance(account, policy string) *plan.Allowance
 	// ObservesUntil returns Forever for a policy that only observes, or else when it ceased to, or 0.
 	ObservesUntil(account, policy string) int64
 	// Swap plans that the policy to.Bound replaces another of an entity's. Either may be empty.
-	Swap(v ModuleView, entity EntityID, from string, to *CustomerPlan) Plan
+	Swap(v ModuleView, entity schema.EntityID, from string, to *credit.CustomerPlan) Plan
 }
 
 // Transfer passes the assignment with a number to another policy.
 type Transfer struct {
 	Num    uint64
 	Policy string
-	Budget Assignment // of that policy, and Alike but for the billing day
-}
-
-// Alike reports whether two budgets count the same usage over the same periods, whichever policies they belong to.
-func (a *Assignment) Alike(b *Assignment) bool {
-	return a.Capability == b.Capability && a.Cadence.Normal() == b.Cadence.Normal() && slices.Equal(a.Scope, b.Scope) && slices.Equal(a.Models, b.Models)
+	Budget schema.Assignment // of that policy, and Alike but for the billing day
 }
 
 // Defer leaves the entities of an account behind their policies; see PolicySource.
 func (x *Txn) Defer(account string) { x.t.defaultsChanged(x.t.s.accounts[account], account) }
 
 // policyBudget returns a budget of a policy as an entity has it.
-func (tn *accountState) policyBudget(entity, policy string, budget Assignment) *Assignment {
+func (tn *accountState) policyBudget(entity, policy string, budget schema.Assignment) *schema.Assignment {
 	(&assignmentPut{tn: tn}).normalize(&budget)
 	budget.Entity, budget.Policy, budget.Default = entity, policy, ""
 	return &budget
 }
 
 // adoptPolicy gives an assignment the policy and the terms of a budget that is Alike. All else stays.
-func (t *txn) adoptPolicy(tn *accountState, r *assignmentRecord, budget *Assignment) {
+func (t *txn) adoptPolicy(tn *accountState, r *assignmentRecord, budget *schema.Assignment) {
 	old := t.s.assignment(r)
-	next := old.withTermsOf(budget)
+	next := old.WithTermsOf(budget)
 	next.UpdatedAt = t.s.now
 	t.changeAssignment(tn, old, next)
-}
-
-// withTermsOf returns a copy of an assignment with the policy and the terms of a policy's budget.
-func (a Assignment) withTermsOf(budget *Assignment) *Assignment {
-	a.Policy = budget.Policy
-	a.Limit, a.Unlimited, a.Enforcement, a.Thresholds = budget.Limit, budget.Unlimited, budget.Enforcement, budget.Thresholds
-	a.CarryMax, a.CarryDebt = budget.CarryMax, budget.CarryDebt
-	return &a
 }
 
 func (t *txn) transfer(tn *accountState, x Transfer) {
@@ -88,8 +77,8 @@ func (t *txn) transfer(tn *accountState, x Transfer) {
 }
 
 // createUnnamedBudget stores a budget to which no request has given an id.
-func (t *txn) createUnnamedBudget(tn *accountState, a *Assignment) {
-	a.ID = followerID(t.s.now, t.s.nextAssignment)
+func (t *txn) createUnnamedBudget(tn *accountState, a *schema.Assignment) {
+	a.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = t.s.now, t.s.now, t.s.now
 	a.Backfill = a.Backfill || t.s.backfillsGiven(a)
 	t.createAssignment(tn, a, 0)
@@ -97,18 +86,18 @@ func (t *txn) createUnnamedBudget(tn *accountState, a *Assignment) {
 
 // policyStep is one difference between an entity's assignments and its policies.
 type policyStep struct {
-	r      *assignmentRecord // nil: budget is to be made
-	budget *Assignment       // nil: r is to be deleted
+	r      *assignmentRecord  // nil: budget is to be made
+	budget *schema.Assignment // nil: r is to be deleted
 }
 
 // policySteps returns what a spender is behind its policies by.
-func (s *state) policySteps(tn *accountState, sp Spender) (steps []policyStep) {
+func (s *state) policySteps(tn *accountState, sp schema.Spender) (steps []policyStep) {
 	source := s.policySource()
 	if source == nil || sp.Subject != "" || tn.entities[sp.Entity] == nil {
 		return nil
 	}
-	source.Deferred(tn.ID, sp.Entity, func(policy string, budgets []Assignment) {
-		var missing []*Assignment
+	source.Deferred(tn.ID, sp.Entity, func(policy string, budgets []schema.Assignment) {
+		var missing []*schema.Assignment
 		for _, b := range (&View{s: s}).PolicyBudgets(tn.ID, sp.Entity, policy, budgets) {
 			if due := tn.policyBudget(sp.Entity, policy, b); !slices.ContainsFunc(missing, due.Alike) {
 				missing = append(missing, due)
@@ -123,7 +112,7 @@ func (s *state) policySteps(tn *accountState, sp Spender) (steps []policyStep) {
 				steps = append(steps, policyStep{r: r})
 				continue
 			}
-			if !s.assignment(r).limitsAs(missing[i]) {
+			if !s.assignment(r).LimitsAs(missing[i]) {
 				steps = append(steps, policyStep{r, missing[i]})
 			}
 			missing = slices.Delete(missing, i, i+1)
@@ -145,7 +134,7 @@ func (s *state) policySource() PolicySource {
 
 // followPolicies brings a spender's assignments in line with its policies. It cannot fail, because nothing is allocated
 // from a policy's budget.
-func (t *txn) followPolicies(tn *accountState, sp Spender) {
+func (t *txn) followPolicies(tn *accountState, sp schema.Spender) {
 	for _, step := range t.s.policySteps(tn, sp) {
 		switch a := step.budget; {
 		case a == nil:

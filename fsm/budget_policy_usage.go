@@ -2,9 +2,10 @@ package fsm
 
 import (
 	"slices"
-	"strconv"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a policy's budget is deleted with its binding. An entity that left a plan and came back would have the
@@ -16,50 +17,22 @@ import (
 // maxLeftBudgets bounds the budgets whose usage one entity keeps. Beyond it, the oldest is forgotten.
 const maxLeftBudgets = 64
 
-// leftBudget is the last period of a policy's budget that was deleted.
-type leftBudget struct {
-	Capability string  `msgpack:"c"`
-	Cadence    Cadence `msgpack:"p"`
-	Models     Models  `msgpack:"m,omitempty"`
-	End        int64   `msgpack:"e"` // of the period
-	Used       int64   `msgpack:"u"`
-}
-
-// isPeriodOf reports whether l is the period of an Alike budget that ends at a time.
-func (l *leftBudget) isPeriodOf(a *Assignment, end int64) bool {
-	return l.End == end && a.Alike(&Assignment{Capability: l.Capability, Cadence: l.Cadence, Models: l.Models})
-}
-
-// resumedUsage is what an assignment began with. No ledger line has charged it to that assignment, so verification needs it.
-type resumedUsage struct {
-	Start int64 `msgpack:"s"` // of the period
-	Used  int64 `msgpack:"u"`
-}
-
-func leftBudgetsKey(account, entity string) []byte {
-	return append(accountPrefix(tablePlanUsage, account), "e"+entity...)
-}
-
-func resumedUsageKey(account string, num uint64) []byte {
-	return append(accountPrefix(tablePlanUsage, account), "a"+strconv.FormatUint(num, 10)...)
-}
-
 // keepsPlanUsage reports whether an assignment's usage outlasts it.
-func (t *txn) keepsPlanUsage(a *Assignment) bool {
+func (t *txn) keepsPlanUsage(a *schema.Assignment) bool {
 	return a.Policy != "" && !t.old(replay.PlansForgetUsage)
 }
 
 // resumesPlanUsage reports whether a new assignment begins with what its entity has kept.
-func (t *txn) resumesPlanUsage(a *Assignment) bool {
+func (t *txn) resumesPlanUsage(a *schema.Assignment) bool {
 	return t.keepsPlanUsage(a) && !t.s.backfillsGiven(a)
 }
 
 // leftUsage returns what an entity has kept of an assignment's present period, and its other budgets whose periods last.
-func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {
+func (t *txn) leftUsage(a *schema.Assignment) (used int64, others []schema.LeftBudget) {
 	_, end := t.s.period(a.Cadence, t.s.now)
-	_, _ = t.get(leftBudgetsKey(a.Account, a.Entity), &others) // a read that fails, fails the entry
-	others = slices.DeleteFunc(others, func(l leftBudget) bool {
-		if l.isPeriodOf(a, end) {
+	_, _ = t.Get(schema.LeftBudgetsKey(a.Account, a.Entity), &others) // a read that fails, fails the entry
+	others = slices.DeleteFunc(others, func(l schema.LeftBudget) bool {
+		if l.IsPeriodOf(a, end) {
 			used = l.Used
 			return true
 		}
@@ -69,23 +42,25 @@ func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {
 }
 
 // leavePlan keeps the usage of an assignment that is about to be deleted.
-func (t *txn) leavePlan(r *assignmentRecord, a *Assignment) {
+func (t *txn) leavePlan(r *assignmentRecord, a *schema.Assignment) {
 	if !t.keepsPlanUsage(a) {
 		return
 	}
-	t.del(resumedUsageKey(a.Account, a.Num))
+	t.del(schema.ResumedUsageKey(a.Account, a.Num))
 	start, end := t.s.period(a.Cadence, t.s.now)
-	b, stored := t.s.peek(BudgetKey{Assignment: r.num, Start: start})
+	b, stored := t.s.peek(lease.BudgetKey{Assignment: r.num, Start: start})
 	if !stored || b.Used == 0 {
 		return
 	}
 	kept, left := t.leftUsage(a)
-	left = append(left, leftBudget{a.Capability, a.Cadence, a.Models, end, max(kept, b.Used)})
-	t.put(leftBudgetsKey(a.Account, a.Entity), left[max(0, len(left)-maxLeftBudgets):])
+	left = append(left, schema.LeftBudget{
+		Capability: a.Capability, Cadence: a.Cadence, Models: a.Models, End: end, Used: max(kept, b.Used),
+	})
+	t.put(schema.LeftBudgetsKey(a.Account, a.Entity), left[max(0, len(left)-maxLeftBudgets):])
 }
 
 // resumePlan returns the usage that a new assignment begins with.
-func (t *txn) resumePlan(a *Assignment) int64 {
+func (t *txn) resumePlan(a *schema.Assignment) int64 {
 	if !t.resumesPlanUsage(a) {
 		return 0
 	}
@@ -94,17 +69,17 @@ func (t *txn) resumePlan(a *Assignment) int64 {
 		return 0
 	}
 	start, _ := t.s.period(a.Cadence, t.s.now)
-	t.put(resumedUsageKey(a.Account, a.Num), &resumedUsage{Start: start, Used: used})
+	t.put(schema.ResumedUsageKey(a.Account, a.Num), &schema.ResumedUsage{Start: start, Used: used})
 	return used
 }
 
 // countsLessThanLeft reports whether an assignment has used less than an Alike budget that its entity has left.
-func (t *txn) countsLessThanLeft(r *assignmentRecord, a *Assignment) bool {
+func (t *txn) countsLessThanLeft(r *assignmentRecord, a *schema.Assignment) bool {
 	if !t.resumesPlanUsage(a) {
 		return false
 	}
 	kept, _ := t.leftUsage(a)
 	start, _ := t.s.period(a.Cadence, t.s.now)
-	b, _ := t.s.peek(BudgetKey{Assignment: r.num, Start: start})
+	b, _ := t.s.peek(lease.BudgetKey{Assignment: r.num, Start: start})
 	return b.Used < kept
 }

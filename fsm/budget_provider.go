@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -21,17 +22,17 @@ type OwnProviders interface {
 }
 
 // checkProviderPlace refuses budgets of a subject at an entity, if they are providers' budgets below the root.
-func (t *txn) checkProviderPlace(f *Faults, field, subjectName string, at EntityID) {
+func (t *txn) checkProviderPlace(f *schema.Faults, field, subjectName string, at schema.EntityID) {
 	isBelowRoot := at.ID != at.Account
-	if subjectName == SubjectProvider && isBelowRoot && !t.old(replay.ProviderBudgetsAreOrdinary) {
+	if subjectName == schema.SubjectProvider && isBelowRoot && !t.old(replay.ProviderBudgetsAreOrdinary) {
 		f.Add(field, "Only the whole account can have a budget for a provider. Set it on %[2]s instead of %[1]s.",
 			message.Entity(at.ID), message.Account(at.Account))
 	}
 }
 
 // isAtSharedProvider reports whether a budget is at a provider of the cluster, or of a gateway's file or environment.
-func (s *state) isAtSharedProvider(a *Assignment) bool {
-	id, isAtProvider := strings.CutPrefix(a.Subject, SubjectProvider+":")
+func (s *state) isAtSharedProvider(a *schema.Assignment) bool {
+	id, isAtProvider := strings.CutPrefix(a.Subject, schema.SubjectProvider+":")
 	if !isAtProvider || a.Entity != a.Account {
 		return false
 	}
@@ -57,7 +58,7 @@ func (x *Txn) DeleteProviderBudgets(account, id string, hasNamesake func(account
 		if tn == nil || tn.purging || hasNamesake(name) {
 			continue
 		}
-		for _, r := range slices.Collect(tn.records(Spender{name, SubjectProvider + ":" + id})) {
+		for _, r := range slices.Collect(tn.records(schema.Spender{Entity: name, Subject: schema.SubjectProvider + ":" + id})) {
 			isOperatorsCap := r.terms.OfOperator && account != ""
 			if !isOperatorsCap {
 				// A default's budget, and one that holds credits, refuse to be deleted. They stay.
@@ -68,7 +69,7 @@ func (x *Txn) DeleteProviderBudgets(account, id string, hasNamesake func(account
 }
 
 // checkNotOperators refuses a change of an operator's cap, unless an operator or the cluster itself makes it.
-func (t *txn) checkNotOperators(r *assignmentRecord) *Error {
+func (t *txn) checkNotOperators(r *assignmentRecord) *schema.Error {
 	if !r.terms.OfOperator || t.cmd.Actor.Operates || t.cmd.Actor.Type == ActorNode {
 		return nil
 	}
@@ -77,7 +78,7 @@ func (t *txn) checkNotOperators(r *assignmentRecord) *Error {
 
 // checkOperatorsCommand judges the commands that change a budget without writing it. Writes, deletions and raises are
 // checked where they are applied, because modules make them too.
-func (t *txn) checkOperatorsCommand() *Error {
+func (t *txn) checkOperatorsCommand() *schema.Error {
 	switch c := t.cmd.Body.(type) {
 	case GrantCredits:
 		return t.checkNamedNotOperators(c.Account, c.Assignment)
@@ -92,12 +93,12 @@ func (t *txn) checkOperatorsCommand() *Error {
 	case ForgetValues:
 		return t.checkSpendersNotOperators(c.Account, c.Spenders...)
 	case Erase:
-		return t.checkSpendersNotOperators(c.Account, Spender{Entity: c.Account, Subject: c.Subject})
+		return t.checkSpendersNotOperators(c.Account, schema.Spender{Entity: c.Account, Subject: c.Subject})
 	}
 	return nil
 }
 
-func (t *txn) checkNamedNotOperators(account, assignment string) *Error {
+func (t *txn) checkNamedNotOperators(account, assignment string) *schema.Error {
 	r, _ := t.creditRecord(account, assignment) // the command reports a missing one
 	if r == nil {
 		return nil
@@ -105,7 +106,7 @@ func (t *txn) checkNamedNotOperators(account, assignment string) *Error {
 	return t.checkNotOperators(r)
 }
 
-func (t *txn) checkSpendersNotOperators(account string, spenders ...Spender) *Error {
+func (t *txn) checkSpendersNotOperators(account string, spenders ...schema.Spender) *schema.Error {
 	tn := t.s.accounts[account]
 	if tn == nil {
 		return nil
@@ -122,8 +123,8 @@ func (t *txn) checkSpendersNotOperators(account string, spenders ...Spender) *Er
 
 // checkRelievesNoOperator refuses a correction that lowers what an operator's cap has counted. A new price may, because
 // prices are the operator's.
-func (t *txn) checkRelievesNoOperator(x *correction) *Error {
-	if x.c.Kind == KindReprice {
+func (t *txn) checkRelievesNoOperator(x *correction) *schema.Error {
+	if x.c.Kind == schema.KindReprice {
 		return nil
 	}
 	for _, key := range x.event.charged {
@@ -131,7 +132,8 @@ func (t *txn) checkRelievesNoOperator(x *correction) *Error {
 		if r == nil {
 			continue
 		}
-		isLowered := slices.ContainsFunc(x.delta, func(q Quantity) bool { return q.Capability == r.terms.Capability && q.Amount < 0 })
+		isLowered := slices.ContainsFunc(x.delta,
+			func(q schema.Quantity) bool { return q.Capability == r.terms.Capability && q.Amount < 0 })
 		if err := t.checkNotOperators(r); err != nil && isLowered {
 			return err
 		}
@@ -143,8 +145,8 @@ func (t *txn) checkRelievesNoOperator(x *correction) *Error {
 func (t *txn) markOperatorsCaps() {
 	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
 		tn := t.s.accounts[account]
-		for _, subject := range slices.Sorted(maps.Keys(tn.pools[poolKey{account, SubjectProvider}])) {
-			for r := range tn.records(Spender{account, subject}) {
+		for _, subject := range slices.Sorted(maps.Keys(tn.pools[schema.PoolKey{Entity: account, Name: schema.SubjectProvider}])) {
+			for r := range tn.records(schema.Spender{Entity: account, Subject: subject}) {
 				a := t.s.assignment(r)
 				if a.Default != "" || !t.s.isAtSharedProvider(a) {
 					continue
@@ -160,18 +162,18 @@ func (t *txn) markOperatorsCaps() {
 }
 
 // lastWriter returns the actor of the latest write of an assignment in its account's audit trail.
-func (t *txn) lastWriter(a *Assignment) (writer Actor) {
-	lower, upper := prefixRange(accountPrefix(tableAccountAudit, a.Account))
-	_ = t.scan(lower, upper, true, func(_, value []byte) (bool, error) { // an error fails the entry
+func (t *txn) lastWriter(a *schema.Assignment) (writer schema.Actor) {
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableAccountAudit, a.Account))
+	_ = t.Scan(lower, upper, true, func(_, value []byte) (bool, error) { // an error fails the entry
 		var seq uint64
-		if err := DecodeValue(value, &seq); err != nil {
+		if err := schema.DecodeValue(value, &seq); err != nil {
 			return false, err
 		}
-		var e AuditEntry
-		if _, err := t.get(auditKey(seq), &e); err != nil {
+		var e schema.AuditEntry
+		if _, err := t.Get(schema.AuditKey(seq), &e); err != nil {
 			return false, err
 		}
-		isWrite := e.Action == actionAssignmentPut && e.Target == a.ID && e.Reason == ""
+		isWrite := e.Action == schema.ActionAssignmentPut && e.Target == a.ID && e.Reason == ""
 		if isWrite {
 			writer = e.Actor
 		}

@@ -5,19 +5,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // raise raises an assignment until some milliseconds from now and returns the raise's id.
-func (r *rig) raise(a *Assignment, amount, lasts int64) string {
+func (r *rig) raise(a *schema.Assignment, amount, lasts int64) string {
 	r.t.Helper()
 	id := fmt.Sprintf("rse_%d", r.index)
-	r.must(RaiseLimit{Account: "acme", Assignment: a.ID, Raise: Raise{ID: id, Amount: amount, Until: r.now + lasts, Reason: "launch"}})
+	r.must(RaiseLimit{Account: "acme", Assignment: a.ID, Raise: schema.Raise{ID: id, Amount: amount, Until: r.now + lasts, Reason: "launch"}})
 	return id
 }
 
 // wantLimit fails unless the budget has the limit, with so much of it raised.
-func (r *rig) wantLimit(k BudgetKey, limit, raised int64) {
+func (r *rig) wantLimit(k lease.BudgetKey, limit, raised int64) {
 	r.t.Helper()
 	if b := r.budget(k); b.Limit != limit || b.Raised != raised {
 		r.t.Fatalf("budget %+v has a limit of %d with %d raised, want %d with %d", k, b.Limit, b.Raised, limit, raised)
@@ -56,7 +58,7 @@ func TestTheEndOfARaiseIsALimitCut(t *testing.T) {
 	a := r.assign(100)
 	k := r.period(a)
 	r.raise(a, 900, minute)
-	r.must(ask(2, Ask{Budget: k, NeedMin: 600, NeedSum: 600}))
+	r.must(ask(2, schema.Ask{Budget: k, NeedMin: 600, NeedSum: 600}))
 	r.must(settle(2, r.event("e1", k, 50, 50, 2)))
 	r.now += minute
 	r.must(Tick{})
@@ -68,11 +70,11 @@ func TestTheEndOfARaiseIsALimitCut(t *testing.T) {
 
 func TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(100, per(EveryMinute))
+	a := r.assign(100, per(schema.EveryMinute))
 	start, end := period.Newest().Period(a.Cadence, r.now)
 	r.raise(a, 900, end-r.now)
-	r.wantLimit(BudgetKey{Assignment: a.Num, Start: start}, 1000, 900)
-	next := BudgetKey{Assignment: a.Num, Start: end}
+	r.wantLimit(lease.BudgetKey{Assignment: a.Num, Start: start}, 1000, 900)
+	next := lease.BudgetKey{Assignment: a.Num, Start: end}
 	for _, when := range []string{"before", "after"} {
 		r.wantLimit(next, 100, 0)
 		if got := leases(r.budget(next)); got != "1:10 2:10 3:10" {
@@ -81,14 +83,14 @@ func TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt(t *testing.T) {
 		r.now = end
 		r.must(Tick{})
 	}
-	r.wantLimit(BudgetKey{Assignment: a.Num, Start: start}, 1000, 900) // a node whose clock is behind may still spend of it
+	r.wantLimit(lease.BudgetKey{Assignment: a.Num, Start: start}, 1000, 900) // a node whose clock is behind may still spend of it
 }
 
 // A node whose clock is behind may still spend of a period that is over, and its people were told by the
 // limit that it had.
 func TestAPeriodThatIsOverKeepsItsRaiseWhenTermsChange(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(1000, per(EveryMinute))
+	a := r.assign(1000, per(schema.EveryMinute))
 	k := r.period(a)
 	_, end := period.Newest().Period(a.Cadence, r.now)
 	r.raise(a, 500, end-r.now)
@@ -108,80 +110,80 @@ func TestAPeriodThatIsOverKeepsItsRaiseWhenTermsChange(t *testing.T) {
 // A node that has not seen the end yet goes on with the slice that it was born with.
 func TestARaiseThatIsEndedEarlyStoresWhatNodesMayGiveOut(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(100, per(EveryMinute))
+	a := r.assign(100, per(schema.EveryMinute))
 	_, end := period.Newest().Period(a.Cadence, r.now)
 	id := r.raise(a, 900, 10*minute)
 	r.now = end - second
-	next := BudgetKey{Assignment: a.Num, Start: end}
+	next := lease.BudgetKey{Assignment: a.Num, Start: end}
 	before := leases(r.budget(next))
 	r.must(EndRaise{Account: "acme", Assignment: a.ID, Raise: id})
 	b := r.budget(next)
 	if before != "1:100 2:100 3:100" || leases(b)[:5] != before[:5] || b.LeaseOf(3) != 100 || b.Limit != 100 || !b.Tight() {
 		t.Errorf("born with %s; after the end: %+v", before, b)
 	}
-	r.refused(CodeNotFound, EndRaise{Account: "acme", Assignment: a.ID, Raise: id})
+	r.refused(schema.CodeNotFound, EndRaise{Account: "acme", Assignment: a.ID, Raise: id})
 }
 
 func TestARaiseIsRefusedWithWhatIsWrong(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(1000)
-	free := r.assign(0, per(EveryDay), func(a *Assignment) { a.Unlimited = true })
-	ok := Raise{ID: "rse_x", Amount: 5, Until: r.now + 1}
+	free := r.assign(0, per(schema.EveryDay), func(a *schema.Assignment) { a.Unlimited = true })
+	ok := schema.Raise{ID: "rse_x", Amount: 5, Until: r.now + 1}
 	for _, c := range []struct {
 		name string
-		edit func(g *Raise)
+		edit func(g *schema.Raise)
 		says string
 	}{
-		{"nothing", func(g *Raise) { g.Amount = 0 }, "amount"},
-		{"more than the limit away", func(g *Raise) { g.Amount = -1001 }, "amount"},
-		{"more than there can be", func(g *Raise) { g.Amount = MaxAmount }, "amount"},
-		{"over already", func(g *Raise) { g.Until = r.now }, "until"},
-		{"a book", func(g *Raise) { g.Reason = strings.Repeat("x", MaxReasonBytes+1) }, "reason"},
+		{"nothing", func(g *schema.Raise) { g.Amount = 0 }, "amount"},
+		{"more than the limit away", func(g *schema.Raise) { g.Amount = -1001 }, "amount"},
+		{"more than there can be", func(g *schema.Raise) { g.Amount = schema.MaxAmount }, "amount"},
+		{"over already", func(g *schema.Raise) { g.Until = r.now }, "until"},
+		{"a book", func(g *schema.Raise) { g.Reason = strings.Repeat("x", schema.MaxReasonBytes+1) }, "reason"},
 	} {
 		g := ok
 		c.edit(&g)
-		if e := r.refused(CodeInvalid, RaiseLimit{Account: "acme", Assignment: a.ID, Raise: g}); e.Fields[0].Field != c.says {
+		if e := r.refused(schema.CodeInvalid, RaiseLimit{Account: "acme", Assignment: a.ID, Raise: g}); e.Fields[0].Field != c.says {
 			t.Errorf("%s: %v", c.name, e)
 		}
 	}
-	r.refused(CodeConflict, RaiseLimit{Account: "acme", Assignment: free.ID, Raise: ok})
-	r.refused(CodeNotFound, RaiseLimit{Account: "acme", Assignment: "asg_none", Raise: ok})
-	for i := range MaxRaises {
+	r.refused(schema.CodeConflict, RaiseLimit{Account: "acme", Assignment: free.ID, Raise: ok})
+	r.refused(schema.CodeNotFound, RaiseLimit{Account: "acme", Assignment: "asg_none", Raise: ok})
+	for i := range schema.MaxRaises {
 		ok.ID = fmt.Sprint("rse_", i)
 		r.must(RaiseLimit{Account: "acme", Assignment: a.ID, Raise: ok})
 	}
 	ok.ID = "rse_more"
-	r.refused(CodeConflict, RaiseLimit{Account: "acme", Assignment: a.ID, Raise: ok})
+	r.refused(schema.CodeConflict, RaiseLimit{Account: "acme", Assignment: a.ID, Raise: ok})
 }
 
 func TestRaisesOfAllocatedLimitsFitTheParentUntilTheLastEnds(t *testing.T) {
 	r := newRig(t)
-	parent := r.assign(100, func(a *Assignment) { a.Entity = "acme" })
-	child := r.assign(80, func(a *Assignment) { a.Mode = Allocated })
-	g := func(amount, lasts int64) Raise {
-		return Raise{ID: fmt.Sprint("rse_", r.index), Amount: amount, Until: r.now + lasts}
+	parent := r.assign(100, func(a *schema.Assignment) { a.Entity = "acme" })
+	child := r.assign(80, func(a *schema.Assignment) { a.Mode = schema.Allocated })
+	g := func(amount, lasts int64) schema.Raise {
+		return schema.Raise{ID: fmt.Sprint("rse_", r.index), Amount: amount, Until: r.now + lasts}
 	}
-	e := r.refused(CodeConflict, RaiseLimit{Account: "acme", Assignment: child.ID, Raise: g(30, minute)})
+	e := r.refused(schema.CodeConflict, RaiseLimit{Account: "acme", Assignment: child.ID, Raise: g(30, minute)})
 	if e.Numbers["limit"] != 100 || e.Numbers["requested"] != 110 {
 		t.Errorf("the refusal has the numbers %v", e.Numbers)
 	}
 	r.must(RaiseLimit{Account: "acme", Assignment: child.ID, Raise: g(20, minute)})
-	r.refused(CodeConflict, RaiseLimit{Account: "acme", Assignment: parent.ID, Raise: g(-1, minute)})
+	r.refused(schema.CodeConflict, RaiseLimit{Account: "acme", Assignment: parent.ID, Raise: g(-1, minute)})
 	more := g(50, minute)
 	r.must(RaiseLimit{Account: "acme", Assignment: parent.ID, Raise: more})
-	r.refused(CodeConflict, RaiseLimit{Account: "acme", Assignment: child.ID, Raise: g(30, 2*minute)}) // the parent's ends earlier
+	r.refused(schema.CodeConflict, RaiseLimit{Account: "acme", Assignment: child.ID, Raise: g(30, 2*minute)}) // the parent's ends earlier
 	r.must(RaiseLimit{Account: "acme", Assignment: child.ID, Raise: g(30, minute)})
-	r.refused(CodeConflict, EndRaise{Account: "acme", Assignment: parent.ID, Raise: more.ID})
+	r.refused(schema.CodeConflict, EndRaise{Account: "acme", Assignment: parent.ID, Raise: more.ID})
 	put := *child
 	put.Limit = 101
-	r.refused(CodeConflict, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: put}}})
+	r.refused(schema.CodeConflict, PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: put}}})
 	put.Limit = 100
 	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: put}}})
 }
 
 func TestRaisesOutliveARestartAndEndInTheSameOrder(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(1000, per(EveryDay))
+	a := r.assign(1000, per(schema.EveryDay))
 	b := r.assign(1000)
 	gone := r.raise(a, 5, minute)
 	r.must(EndRaise{Account: "acme", Assignment: a.ID, Raise: gone})

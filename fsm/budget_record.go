@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // assignmentRecord is an assignment in memory. An account may have millions of assignments, and most are like
@@ -31,16 +33,16 @@ type assignmentRecord struct {
 type Terms struct {
 	Capability  string
 	Scope       []string
-	Cadence     Cadence
+	Cadence     schema.Cadence
 	Unlimited   bool
-	Enforcement Enforcement
-	Mode        Mode
+	Enforcement schema.Enforcement
+	Mode        schema.Mode
 	Thresholds  []int
 	Backfill    bool
 	Policy      string
 	CarryMax    int64
 	CarryDebt   bool
-	Models      Models
+	Models      schema.Models
 	Default     string
 	Guarantee   bool
 	RestOf      uint64
@@ -52,18 +54,20 @@ type Terms struct {
 	SharesCredits bool
 
 	BackfillWithin string
-	Count          BackfillState
+	Count          schema.BackfillState
 	CountsFrom     int64
 }
 
 // amendment is what a record needs in addition once its assignment has changed or was raised.
 type amendment struct {
 	birthFrom, updated int64
-	raises             []Raise
+	raises             []schema.Raise
 }
 
 // leased is Assignment.Leased.
-func (r *assignmentRecord) leased() bool { return r.terms.Enforcement == Hard && !r.terms.Unlimited }
+func (r *assignmentRecord) leased() bool {
+	return r.terms.Enforcement == schema.Hard && !r.terms.Unlimited
+}
 
 func (r *assignmentRecord) account() string { return r.of.Account }
 
@@ -74,15 +78,15 @@ func (r *assignmentRecord) birthFrom() int64 {
 	return r.created
 }
 
-// measures is Assignment.measuresSame.
-func (r *assignmentRecord) measures(a *Assignment) bool {
+// measures is Assignment.MeasuresSame.
+func (r *assignmentRecord) measures(a *schema.Assignment) bool {
 	return r.terms.Capability == a.Capability && r.terms.Cadence == a.Cadence && slices.Equal(r.terms.Scope, a.Scope) && r.terms.Policy == a.Policy &&
 		slices.Equal(r.terms.Models, a.Models)
 }
 
 // assignment makes the assignment of a record.
-func (s *state) assignment(r *assignmentRecord) *Assignment {
-	a := &Assignment{
+func (s *state) assignment(r *assignmentRecord) *schema.Assignment {
+	a := &schema.Assignment{
 		Num: r.num, Account: r.of.Account, Entity: r.of.ID,
 		Capability: r.terms.Capability, Scope: r.terms.Scope, Cadence: r.terms.Cadence,
 		Limit: r.limit, Unlimited: r.terms.Unlimited, Enforcement: r.terms.Enforcement, Mode: r.terms.Mode,
@@ -106,23 +110,20 @@ func (s *state) assignmentID(r *assignmentRecord) string {
 	if id := s.oddIDs[r.num]; id != "" {
 		return id
 	}
-	var id [len(assignmentIDPrefix) + ulid.EncodedSize]byte
-	_ = r.id.MarshalTextTo(id[copy(id[:], assignmentIDPrefix):]) // it has the size
+	var id [len(schema.AssignmentIDPrefix) + ulid.EncodedSize]byte
+	_ = r.id.MarshalTextTo(id[copy(id[:], schema.AssignmentIDPrefix):]) // it has the size
 	return string(id[:])
 }
 
-// assignmentIDPrefix is the start of every assignment id that the control plane makes.
-const assignmentIDPrefix = "asg_"
-
 // newRecord returns a record of a, without id and entity, that is not part of the state yet.
-func newRecord(a *Assignment) *assignmentRecord {
+func newRecord(a *schema.Assignment) *assignmentRecord {
 	r := &assignmentRecord{terms: newTerms(a)}
 	r.tell(a)
 	return r
 }
 
 // tell copies the fields that a shares with no other assignment.
-func (r *assignmentRecord) tell(a *Assignment) {
+func (r *assignmentRecord) tell(a *schema.Assignment) {
 	r.num, r.limit, r.created, r.later = a.Num, a.Limit, a.CreatedAt, nil
 	if a.BirthFrom != a.CreatedAt || a.UpdatedAt != a.CreatedAt || len(a.Raises) > 0 {
 		r.later = &amendment{birthFrom: a.BirthFrom, updated: a.UpdatedAt, raises: a.Raises}
@@ -130,7 +131,7 @@ func (r *assignmentRecord) tell(a *Assignment) {
 }
 
 // set makes r the record of a, whose entity is of. r keeps its budgets.
-func (s *state) set(r *assignmentRecord, a *Assignment, of *treeNode) {
+func (s *state) set(r *assignmentRecord, a *schema.Assignment, of *treeNode) {
 	r.tell(a)
 	r.of = of
 	r.terms = s.termsOf(a)
@@ -144,7 +145,7 @@ func (s *state) set(r *assignmentRecord, a *Assignment, of *treeNode) {
 // parseAssignmentID returns the ULID in an id. ok is false if the id cannot be made from the ULID
 // again.
 func parseAssignmentID(id string) (u ulid.ULID, ok bool) {
-	text, prefixed := strings.CutPrefix(id, assignmentIDPrefix)
+	text, prefixed := strings.CutPrefix(id, schema.AssignmentIDPrefix)
 	if !prefixed || len(text) != ulid.EncodedSize {
 		return u, false
 	}
@@ -158,28 +159,28 @@ func parseAssignmentID(id string) (u ulid.ULID, ok bool) {
 type termsKey struct {
 	capability, policy   string
 	models, follows      string
-	cadence              Cadence
+	cadence              schema.Cadence
 	unlimited, backfill  bool
-	enforcement          Enforcement
-	mode                 Mode
-	thresholds           [MaxThresholds]uint16
+	enforcement          schema.Enforcement
+	mode                 schema.Mode
+	thresholds           [schema.MaxThresholds]uint16
 	carryMax, lowBalance int64
 	carryDebt, guarantee bool
 	ofView, ofOperator   bool
 	noGuarantee          bool
 	sharesCredits        bool
 	backfillWithin       string
-	count                BackfillState
+	count                schema.BackfillState
 	countsFrom           int64
 }
 
 // newTermsKey returns the key of a's terms. ok is false if they are not shared.
-func newTermsKey(a *Assignment) (k termsKey, ok bool) {
-	if len(a.Scope) > 0 || len(a.Thresholds) > MaxThresholds || a.RestOf != 0 {
+func newTermsKey(a *schema.Assignment) (k termsKey, ok bool) {
+	if len(a.Scope) > 0 || len(a.Thresholds) > schema.MaxThresholds || a.RestOf != 0 {
 		return k, false
 	}
 	k = termsKey{capability: a.Capability, policy: a.Policy, cadence: a.Cadence, unlimited: a.Unlimited, backfill: a.Backfill, enforcement: a.Enforcement, mode: a.Mode, carryMax: a.CarryMax, carryDebt: a.CarryDebt}
-	k.models, k.follows, k.guarantee, k.lowBalance = a.Models.key(), a.Default, a.Guarantee, a.LowBalance
+	k.models, k.follows, k.guarantee, k.lowBalance = a.Models.Key(), a.Default, a.Guarantee, a.LowBalance
 	k.ofView, k.backfillWithin = a.OfView, a.BackfillWithin
 	k.ofOperator = a.OfOperator
 	k.count = a.Count
@@ -196,7 +197,7 @@ func newTermsKey(a *Assignment) (k termsKey, ok bool) {
 // assignment has its own.
 const maxSharedTerms = 4_096
 
-func newTerms(a *Assignment) *Terms {
+func newTerms(a *schema.Assignment) *Terms {
 	return &Terms{
 		Capability: a.Capability, Scope: a.Scope, Cadence: a.Cadence, Unlimited: a.Unlimited,
 		Enforcement: a.Enforcement, Mode: a.Mode, Thresholds: a.Thresholds, Backfill: a.Backfill, Policy: a.Policy,
@@ -208,7 +209,7 @@ func newTerms(a *Assignment) *Terms {
 }
 
 // termsOf returns the terms of a, shared if they can be.
-func (s *state) termsOf(a *Assignment) *Terms {
+func (s *state) termsOf(a *schema.Assignment) *Terms {
 	k, share := newTermsKey(a)
 	if t := s.terms[k]; t != nil && share {
 		return t
@@ -319,7 +320,7 @@ func (rs *assignmentRecords) append(p *recordPage) {
 
 // addAssignment adds a to its entity, which exists, and under its number. It replaces an assignment
 // with the same number.
-func (s *state) addAssignment(a *Assignment) *assignmentRecord {
+func (s *state) addAssignment(a *schema.Assignment) *assignmentRecord {
 	t := s.accounts[a.Account]
 	of := t.entities[a.Entity]
 	if old := s.records.get(a.Num); old != nil {
@@ -365,7 +366,7 @@ func (t *accountState) noteTerms(r *assignmentRecord, was *Terms) {
 // removeAssignment removes an assignment from the state, with its budgets in memory.
 func (s *state) removeAssignment(r *assignmentRecord) {
 	tn := s.accounts[r.account()]
-	if r.terms.Mode == Allocated {
+	if r.terms.Mode == schema.Allocated {
 		tn.carved.replace(s.assignment(r), nil)
 	}
 	delete(s.oddIDs, r.num)

@@ -6,10 +6,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // list returns every assignment, ascending by number.
-func (s *state) list() (out []*Assignment) {
+func (s *state) list() (out []*schema.Assignment) {
 	for r := range s.records.all() {
 		out = append(out, s.assignment(r))
 	}
@@ -18,19 +20,19 @@ func (s *state) list() (out []*Assignment) {
 
 // plain is what memory holds of an account, in plain types.
 type plain struct {
-	Account     Account
-	Entities    map[string]Entity
+	Account     schema.Account
+	Entities    map[string]schema.Entity
 	Order       []string
 	Children    map[string][]string
-	Assignments map[string][]*Assignment
-	Carved      map[meter]map[uint64]*Assignment
+	Assignments map[string][]*schema.Assignment
+	Carved      map[schema.Meter]map[uint64]*schema.Assignment
 	LedgerSeq   uint64
 }
 
 func (s *state) plain() map[string]plain {
 	out := map[string]plain{}
 	for id, tn := range s.accounts {
-		p := plain{tn.Account, map[string]Entity{}, nil, map[string][]string{}, map[string][]*Assignment{}, tn.carved, tn.ledgerSeq}
+		p := plain{tn.Account, map[string]schema.Entity{}, nil, map[string][]string{}, map[string][]*schema.Assignment{}, tn.carved, tn.ledgerSeq}
 		for m := range tn.order.from("") {
 			p.Order = append(p.Order, m.ID)
 		}
@@ -51,23 +53,23 @@ func (s *state) plain() map[string]plain {
 func TestARecordIsTheAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newState()
-		tn := newAccountState(Account{ID: "acme"})
+		tn := newAccountState(schema.Account{ID: "acme"})
 		s.accounts["acme"] = tn
-		tn.addEntity(&Entity{Account: "acme", ID: "acme"})
+		tn.addEntity(&schema.Entity{Account: "acme", ID: "acme"})
 		for _, id := range []string{"a", "b"} {
-			tn.addEntity(&Entity{Account: "acme", ID: id, Parent: "acme"})
+			tn.addEntity(&schema.Entity{Account: "acme", ID: id, Parent: "acme"})
 		}
-		want := map[uint64]*Assignment{}
+		want := map[uint64]*schema.Assignment{}
 		for range rapid.IntRange(1, 30).Draw(t, "writes") {
-			a := &Assignment{
+			a := &schema.Assignment{
 				ID:  rapid.SampledFrom([]string{"asg_01KAZ3V2G8QJ5W0000000000AA", "asg_01kaz3v2g8qj5w0000000000aa", "01KAZ3V2G8QJ5W0000000000AA", "asg_x", "x"}).Draw(t, "id"),
 				Num: rapid.Uint64Range(1, 5000).Draw(t, "num"), Account: "acme", Entity: "a",
-				Capability: rapid.SampledFrom([]string{CapUSD, "other"}).Draw(t, "capability"),
+				Capability: rapid.SampledFrom([]string{schema.CapUSD, "other"}).Draw(t, "capability"),
 				Scope:      rapid.SampledFrom([][]string{nil, {"b"}, {"b", "c"}}).Draw(t, "scope"),
-				Cadence:    Cadence{Every: rapid.SampledFrom([]Every{EveryDay, EveryNever}).Draw(t, "every"), Timezone: "UTC"},
+				Cadence:    schema.Cadence{Every: rapid.SampledFrom([]schema.Every{schema.EveryDay, schema.EveryNever}).Draw(t, "every"), Timezone: "UTC"},
 				Limit:      rapid.Int64Range(0, 9).Draw(t, "limit"), Unlimited: rapid.Bool().Draw(t, "unlimited"),
-				Enforcement: rapid.SampledFrom([]Enforcement{Hard, Soft}).Draw(t, "enforcement"),
-				Mode:        rapid.SampledFrom([]Mode{Cap, Allocated}).Draw(t, "mode"),
+				Enforcement: rapid.SampledFrom([]schema.Enforcement{schema.Hard, schema.Soft}).Draw(t, "enforcement"),
+				Mode:        rapid.SampledFrom([]schema.Mode{schema.Cap, schema.Allocated}).Draw(t, "mode"),
 				Thresholds:  rapid.SampledFrom([][]int{nil, {50}, {50, 300}}).Draw(t, "thresholds"), Backfill: rapid.Bool().Draw(t, "backfill"),
 				BirthFrom: rapid.Int64Range(1, 2).Draw(t, "born"), CreatedAt: 1, UpdatedAt: rapid.Int64Range(1, 2).Draw(t, "updated"),
 			}

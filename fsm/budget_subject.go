@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -47,29 +48,24 @@ func (tn *accountState) removeNamesake(x *subjectValue) {
 	}
 }
 
-// poolKey names the values of one subject at one entity.
-type poolKey struct{ entity, name string }
-
 // pools has the values of an account's subjects, by their Spender.Subject.
-type pools map[poolKey]map[string]*subjectValue
-
-const msPerDay = 24 * hourMS
-
-func (sp Spender) pool() poolKey { return poolKey{sp.Entity, sp.SubjectName()} }
+type pools map[schema.PoolKey]map[string]*subjectValue
 
 // value returns a subject's value, or nil.
-func (tn *accountState) value(sp Spender) *subjectValue { return tn.pools[sp.pool()][sp.Subject] }
+func (tn *accountState) value(sp schema.Spender) *subjectValue {
+	return tn.pools[sp.Pool()][sp.Subject]
+}
 
 // hangValue adds an assignment to its subject's value, which it makes if need be.
 func (tn *accountState) hangValue(r *assignmentRecord, subject string) {
-	sp := Spender{r.of.ID, subject}
+	sp := schema.Spender{Entity: r.of.ID, Subject: subject}
 	if r.value = tn.value(sp); r.value == nil {
 		r.value = &subjectValue{subject: subject}
-		if tn.pools[sp.pool()] == nil {
-			tn.pools[sp.pool()] = map[string]*subjectValue{}
+		if tn.pools[sp.Pool()] == nil {
+			tn.pools[sp.Pool()] = map[string]*subjectValue{}
 			tn.poolNames[sp.Entity] = append(tn.poolNames[sp.Entity], sp.SubjectName())
 		}
-		tn.pools[sp.pool()][subject] = r.value
+		tn.pools[sp.Pool()][subject] = r.value
 		tn.addNamesake(r.value)
 	}
 	at := &r.value.first
@@ -89,21 +85,22 @@ func (tn *accountState) unhangValue(r *assignmentRecord) {
 		return
 	}
 	tn.removeNamesake(r.value)
-	k := Spender{r.of.ID, r.value.subject}.pool()
+	k := schema.Spender{Entity: r.of.ID, Subject: r.value.subject}.Pool()
 	if delete(tn.pools[k], r.value.subject); len(tn.pools[k]) > 0 {
 		return
 	}
 	delete(tn.pools, k)
-	if tn.poolNames[k.entity] = slices.DeleteFunc(tn.poolNames[k.entity], func(name string) bool { return name == k.name }); len(tn.poolNames[k.entity]) == 0 {
-		delete(tn.poolNames, k.entity)
+	if tn.poolNames[k.Entity] = slices.DeleteFunc(tn.poolNames[k.Entity],
+		func(name string) bool { return name == k.Name }); len(tn.poolNames[k.Entity]) == 0 {
+		delete(tn.poolNames, k.Entity)
 	}
 }
 
 // bounds returns how many values a pool may have, and for how many days they may be idle. Of several
 // defaults the lowest maximum counts, and the longest time. Both are 0 if there is no default.
-func (tn *accountState) bounds(k poolKey) (most, idleDays int) {
-	for _, d := range tn.defaults.under[k.entity] {
-		if d.Subject == k.name {
+func (tn *accountState) bounds(k schema.PoolKey) (most, idleDays int) {
+	for _, d := range tn.defaults.under[k.Entity] {
+		if d.Subject == k.Name {
 			if most == 0 || d.Max < most {
 				most = d.Max
 			}
@@ -111,52 +108,53 @@ func (tn *accountState) bounds(k poolKey) (most, idleDays int) {
 		}
 	}
 	if most == 0 {
-		tn.eachDefaultForUnknown(k, func(*Default) { most, idleDays = DefaultMaxValues, DefaultIdleDays })
+		tn.eachDefaultForUnknown(k,
+			func(*schema.Default) { most, idleDays = schema.DefaultMaxValues, schema.DefaultIdleDays })
 	}
 	return most, idleDays
 }
 
 // admits reports whether a new value gets budgets from a default. The account's members always do, so names
 // that callers invent cannot take their places.
-func (s *state) admits(tn *accountState, sp Spender) bool {
-	most, _ := tn.bounds(sp.pool())
-	if len(tn.pools[sp.pool()]) < most {
-		return len(sp.Subject) <= MaxSubjectNameBytes+1+MaxSubjectValueBytes
+func (s *state) admits(tn *accountState, sp schema.Spender) bool {
+	most, _ := tn.bounds(sp.Pool())
+	if len(tn.pools[sp.Pool()]) < most {
+		return len(sp.Subject) <= schema.MaxSubjectNameBytes+1+schema.MaxSubjectValueBytes
 	}
-	if sp.isSharedByUnknownNames() {
+	if sp.IsSharedByUnknownNames() {
 		return most > 0
 	}
-	email, isMember := sp.memberEmail()
+	email, isMember := sp.MemberEmail()
 	directory, _ := s.memberDirectory()
 	return isMember && most > 0 && directory != nil && directory.HasMember(tn.ID, email)
 }
 
 // seen notes that a value is in use. It writes once a day, and reads nothing, so events may call it.
 func (t *txn) seen(account, entity string, v *subjectValue) {
-	if today := uint32(t.s.now/msPerDay) + 1; v.day != today {
+	if today := uint32(t.s.now/schema.MsPerDay) + 1; v.day != today {
 		v.day = today
-		t.put(subjectKey(account, Spender{entity, v.subject}), today)
+		t.put(schema.SubjectKey(account, schema.Spender{Entity: entity, Subject: v.subject}), today)
 	}
 }
 
 // idleFrom returns the time from which a value counts as behind. It may be forgotten a day later.
-func (tn *accountState) idleFrom(sp Spender, v *subjectValue) int64 {
-	_, days := tn.bounds(sp.pool())
+func (tn *accountState) idleFrom(sp schema.Spender, v *subjectValue) int64 {
+	_, days := tn.bounds(sp.Pool())
 	if days == 0 {
-		return Forever
+		return schema.Forever
 	}
-	return (int64(v.day)-1+int64(days))*msPerDay + idleGrace
+	return (int64(v.day)-1+int64(days))*schema.MsPerDay + idleGrace
 }
 
 // idleGrace keeps a value that was seen just before midnight from being idle at once, also by a clock that
 // is ahead of the log's.
-const idleGrace = hourMS
+const idleGrace = schema.HourMS
 
 // forgettable reports whether a value has been idle for long enough, has nothing of its own, has spent
 // nothing in a period that goes on, and is in no row. held is heldAssignments, which reads every row.
-func (tn *accountState) forgettable(sp Spender, now int64, held func() map[uint64]bool) bool {
+func (tn *accountState) forgettable(sp schema.Spender, now int64, held func() map[uint64]bool) bool {
 	v := tn.value(sp)
-	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), msPerDay) {
+	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), schema.MsPerDay) {
 		return false
 	}
 	for r := v.first; r != nil; r = r.next {
@@ -174,14 +172,14 @@ func (tn *accountState) forgettable(sp Spender, now int64, held func() map[uint6
 
 // ForgetValues deletes values of subjects with their assignments. Ledger lines stay.
 type ForgetValues struct {
-	Account  string    `msgpack:"a"`
-	Spenders []Spender `msgpack:"s"`
-	Force    bool      `msgpack:"f,omitempty"` // a person wants it; otherwise only idle values go
+	Account  string           `msgpack:"a"`
+	Spenders []schema.Spender `msgpack:"s"`
+	Force    bool             `msgpack:"f,omitempty"` // a person wants it; otherwise only idle values go
 }
 
 func (ForgetValues) kind() kind { return kindForgetValues }
 
-func (t *txn) applyForgetValues(c ForgetValues) *Error {
+func (t *txn) applyForgetValues(c ForgetValues) *schema.Error {
 	tn, err := t.spendersOf(c.Account, c.Spenders)
 	if err != nil {
 		return err
@@ -204,23 +202,23 @@ func (t *txn) applyForgetValues(c ForgetValues) *Error {
 		}
 		if c.Force {
 			t.noteForgotten(tn, sp)
-			t.audit(actionSubjectDelete, tn.ID, sp.Entity, map[string]string{"subject": sp.Subject}, nil)
+			t.audit(schema.ActionSubjectDelete, tn.ID, sp.Entity, map[string]string{"subject": sp.Subject}, nil)
 		}
 	}
 	return nil
 }
 
 // checkSubjectOf checks the subject of an assignment that a request makes.
-func (p *assignmentPut) checkSubjectOf(f *Faults, i int, a *Assignment) {
+func (p *assignmentPut) checkSubjectOf(f *schema.Faults, i int, a *schema.Assignment) {
 	name, value, _ := strings.Cut(a.Subject, ":")
-	for _, err := range []error{CheckSubjectName(name), CheckSubjectValue([]byte(value))} {
+	for _, err := range []error{schema.CheckSubjectName(name), schema.CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			f.Add(p.field(i, "subject"), "The tag is not valid. Write it as name:value, such as end_user:u-17. For the name, use 1 to %[2]d lowercase letters (a to z), digits or underscores. For the value, use 1 to %[3]d bytes of text.", err, MaxSubjectNameBytes, MaxSubjectValueBytes)
+			f.Add(p.field(i, "subject"), "The tag is not valid. Write it as name:value, such as end_user:u-17. For the name, use 1 to %[2]d lowercase letters (a to z), digits or underscores. For the value, use 1 to %[3]d bytes of text.", err, schema.MaxSubjectNameBytes, schema.MaxSubjectValueBytes)
 			return
 		}
 	}
-	p.t.checkProviderPlace(f, p.field(i, "entity"), name, EntityID{Account: p.tn.ID, ID: a.Entity})
-	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
+	p.t.checkProviderPlace(f, p.field(i, "entity"), name, schema.EntityID{Account: p.tn.ID, ID: a.Entity})
+	if len(a.Scope) > 0 || a.Mode != schema.Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
 		f.Add(p.field(i, "subject"), "This budget is for a person or a tag, and has a setting that such budgets do not support. Remove any of these that you set: a scope, allocation from another budget, or counting earlier usage (backfill).")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
@@ -273,30 +271,30 @@ type Value struct {
 }
 
 // Value looks up a spender that has a Subject.
-func (v *View) Value(account string, sp Spender) Value {
-	x := Value{IdleFrom: Forever}
+func (v *View) Value(account string, sp schema.Spender) Value {
+	x := Value{IdleFrom: schema.Forever}
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return x
 	}
-	x.Values = len(tn.pools[sp.pool()])
-	x.Max, _ = tn.bounds(sp.pool())
+	x.Values = len(tn.pools[sp.Pool()])
+	x.Max, _ = tn.bounds(sp.Pool())
 	if known := tn.value(sp); known != nil {
-		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*msPerDay, tn.idleFrom(sp, known)
+		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*schema.MsPerDay, tn.idleFrom(sp, known)
 	}
 	x.Full = !x.Known && x.Max > 0 && !v.s.admits(tn, sp)
 	return x
 }
 
 // assignmentsAt returns the assignments of an entity, and those that the event's subjects have there.
-func (s *state) assignmentsAt(tn *accountState, entity string, e *Event) []*Assignment {
+func (s *state) assignmentsAt(tn *accountState, entity string, e *schema.Event) []*schema.Assignment {
 	all := s.assignmentsOf(tn.entities[entity])
-	subjects := []string{NormalSubject(SubjectMember + ":" + e.Member)}
+	subjects := []string{schema.NormalSubject(schema.SubjectMember + ":" + e.Member)}
 	for pair := range e.Subjects.Pairs() {
 		subjects = append(subjects, string(pair))
 	}
 	for _, subject := range subjects {
-		for r := range tn.records(Spender{entity, subject}) {
+		for r := range tn.records(schema.Spender{Entity: entity, Subject: subject}) {
 			all = append(all, s.assignment(r))
 		}
 	}

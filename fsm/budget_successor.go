@@ -1,10 +1,11 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -18,17 +19,7 @@ import (
 // maxPredecessors bounds the periods that one successor stands for. Each move within a period adds one.
 const maxPredecessors = 16
 
-// succession says which periods a budget has replaced. It is never changed.
-type succession struct {
-	To   BudgetKey   `msgpack:"t"`
-	From []BudgetKey `msgpack:"f"` // oldest first
-}
-
-func successionKey(num uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{tableSuccession}, num)
-}
-
-func (s *state) addSuccession(x *succession) {
+func (s *state) addSuccession(x *schema.Succession) {
 	s.successions[x.To.Assignment] = x
 	for _, key := range x.From {
 		s.successors[key] = x.To
@@ -47,12 +38,12 @@ func (t *txn) forgetSuccession(r *assignmentRecord) {
 		}
 	}
 	delete(t.s.successions, r.num)
-	t.del(successionKey(r.num))
-	t.del(resumedUsageKey(r.account(), r.num))
+	t.del(schema.SuccessionKey(r.num))
+	t.del(schema.ResumedUsageKey(r.account(), r.num))
 }
 
 // successor returns the budget in which a period counts. That is the period itself, unless it was replaced.
-func (s *state) successor(key BudgetKey) BudgetKey {
+func (s *state) successor(key lease.BudgetKey) lease.BudgetKey {
 	if to, isReplaced := s.successors[key]; isReplaced {
 		return to
 	}
@@ -60,10 +51,10 @@ func (s *state) successor(key BudgetKey) BudgetKey {
 }
 
 // Successor returns the budget in which a period counts. That is the period itself, unless it was replaced.
-func (v *View) Successor(key BudgetKey) BudgetKey { return v.s.successor(key) }
+func (v *View) Successor(key lease.BudgetKey) lease.BudgetKey { return v.s.successor(key) }
 
 // Predecessors returns the periods that an assignment has replaced, oldest first. The caller must not change them.
-func (v *View) Predecessors(num uint64) []BudgetKey {
+func (v *View) Predecessors(num uint64) []lease.BudgetKey {
 	if x := v.s.successions[num]; x != nil {
 		return x.From
 	}
@@ -73,22 +64,22 @@ func (v *View) Predecessors(num uint64) []BudgetKey {
 // inheritance is what a budget's successor begins with. The zero value begins empty.
 type inheritance struct {
 	used, held int64
-	raises     []Raise
-	from       []BudgetKey
+	raises     []schema.Raise
+	from       []lease.BudgetKey
 	stays      bool // the budget is not deleted, and keeps its calls
 	uncounted  bool // the budget lacks its earlier usage, so its successor has to count
 }
 
 // inheritanceOf returns what a budget leaves to one of another cadence, if the day has changed at a time.
-func (t *txn) inheritanceOf(r *assignmentRecord, to Cadence, at int64) inheritance {
+func (t *txn) inheritanceOf(r *assignmentRecord, to schema.Cadence, at int64) inheritance {
 	oldStart, _ := t.s.period(r.terms.Cadence, t.s.now)
 	newStart, _ := t.s.period(to, t.s.now)
 	beginsWithMove := newStart > oldStart && newStart >= at-freshPeriodMS
 	if beginsWithMove || t.old(replay.NewCadencesForgetUsage) {
 		return inheritance{}
 	}
-	key := BudgetKey{Assignment: r.num, Start: oldStart}
-	from := []BudgetKey{key}
+	key := lease.BudgetKey{Assignment: r.num, Start: oldStart}
+	from := []lease.BudgetKey{key}
 	if earlier := t.s.successions[r.num]; earlier != nil && earlier.To == key {
 		from = slices.Concat(earlier.From, from)
 	}
@@ -100,7 +91,7 @@ func (t *txn) inheritanceOf(r *assignmentRecord, to Cadence, at int64) inheritan
 }
 
 // createSuccessor stores a budget that begins with an inheritance.
-func (t *txn) createSuccessor(tn *accountState, a *Assignment, of inheritance) {
+func (t *txn) createSuccessor(tn *accountState, a *schema.Assignment, of inheritance) {
 	a.Backfill = a.Backfill || of.uncounted
 	t.createAssignment(tn, a, of.used)
 	if len(of.from) == 0 {
@@ -115,14 +106,14 @@ func (t *txn) createSuccessor(tn *accountState, a *Assignment, of inheritance) {
 	}
 	start, _ := t.s.period(a.Cadence, t.s.now)
 	b := t.materialized(r, start)
-	x, last := &succession{To: b.Key}, of.from[len(of.from)-1]
+	x, last := &schema.Succession{To: b.Key}, of.from[len(of.from)-1]
 	hasOtherSuccessor := t.s.successor(last) != last
 	if !of.stays && !hasOtherSuccessor {
 		x.From = of.from
 	}
 	t.s.addSuccession(x)
-	t.put(successionKey(a.Num), x)
-	t.put(resumedUsageKey(a.Account, a.Num), &resumedUsage{Start: start, Used: b.Used})
+	t.put(schema.SuccessionKey(a.Num), x)
+	t.put(schema.ResumedUsageKey(a.Account, a.Num), &schema.ResumedUsage{Start: start, Used: b.Used})
 	if len(x.From) == 0 {
 		return
 	}
@@ -137,7 +128,7 @@ func (t *txn) createSuccessor(tn *accountState, a *Assignment, of inheritance) {
 }
 
 // moveRows has the rows hold of a successor what they have held of its predecessor.
-func (t *txn) moveRows(from BudgetKey, to *cachedBudget) {
+func (t *txn) moveRows(from lease.BudgetKey, to *cachedBudget) {
 	var ids []string
 	for id, row := range t.s.reservations {
 		if row.Of(from) > 0 {
@@ -148,15 +139,15 @@ func (t *txn) moveRows(from BudgetKey, to *cachedBudget) {
 	for _, id := range ids {
 		row := new(*t.s.reservations[id])
 		amount := row.Of(from)
-		row.Holds = slices.DeleteFunc(slices.Clone(row.Holds), func(h Keep) bool { return h.Budget == from })
+		row.Holds = slices.DeleteFunc(slices.Clone(row.Holds), func(h schema.Keep) bool { return h.Budget == from })
 		t.take(row.Node, row, holdIncrease{budget: to, more: amount, own: amount})
 		t.putRow(row, true)
 	}
 }
 
 // onSuccessors returns a Hold whose amounts of replaced periods are added to those of their successors.
-func (s *state) onSuccessors(h *Hold) *Hold {
-	isReplaced := func(a HoldAmount) bool { return s.successor(a.Budget) != a.Budget }
+func (s *state) onSuccessors(h *schema.Hold) *schema.Hold {
+	isReplaced := func(a schema.HoldAmount) bool { return s.successor(a.Budget) != a.Budget }
 	if !slices.ContainsFunc(h.Amounts, isReplaced) {
 		return h
 	}
@@ -164,9 +155,10 @@ func (s *state) onSuccessors(h *Hold) *Hold {
 	moved.Amounts = nil
 	for _, a := range h.Amounts {
 		key := s.successor(a.Budget)
-		i, found := slices.BinarySearchFunc(moved.Amounts, key, func(o HoldAmount, k BudgetKey) int { return o.Budget.Compare(k) })
+		i, found := slices.BinarySearchFunc(moved.Amounts, key,
+			func(o schema.HoldAmount, k lease.BudgetKey) int { return o.Budget.Compare(k) })
 		if !found {
-			moved.Amounts = slices.Insert(moved.Amounts, i, HoldAmount{Budget: key})
+			moved.Amounts = slices.Insert(moved.Amounts, i, schema.HoldAmount{Budget: key})
 		}
 		sum := &moved.Amounts[i]
 		sum.Total, sum.Own = saturate.Add(sum.Total, a.Total), saturate.Add(sum.Own, a.Own)
@@ -181,7 +173,7 @@ func (e *correctedEvent) passToSuccessors(s *state) {
 		if to == key {
 			continue
 		}
-		e.charged = slices.DeleteFunc(e.charged, func(k BudgetKey) bool { return k == key || k == to })
+		e.charged = slices.DeleteFunc(e.charged, func(k lease.BudgetKey) bool { return k == key || k == to })
 		e.charged = append(e.charged, to)
 		e.amounts[to] += e.amounts[key]
 	}

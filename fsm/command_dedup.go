@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // memorySize is how many commands are remembered. A proposal whose outcome is unknown is repeated
@@ -24,13 +25,13 @@ type memory struct {
 // Reconcile has no id. Replicas agree only on a refusal's code, the names of its fields and its
 // numbers. Its words are each replica's own, so they may change between programs.
 type remembered struct {
-	Seq     uint64       `msgpack:"s"`
-	ID      string       `msgpack:"id"`
-	Index   uint64       `msgpack:"i"`
-	Code    Code         `msgpack:"c,omitempty"` // empty: accepted
-	Message string       `msgpack:"m,omitempty"`
-	Fields  []FieldError `msgpack:"f,omitempty"`
-	Numbers []number     `msgpack:"n,omitempty"` // ascending by name, because the order of a map differs between replicas
+	Seq     uint64              `msgpack:"s"`
+	ID      string              `msgpack:"id"`
+	Index   uint64              `msgpack:"i"`
+	Code    schema.Code         `msgpack:"c,omitempty"` // empty: accepted
+	Message string              `msgpack:"m,omitempty"`
+	Fields  []schema.FieldError `msgpack:"f,omitempty"`
+	Numbers []number            `msgpack:"n,omitempty"` // ascending by name, because the order of a map differs between replicas
 }
 
 type number struct {
@@ -59,7 +60,7 @@ func (r *remembered) outcome() Outcome {
 	if r.Code == "" {
 		return o
 	}
-	o.Err = &Error{Code: r.Code, Message: r.Message, Fields: r.Fields}
+	o.Err = &schema.Error{Code: r.Code, Message: r.Message, Fields: r.Fields}
 	for _, n := range r.Numbers {
 		if o.Err.Numbers == nil {
 			o.Err.Numbers = map[string]int64{}
@@ -86,12 +87,12 @@ func (t *txn) learn(o Outcome) {
 	if o.Err != nil {
 		refusal := o.Err
 		if t.old(replay.RefusalWordsAreSummed) {
-			refusal = refusal.inFormerWords()
+			refusal = refusal.InFormerWords()
 		}
 		r.Code = refusal.Code
 		r.Message = refusal.Message
 		for _, f := range refusal.Fields {
-			r.Fields = append(r.Fields, FieldError{Field: f.Field, Message: f.Message})
+			r.Fields = append(r.Fields, schema.FieldError{Field: f.Field, Message: f.Message})
 		}
 		for name, v := range o.Err.Numbers {
 			r.Numbers = append(r.Numbers, number{name, v})
@@ -99,14 +100,14 @@ func (t *txn) learn(o Outcome) {
 		slices.SortFunc(r.Numbers, func(a, b number) int { return cmp.Compare(a.Name, b.Name) })
 	}
 	m.add(r)
-	key := memoryKey(uint16(r.Seq % memorySize))
+	key := schema.MemoryKey(uint16(r.Seq % memorySize))
 	if t.old(replay.RefusalWordsAreSummed) || o.Err == nil {
 		t.put(key, r)
 		return
 	}
-	stored, err := encodeValue(r)
+	stored, err := schema.EncodeValue(r)
 	t.fail(err)
-	summed, err := encodeValue(r.withoutWords())
+	summed, err := schema.EncodeValue(r.withoutWords())
 	t.fail(err)
 	t.fail(t.writeBuffer.batch.Set(key, stored, nil))
 	t.sum.write(opPut, key, summed)

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // EntryInfo says what a log entry is, without applying it. It has no secret.
@@ -13,14 +15,14 @@ type EntryInfo struct {
 	Index   uint64
 	Kind    string // the command's type, such as PutAssignments or access.RevokeKey
 	At      int64
-	Actor   Actor
+	Actor   schema.Actor
 	Targets string // the ids that it names, as Account="acme" ID="key_1"
 	Event   string // the first event among its targets, as acme/e1; empty: none
 }
 
 // String implements fmt.Stringer.
 func (e EntryInfo) String() string {
-	text := fmt.Sprintf("%d %s %s %s", e.Index, timestamp(e.At), e.Kind, e.Targets)
+	text := fmt.Sprintf("%d %s %s %s", e.Index, schema.Timestamp(e.At), e.Kind, e.Targets)
 	if e.Actor.Type != "" {
 		text += fmt.Sprintf(" by %s %q", e.Actor.Type, e.Actor.ID)
 	}
@@ -29,11 +31,11 @@ func (e EntryInfo) String() string {
 
 // CommandDecoder is a module that can say what its commands are. It must not read its state.
 type CommandDecoder interface {
-	DecodeCommand(command []byte) (any, *Error)
+	DecodeCommand(command []byte) (any, *schema.Error)
 }
 
 // DecodeAs implements CommandDecoder for a module whose commands have one type.
-func DecodeAs[T any](command []byte) (any, *Error) {
+func DecodeAs[T any](command []byte) (any, *schema.Error) {
 	var c T
 	err := DecodeModule(command, &c)
 	return c, err
@@ -84,7 +86,7 @@ func (info *EntryInfo) appendTargets(targets []string, name string, v reflect.Va
 	}
 	switch v = reflect.Indirect(v); v.Kind() {
 	case reflect.Struct:
-		if e, ok := reflect.TypeAssert[Event](v); ok { // its Member is a person's name
+		if e, ok := reflect.TypeAssert[schema.Event](v); ok { // its Member is a person's name
 			event := e.Account + "/" + e.ID
 			info.Event = cmp.Or(info.Event, event)
 			return append(targets, fmt.Sprintf("Event=%q", event))

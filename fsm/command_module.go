@@ -7,9 +7,12 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -27,7 +30,7 @@ type Module interface {
 	Load(r ModuleReader) (Module, error)
 	// Plan checks a command and says what it does. It changes nothing, and returns the same on
 	// every replica.
-	Plan(v ModuleView, command []byte) (Plan, *Error)
+	Plan(v ModuleView, command []byte) (Plan, *schema.Error)
 }
 
 // ModuleView is the part of a View that a module sees. Nothing in it leads to a budget, a lease or a
@@ -35,47 +38,47 @@ type Module interface {
 type ModuleView interface {
 	Now() int64
 	Index() uint64
-	Version() Version
+	Version() schema.Version
 	Old(replay.Rule) bool
-	Settings() (Settings, bool)
+	Settings() (schema.Settings, bool)
 	Zone(account string) period.Zone
 	Module(id uint8) Module
-	Token(id string) *Token
+	Token(id string) *schema.Token
 
-	Account(id string) *Account
-	EntityType(id string) *EntityType
-	Entity(account, id string) *Entity
+	Account(id string) *schema.Account
+	EntityType(id string) *schema.EntityType
+	Entity(account, id string) *schema.Entity
 	Within(account, id, root string) bool
 
-	Capability(id string) *Capability
-	Assignments(account, entity string) []*Assignment
-	AssignmentByNum(num uint64) *Assignment
-	LimitOf(a *Assignment) int64
-	PoolOf(a *Assignment) *Assignment
-	ApprovalLimit(a *Assignment) int64
-	Default(account, id string) *Default
-	FarthestDefault(a *Assignment) *Default
+	Capability(id string) *schema.Capability
+	Assignments(account, entity string) []*schema.Assignment
+	AssignmentByNum(num uint64) *schema.Assignment
+	LimitOf(a *schema.Assignment) int64
+	PoolOf(a *schema.Assignment) *schema.Assignment
+	ApprovalLimit(a *schema.Assignment) int64
+	Default(account, id string) *schema.Default
+	FarthestDefault(a *schema.Assignment) *schema.Default
 	Amount(capability string, n int64) fmt.Stringer
 
-	PlanOf(account, entity string) *CustomerPlan
+	PlanOf(account, entity string) *credit.CustomerPlan
 	FollowsPlan(account, entity string) bool
-	PolicyBudgets(account, entity, policy string, budgets []Assignment) []Assignment
+	PolicyBudgets(account, entity, policy string, budgets []schema.Assignment) []schema.Assignment
 	Subscribers(account, policy string) iter.Seq2[string, plan.Choice]
 }
 
 // Plan is what a module's command does. The zero Plan does nothing.
 type Plan struct {
-	Account     string          // to which the entities and assignments belong
-	Entities    []Entity        // to create, or to change in name and metadata
-	Assignments []AssignmentPut // to make or change; their entities may be among Entities
-	List        string          // name of Assignments in the request, for errors
-	Unassign    []uint64        // numbers of the assignments to delete
-	Transfers   []Transfer      // assignments that pass to another policy
-	Remove      []string        // entities to remove with their assignments, each after all below it
-	Raise       *RaiseLimit     // a raise to make, of an assignment that exists; nil: none
-	Move        *MemberMove     // a plan with it has nothing else but Do
-	MoveKey     *MoveEntity     // likewise
-	Bookings    []Booking       // likewise; it needs Account
+	Account     string           // to which the entities and assignments belong
+	Entities    []schema.Entity  // to create, or to change in name and metadata
+	Assignments []AssignmentPut  // to make or change; their entities may be among Entities
+	List        string           // name of Assignments in the request, for errors
+	Unassign    []uint64         // numbers of the assignments to delete
+	Transfers   []Transfer       // assignments that pass to another policy
+	Remove      []string         // entities to remove with their assignments, each after all below it
+	Raise       *RaiseLimit      // a raise to make, of an assignment that exists; nil: none
+	Move        *MemberMove      // a plan with it has nothing else but Do
+	MoveKey     *MoveEntity      // likewise
+	Bookings    []schema.Booking // likewise; it needs Account
 
 	// Do makes the module's own changes, in memory and through t. Nil: there are none.
 	Do func(t *Txn)
@@ -93,13 +96,13 @@ type ModuleReader interface {
 
 // ModuleCommand is a command of a module.
 type ModuleCommand struct {
-	Module  uint8   `msgpack:"m"`
-	Command []byte  `msgpack:"c"`
-	Since   Version `msgpack:"-"` // what the module's command needs, if it is Versioned; known only where it was encoded
+	Module  uint8          `msgpack:"m"`
+	Command []byte         `msgpack:"c"`
+	Since   schema.Version `msgpack:"-"` // what the module's command needs, if it is Versioned; known only where it was encoded
 }
 
 // Needs implements Versioned.
-func (c ModuleCommand) Needs() Version { return c.Since }
+func (c ModuleCommand) Needs() schema.Version { return c.Since }
 
 func (ModuleCommand) kind() kind { return kindModule }
 
@@ -111,21 +114,21 @@ func EncodeModule(module uint8, command any, tag ...byte) Body {
 		panic(fmt.Sprintf("module %d: %T cannot be encoded: %v", module, command, err)) // plain structs always can
 	}
 	c := ModuleCommand{Module: module, Command: append(tag, b...)}
-	if v, ok := command.(Versioned); ok {
+	if v, ok := command.(schema.Versioned); ok {
 		c.Since = v.Needs()
 	}
 	return c
 }
 
 // DecodeModule decodes what EncodeModule has encoded, without the tag.
-func DecodeModule(command []byte, into any) *Error {
+func DecodeModule(command []byte, into any) *schema.Error {
 	if err := unpack.Msgpack(command, into); err != nil {
-		return &Error{Code: CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
+		return &schema.Error{Code: schema.CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
 	}
 	return nil
 }
 
-func (t *txn) applyModule(c ModuleCommand) *Error {
+func (t *txn) applyModule(c ModuleCommand) *schema.Error {
 	m := t.s.modules[c.Module]
 	if m == nil {
 		// If this replica went on without the module, it would differ from the others.
@@ -168,7 +171,7 @@ func (t *txn) applyModule(c ModuleCommand) *Error {
 }
 
 // carryOut does the core's part of a plan, all or none.
-func (t *txn) carryOut(p *Plan) *Error {
+func (t *txn) carryOut(p *Plan) *schema.Error {
 	if len(p.Entities)+len(p.Assignments)+len(p.Unassign)+len(p.Transfers)+len(p.Remove) == 0 {
 		return nil
 	}
@@ -180,7 +183,7 @@ func (t *txn) carryOut(p *Plan) *Error {
 	if err := entities.check(); err != nil {
 		return err
 	}
-	assign, err := entities.among(func() (func(), *Error) {
+	assign, err := entities.among(func() (func(), *schema.Error) {
 		t.alignNewEntities(tn, p)
 		return t.checkAssignments(tn, p.Assignments, p.List, true)
 	})
@@ -204,7 +207,7 @@ func (t *txn) carryOut(p *Plan) *Error {
 }
 
 // among calls f with the new entities in the tree, and removes them again.
-func (p *entityPut) among(f func() (func(), *Error)) (func(), *Error) {
+func (p *entityPut) among(f func() (func(), *schema.Error)) (func(), *schema.Error) {
 	var fresh []string
 	for i := range p.items {
 		if e := p.items[i]; p.tn.entities[e.ID] == nil {
@@ -227,7 +230,7 @@ type Txn struct {
 	module uint8
 }
 
-func (x *Txn) key(key string) []byte { return append([]byte{tableModule, x.module}, key...) }
+func (x *Txn) key(key string) []byte { return append([]byte{schema.TableModule, x.module}, key...) }
 
 // View returns the state as the entry has left it so far.
 func (x *Txn) View() ModuleView { return &View{s: x.t.s} }
@@ -270,7 +273,9 @@ func (x *Txn) Audit(action, account, target string, from, to any) {
 // Refuse appends to the audit trail that something was refused, count times. detail is a JSON document or
 // nil.
 func (x *Txn) Refuse(action, account, target, reason string, count uint64, detail any) {
-	x.t.record(AuditEntry{Action: action, Account: account, Target: target, Reason: reason, Count: count, To: x.t.document(detail)})
+	x.t.record(schema.AuditEntry{
+		Action: action, Account: account, Target: target, Reason: reason, Count: count, To: x.t.document(detail),
+	})
 }
 
 // Touch tells every node that the module has changed what it says of an entity, so the next call
@@ -284,13 +289,13 @@ func (x *Txn) TouchAccount(account string) { x.t.changes.account(account) }
 func (x *Txn) TouchTokens() { x.t.changes.c.Tokens = true }
 
 type moduleReader struct {
-	st     *store
+	st     *store.Store
 	module uint8
 }
 
 func (r moduleReader) Scan(prefix string, f func(key string, value []byte) error) error {
-	lower, upper := prefixRange(append([]byte{tableModule, r.module}, prefix...))
-	return scan(r.st.db, lower, upper, false, func(key, value []byte) (bool, error) {
+	lower, upper := schema.PrefixRange(append([]byte{schema.TableModule, r.module}, prefix...))
+	return store.Scan(r.st.Db, lower, upper, false, func(key, value []byte) (bool, error) {
 		if err := f(string(key[2:]), value); err != nil {
 			return false, fmt.Errorf("module %d, key %q: %w", r.module, key[2:], err)
 		}
@@ -300,15 +305,15 @@ func (r moduleReader) Scan(prefix string, f func(key string, value []byte) error
 
 // loadModules loads the modules from the store. It refuses a store with rows of another module,
 // because this replica would lose that module's commands.
-func (s *state) loadModules(st *store, modules map[uint8]Module) error {
-	lower, upper := tableRange(tableModule)
+func (s *state) loadModules(st *store.Store, modules map[uint8]Module) error {
+	lower, upper := schema.TableRange(schema.TableModule)
 	for more := true; more; {
 		more = false
-		err := scan(st.db, lower, upper, false, func(key, _ []byte) (bool, error) {
+		err := store.Scan(st.Db, lower, upper, false, func(key, _ []byte) (bool, error) {
 			if modules[key[1]] == nil {
 				return false, fmt.Errorf("the state has rows of module %d, which this program does not have: use the version that wrote it, or a later one", key[1])
 			}
-			_, lower = prefixRange([]byte{tableModule, key[1]})
+			_, lower = schema.PrefixRange([]byte{schema.TableModule, key[1]})
 			more = true
 			return false, nil
 		})
@@ -338,7 +343,7 @@ func (v *View) Now() int64 { return v.s.now }
 func EachRow[T any](r ModuleReader, prefix string, f func(key string, row *T)) error {
 	return r.Scan(prefix, func(key string, value []byte) error {
 		row := new(T)
-		err := DecodeValue(value, row)
+		err := schema.DecodeValue(value, row)
 		if err == nil {
 			f(key[len(prefix):], row)
 		}
@@ -349,15 +354,16 @@ func EachRow[T any](r ModuleReader, prefix string, f func(key string, row *T)) e
 // ListModule lists the rows of a module whose keys begin with prefix, by the rest of the key, which
 // is an id. It leaves out rows for which keep returns false.
 func ListModule[T any](m *Machine, module uint8, prefix, after string, limit int, keep func(*T) bool) (items []T, next string, err error) {
-	return page(m, append([]byte{tableModule, module}, prefix...), after, limit, func(value []byte) (T, bool, error) {
-		item, ok, err := all[T](value)
-		return item, ok && (keep == nil || keep(&item)), err
-	})
+	return page(m, append([]byte{schema.TableModule, module}, prefix...), after, limit,
+		func(value []byte) (T, bool, error) {
+			item, ok, err := schema.DecodeItem[T](value)
+			return item, ok && (keep == nil || keep(&item)), err
+		})
 }
 
 // ReadModule reads one row of a module. ok is false if there is none.
 func ReadModule(m *Machine, module uint8, key string, into any) (ok bool, err error) {
-	return m.get(append([]byte{tableModule, module}, key...), into)
+	return m.get(append([]byte{schema.TableModule, module}, key...), into)
 }
 
 // MemberListener is a module whose state follows the members of accounts.
@@ -377,7 +383,7 @@ type SignOutListener interface {
 // UpgradeListener is a module that migrates its state when the cluster version rises.
 type UpgradeListener interface {
 	// Upgraded is called in the entry that has raised the cluster version. v has the new one.
-	Upgraded(t *Txn, v ModuleView, from Version)
+	Upgraded(t *Txn, v ModuleView, from schema.Version)
 }
 
 // MemberStatusChanged tells each MemberListener that the entry has changed a member's status.
@@ -433,7 +439,7 @@ func (x *Txn) JudgeOwnKeys(account, member string) {
 
 // judgeKeysBelow calls each OwnKeyStopper for the keys below an entity.
 func (t *txn) judgeKeysBelow(tn *accountState, id string) {
-	tn.walk(id, func(e *Entity, _ int) bool {
+	tn.walk(id, func(e *schema.Entity, _ int) bool {
 		if t.isKey(e.Type) {
 			notify(t, func(l OwnKeyStopper, t *Txn, _ ModuleView) { l.JudgeKey(t, tn.ID, e.ID) })
 		}

@@ -1,9 +1,7 @@
 package fsm
 
 import (
-	"bytes"
-	"slices"
-
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
@@ -14,17 +12,6 @@ import (
 //
 // Invariant: a command with a Revision takes effect only if no entry of the trail after the revision is about what it read.
 
-// Revision names what an edit has read, and when.
-type Revision struct {
-	Index   uint64   `msgpack:"i"`           // that was applied before the reading began
-	Account string   `msgpack:"a,omitempty"` // empty: the resources are the cluster's
-	Targets []string `msgpack:"t,omitempty"` // ids of the resources, as the trail has them
-
-	// Mentions are ids whose mention in a change of anything counts, too. A sign-up is a change of its entity, but it
-	// names the policy whose bindings it changes.
-	Mentions []string `msgpack:"m,omitempty"`
-}
-
 // maxEntriesSinceRevision bounds the entries of the trail that one command reads. An older revision is stale.
 const maxEntriesSinceRevision = 10_000
 
@@ -34,7 +21,7 @@ const numberStaleRevision = "stale_revision"
 func IsStaleRevision(numbers map[string]int64) bool { return numbers[numberStaleRevision] != 0 }
 
 // checkRevision refuses a command if what its actor has read has changed since.
-func (t *txn) checkRevision() *Error {
+func (t *txn) checkRevision() *schema.Error {
 	r := t.cmd.Actor.Revision
 	if r == nil || t.isUnchangedSince(r) {
 		return nil
@@ -43,25 +30,25 @@ func (t *txn) checkRevision() *Error {
 }
 
 // staleSince refuses a command that was made from what its actor had read at an index.
-func staleSince(index uint64) *Error {
-	err := conflict("Another request changed the same data while yours was in progress, so your change was not saved. Retry.")
+func staleSince(index uint64) *schema.Error {
+	err := schema.Conflict("Another request changed the same data while yours was in progress, so your change was not saved. Retry.")
 	err.Numbers = map[string]int64{numberStaleRevision: int64(index)}
 	return err
 }
 
 // isUnchangedSince reads the trail backwards, up to the revision.
-func (t *txn) isUnchangedSince(r *Revision) bool {
+func (t *txn) isUnchangedSince(r *schema.Revision) bool {
 	mentions := make([][]byte, len(r.Mentions))
 	concealer := t.concealer(r.Account)
 	for i, id := range r.Mentions {
 		// The trail may have a pseudonym in place of such an id. It stays empty, which every entry mentions.
-		if concealer == nil || !concealer.mayHaveName(id) {
+		if concealer == nil || !concealer.MayHaveName(id) {
 			mentions[i] = jsonescape.AppendString(nil, id)
 		}
 	}
 	for seq := t.s.auditSeq; seq > 0; seq-- {
-		var e AuditEntry
-		found, _ := t.get(auditKey(seq), &e) // a read that fails, fails the entry
+		var e schema.AuditEntry
+		found, _ := t.Get(schema.AuditKey(seq), &e) // a read that fails, fails the entry
 		switch {
 		case !found: // it is sealed
 			return false
@@ -69,21 +56,9 @@ func (t *txn) isUnchangedSince(r *Revision) bool {
 			return true
 		case t.s.auditSeq-seq >= maxEntriesSinceRevision:
 			return false
-		case e.Account == r.Account && e.changes(r.Targets, mentions):
+		case e.Account == r.Account && e.Changes(r.Targets, mentions):
 			return false
 		}
 	}
 	return true
-}
-
-// changes reports whether an entry is a change of one of the targets, or a change with one of the JSON strings.
-func (e *AuditEntry) changes(targets []string, mentions [][]byte) bool {
-	if e.Outcome() == OutcomeRefused {
-		return false
-	}
-	if e.Action == actionErase { // it does not list what it has changed
-		return true
-	}
-	isMentioned := func(text []byte) bool { return bytes.Contains(e.From, text) || bytes.Contains(e.To, text) }
-	return slices.Contains(targets, e.Target) || slices.ContainsFunc(mentions, isMentioned)
 }

@@ -3,12 +3,14 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // edit applies a command that names a revision.
-func (r *rig) edit(revision Revision, body Body) *Error {
+func (r *rig) edit(revision schema.Revision, body Body) *schema.Error {
 	r.t.Helper()
-	data, err := Encode(&Command{At: r.now, Leader: 1, Actor: Actor{Type: "token", ID: "tok_test", Revision: &revision}, Body: body})
+	data, err := Encode(&Command{At: r.now, Leader: 1, Actor: schema.Actor{Type: "token", ID: "tok_test", Revision: &revision}, Body: body})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -21,17 +23,17 @@ func (r *rig) edit(revision Revision, body Body) *Error {
 }
 
 func renameUser(id, name string) PutEntities {
-	return PutEntities{Account: "acme", Items: []Entity{{ID: id, Type: "user", Name: name}}}
+	return PutEntities{Account: "acme", Items: []schema.Entity{{ID: id, Type: "user", Name: name}}}
 }
 
 func TestAnEditIsRefusedIfWhatItReadHasChanged(t *testing.T) {
-	alice := Revision{Account: "acme", Targets: []string{"alice"}}
-	alicesBudgets := Revision{Account: "acme", Mentions: []string{"alice"}}
-	budget := requestsPer(EveryDay, 5)[0]
+	alice := schema.Revision{Account: "acme", Targets: []string{"alice"}}
+	alicesBudgets := schema.Revision{Account: "acme", Mentions: []string{"alice"}}
+	budget := requestsPer(schema.EveryDay, 5)[0]
 	budget.ID, budget.Entity = "asg_1", "alice"
 	newBudget := PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: budget}}}
 	for name, c := range map[string]struct {
-		read    Revision
+		read    schema.Revision
 		between Body
 		stale   bool
 	}{
@@ -62,11 +64,11 @@ func TestAnEditIsRefusedIfWhatItReadHasChanged(t *testing.T) {
 
 func TestARevisionBeforeTooManyChangesIsStale(t *testing.T) {
 	r := newRig(t)
-	read := Revision{Index: r.index, Account: "acme", Targets: []string{"alice"}}
-	for batch := range maxEntriesSinceRevision/MaxBulk + 1 {
+	read := schema.Revision{Index: r.index, Account: "acme", Targets: []string{"alice"}}
+	for batch := range maxEntriesSinceRevision/schema.MaxBulk + 1 {
 		put := PutEntities{Account: "acme"}
-		for i := range MaxBulk {
-			put.Items = append(put.Items, Entity{ID: fmt.Sprintf("u%d-%d", batch, i), Type: "user"})
+		for i := range schema.MaxBulk {
+			put.Items = append(put.Items, schema.Entity{ID: fmt.Sprintf("u%d-%d", batch, i), Type: "user"})
 		}
 		r.must(put)
 	}

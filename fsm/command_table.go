@@ -1,15 +1,19 @@
 package fsm
 
-import "github.com/vmihailenco/msgpack/v5"
+import (
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // entryKind says how a kind of command is read from the log, and what applies it.
 type entryKind struct {
 	decode func(*msgpack.Decoder) (Body, error)
-	apply  func(*txn, Body) *Error
+	apply  func(*txn, Body) *schema.Error
 }
 
-func on[T Body](apply func(*txn, T) *Error) entryKind {
-	return entryKind{decodeBody[T], func(t *txn, b Body) *Error { return apply(t, b.(T)) }}
+func on[T Body](apply func(*txn, T) *schema.Error) entryKind {
+	return entryKind{decodeBody[T], func(t *txn, b Body) *schema.Error { return apply(t, b.(T)) }}
 }
 
 // commands has every kind but Reconcile, which is packed and answers with grants. A new command is

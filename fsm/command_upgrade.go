@@ -1,30 +1,33 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/fsm/replay"
+import (
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // Upgrade raises the cluster version. The leader proposes it once every node has promised never to
 // run a program that cannot apply it.
 type Upgrade struct {
-	To Version `msgpack:"v"`
+	To schema.Version `msgpack:"v"`
 }
 
 func (Upgrade) kind() kind { return kindUpgrade }
 
 // Needs implements Versioned.
-func (c Upgrade) Needs() Version { return c.To }
+func (c Upgrade) Needs() schema.Version { return c.To }
 
 type versionDocument struct {
-	Version Version `json:"version"`
+	Version schema.Version `json:"version"`
 }
 
 // applyUpgrade raises the version, and migrates the state for each old rule that ends with it.
-func (t *txn) applyUpgrade(c Upgrade) *Error {
+func (t *txn) applyUpgrade(c Upgrade) *schema.Error {
 	from := t.s.version()
 	switch {
 	case t.s.settings == nil:
-		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
-	case c.To > LatestVersion:
-		return Invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", LatestVersion)
+		return schema.Conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
+	case c.To > schema.LatestVersion:
+		return schema.Invalid("version", "This release of Bursar supports cluster versions only up to %d. Choose that version or a lower one.", schema.LatestVersion)
 	case c.To <= from:
 		return nil
 	}
@@ -65,7 +68,7 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 			t.changes.account(account) // nodes compile their plans again
 		}
 	}
-	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
+	t.audit(schema.ActionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
 	return nil
 }

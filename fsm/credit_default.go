@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -35,9 +36,9 @@ func (s *state) outlivesDefault(r *assignmentRecord) bool {
 
 // prepaidNear returns the assignments that have had a credit grant and that a write of d can concern, in no order: those
 // at and below its entity, those of values above, and those that still follow a default with its id.
-func (tn *accountState) prepaidNear(d *Default) (prepaid []*assignmentRecord) {
+func (tn *accountState) prepaidNear(d *schema.Default) (prepaid []*assignmentRecord) {
 	followers := 0
-	visit := func(sp Spender) {
+	visit := func(sp schema.Spender) {
 		for r := range tn.records(sp) {
 			if r.terms.Default == d.ID {
 				followers++
@@ -48,12 +49,12 @@ func (tn *accountState) prepaidNear(d *Default) (prepaid []*assignmentRecord) {
 		}
 	}
 	visitValues := func(entity, subject string) {
-		for value := range tn.pools[poolKey{entity, subject}] {
-			visit(Spender{entity, value})
+		for value := range tn.pools[schema.PoolKey{Entity: entity, Name: subject}] {
+			visit(schema.Spender{Entity: entity, Subject: value})
 		}
 	}
-	visitEntity := func(e *Entity, _ int) bool {
-		visit(Spender{Entity: e.ID})
+	visitEntity := func(e *schema.Entity, _ int) bool {
+		visit(schema.Spender{Entity: e.ID})
 		for _, subject := range tn.poolNames[e.ID] {
 			visitValues(e.ID, subject)
 		}
@@ -75,27 +76,19 @@ func (tn *accountState) prepaidNear(d *Default) (prepaid []*assignmentRecord) {
 }
 
 // gives reports whether r's spender is one of those that d gives budgets to.
-func (tn *accountState) gives(d *Default, r *assignmentRecord) bool {
+func (tn *accountState) gives(d *schema.Default, r *assignmentRecord) bool {
 	if r.value != nil {
-		return r.of.ID == d.Under && d.isForSubjectOf(r)
+		return r.of.ID == d.Under && isForSubjectOf(d, r)
 	}
 	return r.of.Type == d.Type && r.of.ID != d.Under && tn.within(r.of.ID, d.Under)
 }
 
-func (d *Default) isForSubjectOf(r *assignmentRecord) bool {
-	return r.value != nil && Spender{Subject: r.value.subject}.SubjectName() == d.Subject
-}
-
-// gaveAlready reports whether the default, which may be nil, has given the spenders of next a limit like b.
-func (d *Default) gaveAlready(next *Default, b *Assignment) bool {
-	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
-		return false
-	}
-	return slices.ContainsFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) && o.Leased() && (o.Limit == 0 || b.Limit > 0) })
+func isForSubjectOf(d *schema.Default, r *assignmentRecord) bool {
+	return r.value != nil && schema.Spender{Subject: r.value.subject}.SubjectName() == d.Subject
 }
 
 // strands reports whether b, a new hard budget of d, would take the place of r or stand in its way.
-func (tn *accountState) strands(d *Default, b *Assignment, r *assignmentRecord) bool {
+func (tn *accountState) strands(d *schema.Default, b *schema.Assignment, r *assignmentRecord) bool {
 	gives := tn.gives(d, r)
 	if r.terms.Capability != b.Capability || gives && r.measures(b) {
 		return false
@@ -103,22 +96,23 @@ func (tn *accountState) strands(d *Default, b *Assignment, r *assignmentRecord) 
 	if r.value == nil && r.of.Type == d.Type && !gives { // the entity gets nothing of d
 		return false
 	}
-	keeps := gives && slices.ContainsFunc(d.Budgets, func(o Assignment) bool { return r.measures(&o) })
+	keeps := gives && slices.ContainsFunc(d.Budgets, func(o schema.Assignment) bool { return r.measures(&o) })
 	if r.terms.Default == d.ID && !keeps {
 		return true
 	}
-	sameCalls := gives || d.isForSubjectOf(r) && (tn.within(r.of.ID, d.Under) || tn.within(d.Under, r.of.ID))
+	sameCalls := gives || isForSubjectOf(d, r) && (tn.within(r.of.ID, d.Under) || tn.within(d.Under, r.of.ID))
 	return sameCalls && b.Limit == 0
 }
 
 // checkStrandsNoCredits refuses a default that would lock out those who have a credit balance. It looks at
 // spenders only if the write adds a hard budget that never resets, or one that permits nothing.
-func (t *txn) checkStrandsNoCredits(tn *accountState, d *Default) *Error {
+func (t *txn) checkStrandsNoCredits(tn *accountState, d *schema.Default) *schema.Error {
 	for i := range d.Budgets {
 		b := &d.Budgets[i]
 		// One that resets is a cap beside the credits, unless it refuses every call.
-		mayLockOut := b.Cadence.Every == EveryNever || b.Limit == 0 && len(b.Models)+len(b.Scope) == 0
-		if t.old(replay.DefaultsMayStrandCredits) || !mayLockOut || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
+		mayLockOut := b.Cadence.Every == schema.EveryNever || b.Limit == 0 && len(b.Models)+len(b.Scope) == 0
+		if t.old(replay.DefaultsMayStrandCredits) || !mayLockOut || !b.Leased() ||
+			tn.defaults.byID[d.ID].GaveAlready(d, b) {
 			continue
 		}
 		var oldest *assignmentRecord
@@ -129,7 +123,7 @@ func (t *txn) checkStrandsNoCredits(tn *accountState, d *Default) *Error {
 		}
 		if oldest != nil {
 			a := t.s.assignment(oldest)
-			return conflict("This default budget would block calls that use the credits in %s. To add a spending cap, create a separate default budget that resets and has a limit above 0. If you are editing an existing default budget, keep its period, its models and who it applies to unchanged.", message.Budget(a.ID))
+			return schema.Conflict("This default budget would block calls that use the credits in %s. To add a spending cap, create a separate default budget that resets and has a limit above 0. If you are editing an existing default budget, keep its period, its models and who it applies to unchanged.", message.Budget(a.ID))
 		}
 	}
 	return nil

@@ -6,12 +6,15 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/internal/kv"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // activityReader fills in what has followed a position.
 type activityReader struct {
 	r    kv.Reader
-	a    *Assignment
+	a    *schema.Assignment
 	x    *credit.Change
 	was  *credit.Position
 	next *credit.Activity
@@ -40,7 +43,7 @@ func (s activityReader) calls(isHeld bool, backupAt int64) error {
 // refunds reads those that were made after the position.
 func (s activityReader) refunds(backupAt int64) (credit.LaterRefunds, error) {
 	isLater := func(r *credit.Refund) bool { return r.At > s.was.At }
-	rows, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditRefunds), maxActivity, isLater)
+	rows, err := newestRows(s.r, schema.CreditPrefix(s.a.Account, s.a.ID, schema.CreditRefunds), maxActivity, isLater)
 	return s.was.Classify(rows, backupAt), err
 }
 
@@ -60,7 +63,8 @@ func (s activityReader) journals(c *credit.Checkpoint) (refunded int64, err erro
 		}
 	}
 	for n := range c.Journal {
-		if err := eachValue(s.r, journalPrefix(&credit.Checkpoint{Journal: n + 1}, s.a, rowsOfSteps), count); err != nil {
+		if err := ledger.EachValue(s.r,
+			schema.JournalPrefix(&credit.Checkpoint{Journal: n + 1}, s.a, schema.RowsOfSteps), count); err != nil {
 			return 0, err
 		}
 	}
@@ -76,8 +80,8 @@ func (s activityReader) noteTaken(at, amount int64) {
 
 // debits reads those that were made after the position. A repeated one has no earlier time.
 func (s activityReader) debits() error {
-	isLater := func(d *CreditDebit) bool { return d.CreatedAt > s.was.At }
-	debits, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditDebits), maxActivity, isLater)
+	isLater := func(d *schema.CreditDebit) bool { return d.CreatedAt > s.was.At }
+	debits, err := newestRows(s.r, schema.CreditPrefix(s.a.Account, s.a.ID, schema.CreditDebits), maxActivity, isLater)
 	for _, d := range debits {
 		if s.was.HasHad(credit.PositionDebit{ID: d.ID, Amount: d.Amount}, d.Seq) {
 			s.next.Repeat = max(s.next.Repeat, d.CreatedAt)
@@ -104,13 +108,14 @@ func (s activityReader) periods(after int64) error {
 
 // grants reads those from a time on, the position's live ones, and those that new refunds have returned to.
 func (s activityReader) grants(from int64) error {
-	isRecent := func(g *CreditGrant) bool { return g.CreatedAt >= from }
-	grants, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditGrants), maxActivity, isRecent)
+	isRecent := func(g *credit.CreditGrant) bool { return g.CreatedAt >= from }
+	grants, err := newestRows(s.r, schema.CreditPrefix(s.a.Account, s.a.ID, schema.CreditGrants), maxActivity, isRecent)
 	if err != nil {
 		return err
 	}
 	for _, balance := range s.was.Balances {
-		if balance.Until == 0 || slices.ContainsFunc(grants, func(g CreditGrant) bool { return g.ID == balance.ID }) {
+		if balance.Until == 0 ||
+			slices.ContainsFunc(grants, func(g credit.CreditGrant) bool { return g.ID == balance.ID }) {
 			continue
 		}
 		g, found, err := readGrant(s.r, s.a.Account, s.a.ID, balance.ID)
@@ -122,12 +127,12 @@ func (s activityReader) grants(from int64) error {
 		}
 	}
 	for _, refund := range s.next.Refunds {
-		isPayer := func(g CreditGrant) bool { return int64(g.Seq) == refund.By.Grant }
+		isPayer := func(g credit.CreditGrant) bool { return int64(g.Seq) == refund.By.Grant }
 		if refund.By.Grant <= 0 || slices.ContainsFunc(grants, isPayer) {
 			continue
 		}
-		var g CreditGrant
-		found, err := getFrom(s.r, creditGrantKey(s.a.Account, s.a.ID, uint64(refund.By.Grant)), &g)
+		var g credit.CreditGrant
+		found, err := store.Get(s.r, schema.CreditGrantKey(s.a.Account, s.a.ID, uint64(refund.By.Grant)), &g)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,9 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -37,22 +39,22 @@ var customerWrites = map[kind]func(*life) Body{
 		case 0:
 			put.Request.Anchor = new(l.now)
 		case 1:
-			put.Request.Then = &plan.Change{At: l.now + 9*dayMS, Choice: plan.Choice{Plan: "free", Quantity: 1}}
+			put.Request.Then = &plan.Change{At: l.now + 9*schema.DayMS, Choice: plan.Choice{Plan: "free", Quantity: 1}}
 		case 2:
 			put.Request.Paused = true
 		case 3:
-			put.Request.Anchor, put.Extends = new(l.now+35*dayMS), true
+			put.Request.Anchor, put.Extends = new(l.now+35*schema.DayMS), true
 		case 4:
 			put.Request.Choice.Plan = ""
 		}
 		return PutPlans{Account: "acme", Items: []PlanPut{put}}
 	},
 	kindGrantCredits: func(l *life) Body {
-		pack := l.granting(CreditTerms{ID: fmt.Sprint("pack", l.now), Amount: 1 + l.Int64N(900), Priority: 5 + l.IntN(60)})
+		pack := l.granting(credit.CreditTerms{ID: fmt.Sprint("pack", l.now), Amount: 1 + l.Int64N(900), Priority: 5 + l.IntN(60)})
 		if pack.AsOf = l.now; l.IntN(3) == 0 {
-			pack.Terms.ExpiresAt = l.now + 1 + l.Int64N(60*dayMS)
+			pack.Terms.ExpiresAt = l.now + 1 + l.Int64N(60*schema.DayMS)
 		} else if l.IntN(4) == 0 {
-			pack.Terms.Renews = &Cadence{Every: EveryWeek, Timezone: "UTC"}
+			pack.Terms.Renews = &schema.Cadence{Every: schema.EveryWeek, Timezone: "UTC"}
 		}
 		l.grants = append(l.grants, pack.Terms.ID)
 		return pack
@@ -60,16 +62,18 @@ var customerWrites = map[kind]func(*life) Body{
 	kindVoidCredits: func(l *life) Body { return VoidCredits{"acme", l.a.ID, l.oneOf(l.grants)} },
 	kindEndCredits:  func(l *life) Body { return EndCredits{"acme", l.a.ID, l.oneOf(l.grants)} },
 	kindDebitCredits: func(l *life) Body {
-		return DebitCredits{Account: "acme", Assignment: l.a.ID, Terms: DebitTerms{ID: fmt.Sprint("debit", l.now), Amount: 1 + l.Int64N(700), Grant: l.oneOf(l.grants)}}
+		return DebitCredits{
+			Account: "acme", Assignment: l.a.ID, Terms: credit.DebitTerms{ID: fmt.Sprint("debit", l.now), Amount: 1 + l.Int64N(700), Grant: l.oneOf(l.grants)},
+		}
 	},
 	kindPutPeriodTotal: func(l *life) Body { return totalAt(l.now, l.Int64N(5000)) },
 	kindCorrect: func(l *life) Body {
 		event := l.oneOf(l.calls)
-		return Correct{Account: "acme", Items: []Correction{{ID: "c" + event, Event: event, Kind: KindVoid}}}
+		return Correct{Account: "acme", Items: []Correction{{ID: "c" + event, Event: event, Kind: schema.KindVoid}}}
 	},
 	kindRaiseLimit: func(l *life) Body {
 		l.raises = append(l.raises, fmt.Sprint("raise", l.now))
-		return RaiseLimit{Account: "acme", Assignment: l.a.ID, Raise: Raise{ID: l.raises[len(l.raises)-1], Amount: 100, Until: l.now + 300*dayMS}}
+		return RaiseLimit{Account: "acme", Assignment: l.a.ID, Raise: schema.Raise{ID: l.raises[len(l.raises)-1], Amount: 100, Until: l.now + 300*schema.DayMS}}
 	},
 	kindEndRaise: func(l *life) Body { return EndRaise{"acme", l.a.ID, l.oneOf(l.raises)} },
 	kindPutAssignments: func(l *life) Body {
@@ -128,7 +132,7 @@ func brief(write Body) string {
 func (s subscriber) try(write Body) bool {
 	if edit, is := write.(planEdit); is {
 		s.offer("pro", edit.amount, 400)
-		write = ApplyDefaults{Account: "acme", Spenders: []Spender{{Entity: "alice"}}}
+		write = ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "alice"}}}
 	}
 	return s.apply(write)[0].Err == nil
 }
@@ -139,14 +143,16 @@ func (s subscriber) call(id string, at, amount int64) {
 	s.must(settle(1, e))
 }
 
-func (s subscriber) prepaid() (a *Assignment) {
-	s.m.View(func(v *View) { a = v.PrepaidBudget("acme", Spender{Entity: "alice"}, CapRequests, nil, nil) })
+func (s subscriber) prepaid() (a *schema.Assignment) {
+	s.m.View(func(v *View) {
+		a = v.PrepaidBudget("acme", schema.Spender{Entity: "alice"}, schema.CapRequests, nil, nil)
+	})
 	return a
 }
 
 // makeWhole does what the control plane does with a position.
 func (s subscriber) makeWhole(was *credit.Position) (short credit.Shortfall, given int64) {
-	replays, err := s.m.ReplaysOf([]*Assignment{s.prepaid()}, 0)
+	replays, err := s.m.ReplaysOf([]*schema.Assignment{s.prepaid()}, 0)
 	for _, replay := range replays {
 		s.must(replay)
 	}
@@ -163,8 +169,8 @@ func (s subscriber) makeWhole(was *credit.Position) (short credit.Shortfall, giv
 	return short, given
 }
 
-func (s subscriber) closedPeriods() []ClosedPeriod {
-	rows, _, err := s.m.ListClosedPeriods("acme", "alice", 0, MaxPage)
+func (s subscriber) closedPeriods() []credit.ClosedPeriod {
+	rows, _, err := s.m.ListClosedPeriods("acme", "alice", 0, ledger.MaxPage)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -197,7 +203,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			l := &life{Rand: rand.New(rand.NewPCG(seed, 137)), subscriber: lost, grants: []string{"welcome"}, calls: []string{"first", "second"}, raises: []string{""}}
 			both := func(step func(subscriber)) { step(lost); step(restored) }
 			both(func(s subscriber) {
-				s.grant(CreditTerms{ID: "welcome", Amount: 300, Priority: DefaultCreditPriority})
+				s.grant(credit.CreditTerms{ID: "welcome", Amount: 300, Priority: credit.DefaultCreditPriority})
 				if seed%5 != 0 {
 					s.put(withOverage("pro"))
 				}
@@ -211,7 +217,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			var story []string
 			isResent := map[string]bool{"first": true, "second": true}
 			for range 1 + l.IntN(6) {
-				lost.now += minute + l.Int64N(12*dayMS)
+				lost.now += minute + l.Int64N(12*schema.DayMS)
 				write := customerWrites[kinds[l.IntN(len(kinds))]](l)
 				isTaken, isRepeated := lost.try(write), l.IntN(3) != 0
 				if lost.prepaid() == nil {
@@ -224,7 +230,8 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 					others = append(others, repeat)
 				}
 				lost.now += minute
-				story = append(story, fmt.Sprintf("day %d: %T%s, taken %v, repeated %v", (lost.now-testStart)/dayMS, write, brief(write), isTaken, isRepeated))
+				story = append(story,
+					fmt.Sprintf("day %d: %T%s, taken %v, repeated %v", (lost.now-testStart)/schema.DayMS, write, brief(write), isTaken, isRepeated))
 				if l.IntN(4) == 0 {
 					continue
 				}
@@ -233,7 +240,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 				l.calls, calls = append(l.calls, id), append(calls, func() { restored.call(id, at, amount); isResent[id] = true })
 				story = append(story, fmt.Sprint("a call of ", amount))
 			}
-			lost.now += minute + l.Int64N(12*dayMS)
+			lost.now += minute + l.Int64N(12*schema.DayMS)
 			lost.must(Tick{})
 			lost.serve(2 * credit.CloseWait)
 			was, _, err := lost.m.CreditPosition(lost.prepaid(), lost.now)
@@ -242,7 +249,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			}
 			invoiced := lost.closedPeriods()
 
-			lost.now += minute + l.Int64N(2)*l.Int64N(5*dayMS)
+			lost.now += minute + l.Int64N(2)*l.Int64N(5*schema.DayMS)
 			restored.now = lost.now
 			lost.must(Tick{})
 			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
@@ -257,9 +264,9 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 					both(func(s subscriber) {
 						switch s.now += minute; what {
 						case "sale":
-							s.grant(CreditTerms{ID: id, Amount: amount, Priority: DefaultCreditPriority})
+							s.grant(credit.CreditTerms{ID: id, Amount: amount, Priority: credit.DefaultCreditPriority})
 						case "refund":
-							s.try(Correct{Account: "acme", Items: []Correction{{ID: "new", Event: refunded, Kind: KindVoid}}})
+							s.try(Correct{Account: "acme", Items: []Correction{{ID: "new", Event: refunded, Kind: schema.KindVoid}}})
 						case "debit":
 							s.debit(id, 700+amount, "") // unlike any earlier one
 						default:
@@ -297,7 +304,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 				t.Error("its own limit is lower, and it is not listed")
 			}
 			for _, row := range restored.closedPeriods() {
-				i := slices.IndexFunc(invoiced, func(old ClosedPeriod) bool { return old.Start < row.End && row.Start < old.End })
+				i := slices.IndexFunc(invoiced, func(old credit.ClosedPeriod) bool { return old.Start < row.End && row.Start < old.End })
 				if i >= 0 && row.Overage > invoiced[i].Overage && row.End <= was.At && len(found.Problems) == 0 {
 					t.Errorf("%s has %d overage, and had %d", ClosedPeriodID(&row), row.Overage, invoiced[i].Overage)
 				}
@@ -326,7 +333,7 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 		want       int64
 	}{
 		"nothing since":              {true, func(subscriber) {}, 800},
-		"a sale since":               {true, func(s subscriber) { s.grant(CreditTerms{ID: "new", Amount: 70}) }, 800},
+		"a sale since":               {true, func(s subscriber) { s.grant(credit.CreditTerms{ID: "new", Amount: 70}) }, 800},
 		"a new refund":               {true, func(s subscriber) { s.refund("first"); s.refund("second") }, 500},
 		"only a new refund":          {true, func(s subscriber) { s.refund("second") }, 600},
 		"the refund is repeated":     {true, func(s subscriber) { s.refund("first") }, 500},
@@ -337,7 +344,7 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 			lost, restored := newSubscriber(t), newSubscriber(t)
 			for _, s := range []subscriber{lost, restored} {
 				if c.hasCredits {
-					s.grant(CreditTerms{ID: "welcome", Amount: 2000})
+					s.grant(credit.CreditTerms{ID: "welcome", Amount: 2000})
 					s.call("first", s.now, 300)
 					s.now += minute
 					s.call("second", s.now, 200)
@@ -347,9 +354,9 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 			if c.hasCredits {
 				lost.refund("first")
 			} else {
-				lost.grant(CreditTerms{ID: "more", Amount: 300})
+				lost.grant(credit.CreditTerms{ID: "more", Amount: 300})
 			}
-			lost.grant(CreditTerms{ID: "pack", Amount: 500})
+			lost.grant(credit.CreditTerms{ID: "pack", Amount: 500})
 			was, _, _ := lost.m.CreditPosition(lost.prepaid(), lost.now)
 			restored.now = lost.now + minute
 			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
@@ -359,7 +366,7 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 			if given != c.want || found.Gained != 0 || slices.Contains(found.Problems, credit.LostRefund) != (name == "only a new refund") {
 				t.Errorf("%d are given back, want %d: %+v", given, c.want, found)
 			}
-			restored.grant(CreditTerms{ID: "pack", Amount: 500})
+			restored.grant(credit.CreditTerms{ID: "pack", Amount: 500})
 			if found, given := restored.makeWhole(&was); given != 0 || found.Gained != 500 {
 				t.Errorf("after its pack has come late, it gets %d: %+v", given, found)
 			}
@@ -380,18 +387,18 @@ func TestANewRefundAfterARestoreSharesTheEndOfItsCredits(t *testing.T) {
 		t.Run(ending, func(t *testing.T) {
 			lost, restored := newSubscriber(t), newSubscriber(t)
 			for _, s := range []subscriber{lost, restored} {
-				trial := CreditTerms{ID: "trial", Amount: 1000}
+				trial := credit.CreditTerms{ID: "trial", Amount: 1000}
 				if ending == "expiry" {
-					trial.ExpiresAt = s.now + dayMS
+					trial.ExpiresAt = s.now + schema.DayMS
 				}
 				s.grant(trial)
 				s.call("first", s.now, 300)
-				s.now += 2 * dayMS
+				s.now += 2 * schema.DayMS
 			}
 			if strings.Contains(ending, "void") {
 				lost.void("trial")
 			}
-			lost.grant(CreditTerms{ID: "pack", Amount: 500})
+			lost.grant(credit.CreditTerms{ID: "pack", Amount: 500})
 			was, _, _ := lost.m.CreditPosition(lost.prepaid(), lost.now)
 			lost.now += minute
 			restored.now = lost.now
@@ -418,7 +425,7 @@ func TestAPeriodsIDFollowsFromItsCustomerAndStart(t *testing.T) {
 		}
 		s := subscriberOf(r)
 		put := withOverage("pro")
-		put.Request.Anchor = new(int64(testStart) - dayMS)
+		put.Request.Anchor = new(int64(testStart) - schema.DayMS)
 		s.put(put)
 		s.renew()
 		s.renew()
@@ -436,18 +443,18 @@ func TestAPeriodsIDFollowsFromItsCustomerAndStart(t *testing.T) {
 
 func TestPeriodsAroundTheUpgradeKeepTheirIDsThroughARestore(t *testing.T) {
 	for _, daysAfterUpgrade := range []int64{0, 70} {
-		lost, restored := payingSubscriber(t, Version10), payingSubscriber(t, Version10)
-		lost.now += 70 * dayMS
+		lost, restored := payingSubscriber(t, schema.Version10), payingSubscriber(t, schema.Version10)
+		lost.now += 70 * schema.DayMS
 		lost.must(Tick{})
-		lost.must(Upgrade{To: Version11})
-		lost.now += daysAfterUpgrade * dayMS
+		lost.must(Upgrade{To: schema.Version11})
+		lost.now += daysAfterUpgrade * schema.DayMS
 		lost.must(Tick{})
 
 		restored.now = lost.now + minute
 		restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
-		restored.must(Upgrade{To: Version11})
+		restored.must(Upgrade{To: schema.Version11})
 		restored.payAt(restored.now, 1)
-		replays, _ := restored.m.ReplaysOf([]*Assignment{restored.prepaid()}, lost.m.s.settings.SeriesSince)
+		replays, _ := restored.m.ReplaysOf([]*schema.Assignment{restored.prepaid()}, lost.m.s.settings.SeriesSince)
 		restored.must(replays[0])
 		restored.must(ResumePeriods{})
 		ids := func(s subscriber) (all []string) {
@@ -465,14 +472,14 @@ func TestPeriodsAroundTheUpgradeKeepTheirIDsThroughARestore(t *testing.T) {
 }
 
 func TestAFinishedMonthKeepsItsRevenueThroughARestore(t *testing.T) {
-	lost, restored := payingSubscriber(t, LatestVersion), payingSubscriber(t, LatestVersion)
+	lost, restored := payingSubscriber(t, schema.LatestVersion), payingSubscriber(t, schema.LatestVersion)
 	for _, s := range []subscriber{lost, restored} {
 		s.state(s.now, 3000)
 	}
 	calledAt := lost.now + minute
 	lost.now = calledAt
 	lost.payAt(calledAt, 600)
-	lost.now += 45 * dayMS
+	lost.now += 45 * schema.DayMS
 	restored.now = lost.now
 	lost.must(Tick{})
 	restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
@@ -486,7 +493,7 @@ func TestAFinishedMonthKeepsItsRevenueThroughARestore(t *testing.T) {
 }
 
 func TestAnUnchangedPlanReplaysNothingAndKeepsItsPlace(t *testing.T) {
-	s := payingSubscriber(t, LatestVersion)
+	s := payingSubscriber(t, schema.LatestVersion)
 	upgrade := s.restoreAfterUpgrade()
 	s.payAt(upgrade.AsOf+minute, 10)
 	same, months := withOverage("pro"), s.books(upgrade.AsOf)
@@ -504,10 +511,10 @@ func TestAnUnchangedPlanReplaysNothingAndKeepsItsPlace(t *testing.T) {
 }
 
 func TestAnExtensionIsInTheAuditTrail(t *testing.T) {
-	s := payingSubscriber(t, LatestVersion)
+	s := payingSubscriber(t, schema.LatestVersion)
 	before, put := s.audited(actionPlanPut), withOverage("pro")
 	for days := range int64(2) {
-		put.Request.Anchor, put.Extends = new(s.now+(50+days)*dayMS), true
+		put.Request.Anchor, put.Extends = new(s.now+(50+days)*schema.DayMS), true
 		s.put(put)
 		s.put(put)
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
-	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // The hazard: an embedded view is in the hands of the vendor's customer, and writes budgets below its top. The vendor
@@ -24,36 +24,16 @@ func (t *txn) isByView() bool {
 	return t.cmd.Actor.Type == ActorEmbed && !t.old(replay.ViewsHaveNoCeiling)
 }
 
-func forbidden(format string, args ...any) *Error {
-	return Refusal(CodeForbid, format, args...)
+func forbidden(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeForbid, format, args...)
 }
 
-func prepaidIsVendors(entity string) *Error {
+func prepaidIsVendors(entity string) *schema.Error {
 	return forbidden("Your vendor set the prepaid budget of %s, so you cannot change it here. Ask your vendor.", message.Entity(entity))
 }
 
-// awaitsCredits reports whether a budget is of no use without credit grants.
-func (a *Assignment) awaitsCredits() bool { return a.isLifetime() && !a.Unlimited && a.Limit == 0 }
-
-func (s *state) isForCredits(a *Assignment) bool {
-	return a.awaitsCredits() || s.isPrepaid(a)
-}
-
-func (g Raise) isOfView() bool { return g.OfView }
-
-// exceeds reports whether a budget, with the raises of views, may admit what a ceiling refuses. ceiling may be nil.
-func (a *Assignment) exceeds(ceiling *Assignment) bool {
-	if ceiling == nil || !ceiling.Leased() {
-		return false
-	}
-	limit := a.Limit
-	for _, g := range a.Raises {
-		if g.OfView {
-			limit = saturate.Add(limit, max(0, g.Amount)) // a cut may end sooner
-		}
-	}
-	forgetsDebt := ceiling.CarryDebt && !a.CarryDebt
-	return !a.Leased() || limit > ceiling.Limit || a.CarryMax > ceiling.CarryMax || forgetsDebt
+func (s *state) isForCredits(a *schema.Assignment) bool {
+	return a.AwaitsCredits() || s.isPrepaid(a)
 }
 
 // meet returns which of two dues with one meter counts: the nearest of the customer's, unless that exceeds the nearest
@@ -68,7 +48,7 @@ func (x due) meet(farther due) due {
 	case x.ceiling != nil:
 		return x
 	}
-	if customers.exceeds(vendors.ceiling) {
+	if customers.Exceeds(vendors.ceiling) {
 		return vendors
 	}
 	customers.ceiling = vendors.ceiling
@@ -77,7 +57,7 @@ func (x due) meet(farther due) due {
 }
 
 // ceilingOf returns what the vendor's defaults give in place of a budget, or nil.
-func (s *state) ceilingOf(tn *accountState, a *Assignment) *Assignment {
+func (s *state) ceilingOf(tn *accountState, a *schema.Assignment) *schema.Assignment {
 	x, _ := s.dueLike(tn, a)
 	return x.ceiling
 }
@@ -89,7 +69,7 @@ func (s *state) isGoverned(tn *accountState, r *assignmentRecord) bool {
 }
 
 // checkNotVendors refuses a stored budget of which a view may change nothing.
-func (s *state) checkNotVendors(tn *accountState, a *Assignment) *Error {
+func (s *state) checkNotVendors(tn *accountState, a *schema.Assignment) *schema.Error {
 	switch {
 	case s.isForCredits(a):
 		return prepaidIsVendors(a.Entity)
@@ -102,20 +82,20 @@ func (s *state) checkNotVendors(tn *accountState, a *Assignment) *Error {
 }
 
 // checkViewWrite judges a view's write or raise of a budget. old is nil for a new one.
-func (s *state) checkViewWrite(tn *accountState, old, next *Assignment) *Error {
+func (s *state) checkViewWrite(tn *accountState, old, next *schema.Assignment) *schema.Error {
 	if old != nil {
 		if err := s.checkNotVendors(tn, old); err != nil {
 			return err
 		}
 	}
-	if next.awaitsCredits() {
+	if next.AwaitsCredits() {
 		return forbidden("Only your vendor can create a prepaid budget, which is one with a limit of 0 that never resets. To stop calls, set a monthly limit of 0 instead.")
 	}
 	return s.checkCeiling(next, s.ceilingOf(tn, next))
 }
 
-func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
-	if !a.exceeds(ceiling) {
+func (s *state) checkCeiling(a, ceiling *schema.Assignment) *schema.Error {
+	if !a.Exceeds(ceiling) {
 		return nil
 	}
 	const format = "Your vendor allows a limit of at most %s, including temporary raises. Set a hard limit within that amount, and do not change the carry-over setting."
@@ -123,15 +103,15 @@ func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
 }
 
 // ViewMayRaise reports whether the vendor has left a view any room to raise a stored budget.
-func (v *View) ViewMayRaise(a *Assignment) bool {
+func (v *View) ViewMayRaise(a *schema.Assignment) bool {
 	next := *a
 	next.Limit++
 	return v.Old(replay.ViewsHaveNoCeiling) || v.s.checkViewWrite(v.s.accounts[a.Account], a, &next) == nil
 }
 
 // checkView judges the changes that a view makes.
-func (p *assignmentPut) checkView() *Error {
-	newValues := map[poolKey]int{}
+func (p *assignmentPut) checkView() *schema.Error {
+	newValues := map[schema.PoolKey]int{}
 	for _, ch := range p.changes {
 		if !ch.next.OfView || !p.t.isByView() {
 			continue
@@ -140,10 +120,10 @@ func (p *assignmentPut) checkView() *Error {
 			return err
 		}
 		if sp := ch.next.Spender(); sp.Subject != "" && p.tn.value(sp) == nil {
-			most, _ := p.tn.bounds(sp.pool())
-			most = cmp.Or(most, DefaultMaxValues)
-			newValues[sp.pool()]++
-			if len(p.tn.pools[sp.pool()])+newValues[sp.pool()] > most {
+			most, _ := p.tn.bounds(sp.Pool())
+			most = cmp.Or(most, schema.DefaultMaxValues)
+			newValues[sp.Pool()]++
+			if len(p.tn.pools[sp.Pool()])+newValues[sp.Pool()] > most {
 				return forbidden("%s would have budgets for more than %d different values of the tag %s. Ask your vendor to raise this maximum.", message.Entity(sp.Entity), most, sp.SubjectName())
 			}
 		}
@@ -152,7 +132,7 @@ func (p *assignmentPut) checkView() *Error {
 }
 
 // isDivided reports whether a budget is a pool with allocations. Only a checked write may change its limit.
-func (s *state) isDivided(a *Assignment) bool {
+func (s *state) isDivided(a *schema.Assignment) bool {
 	p := proposedTree{s: s, tn: s.accounts[a.Account]}
 	if a.SharesCredits {
 		return len(p.tn.divisions[a.Num]) > 0
@@ -167,29 +147,29 @@ func (s *state) isDivided(a *Assignment) bool {
 
 // hasOutgrown reports whether a view's exception or raise is beyond a ceiling that has come later. The budget then
 // returns to its default.
-func (s *state) hasOutgrown(r *assignmentRecord, ceiling *Assignment) bool {
-	isRaisedFollower := r.terms.Default != "" && slices.ContainsFunc(r.raises(), Raise.isOfView)
+func (s *state) hasOutgrown(r *assignmentRecord, ceiling *schema.Assignment) bool {
+	isRaisedFollower := r.terms.Default != "" && slices.ContainsFunc(r.raises(), schema.Raise.IsOfView)
 	if !r.terms.OfView && !isRaisedFollower {
 		return false
 	}
 	a := s.assignment(r)
-	return a.exceeds(ceiling) && !s.isDivided(a)
+	return a.Exceeds(ceiling) && !s.isDivided(a)
 }
 
 // endViewRaises ends the raises of views, if new terms of their budget leave no room for them.
-func (t *txn) endViewRaises(tn *accountState, r *assignmentRecord, a *Assignment) {
-	if !slices.ContainsFunc(a.Raises, Raise.isOfView) {
+func (t *txn) endViewRaises(tn *accountState, r *assignmentRecord, a *schema.Assignment) {
+	if !slices.ContainsFunc(a.Raises, schema.Raise.IsOfView) {
 		return
 	}
-	isTakenOver := a.isLifetime() && !a.OfView
-	mustEnd := isTakenOver || a.exceeds(t.s.ceilingOf(tn, a))
+	isTakenOver := a.IsLifetime() && !a.OfView
+	mustEnd := isTakenOver || a.Exceeds(t.s.ceilingOf(tn, a))
 	if !mustEnd || t.s.isDivided(a) {
 		return
 	}
-	t.changeRaises(r, slices.DeleteFunc(slices.Clone(a.Raises), Raise.isOfView), t.s.now)
+	t.changeRaises(r, slices.DeleteFunc(slices.Clone(a.Raises), schema.Raise.IsOfView), t.s.now)
 	for _, g := range a.Raises {
 		if g.OfView {
-			t.audit(actionRaiseEnd, tn.ID, a.ID, g.document(), nil)
+			t.audit(schema.ActionRaiseEnd, tn.ID, a.ID, g.Document(), nil)
 		}
 	}
 }

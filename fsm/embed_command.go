@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // checkViewCommand holds a command to the rules of embed_ceiling.go. Writes of budgets, raises and moves are checked where
 // they are applied, because modules make them too.
-func (t *txn) checkViewCommand() *Error {
+func (t *txn) checkViewCommand() *schema.Error {
 	if !t.isByView() {
 		return t.checkGrantsNotToView()
 	}
@@ -18,20 +19,21 @@ func (t *txn) checkViewCommand() *Error {
 		return forbidden("Only your vendor can grant, refund or take back credits. To share your credits among teams or people, set limits for them.")
 	case PutDefault:
 		return t.inAccount(c.Default.Account,
-			func(tn *accountState) *Error { return t.checkViewDefault(tn, c.Default) })
+			func(tn *accountState) *schema.Error { return t.checkViewDefault(tn, c.Default) })
 	case DeleteDefault:
-		return t.inAccount(c.Account, func(tn *accountState) *Error { return tn.defaults.checkNotVendors(c.ID) })
+		return t.inAccount(c.Account, func(tn *accountState) *schema.Error { return tn.defaults.checkNotVendors(c.ID) })
 	case ForgetValues:
-		return t.inAccount(c.Account, func(tn *accountState) *Error { return t.checkViewForgets(tn, c) })
+		return t.inAccount(c.Account, func(tn *accountState) *schema.Error { return t.checkViewForgets(tn, c) })
 	case SetGuarantee:
-		return t.inAccount(c.Account, func(tn *accountState) *Error { return t.checkViewGuarantees(tn, c.Assignment) })
+		return t.inAccount(c.Account,
+			func(tn *accountState) *schema.Error { return t.checkViewGuarantees(tn, c.Assignment) })
 	case ArchiveEntity:
-		return t.inAccount(c.Account, func(tn *accountState) *Error { return tn.checkViewArchives(c.ID) })
+		return t.inAccount(c.Account, func(tn *accountState) *schema.Error { return tn.checkViewArchives(c.ID) })
 	}
 	return nil
 }
 
-func (t *txn) inAccount(account string, check func(*accountState) *Error) *Error {
+func (t *txn) inAccount(account string, check func(*accountState) *schema.Error) *schema.Error {
 	tn, err := t.account(account)
 	if err != nil {
 		return err
@@ -40,54 +42,38 @@ func (t *txn) inAccount(account string, check func(*accountState) *Error) *Error
 }
 
 // checkGrantsNotToView refuses credits for a budget whose overdraft and enforcement the customer has chosen.
-func (t *txn) checkGrantsNotToView() *Error {
+func (t *txn) checkGrantsNotToView() *schema.Error {
 	c, isGrant := t.cmd.Body.(GrantCredits)
 	if !isGrant || t.s.accounts[c.Account] == nil {
 		return nil
 	}
 	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
-	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
-		return conflict("%s is managed by the customer, so you cannot grant credits to it yet. Save the budget yourself with a limit of 0 that never resets, which puts it under your control. Then grant the credits.", message.Budget(c.Assignment))
+	if r != nil && r.terms.OfView && r.terms.Cadence.Every == schema.EveryNever {
+		return schema.Conflict("%s is managed by the customer, so you cannot grant credits to it yet. Save the budget yourself with a limit of 0 that never resets, which puts it under your control. Then grant the credits.", message.Budget(c.Assignment))
 	}
 	return nil
 }
 
-func (ds *defaults) checkNotVendors(id string) *Error {
+func (ds *defaults) checkNotVendors(id string) *schema.Error {
 	if ds.ofVendor[id] != nil {
 		return forbidden("Your vendor set the default budget %q, so you cannot change it here. Ask your vendor.", id)
 	}
 	return nil
 }
 
-// checkCustomerManaged refuses what a customer must not decide.
-func (d *Default) checkCustomerManaged(f *Faults) {
-	if !d.CustomerManaged {
-		return
-	}
-	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
-		f.Add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
-	}
-	for i := range d.Budgets {
-		if d.Budgets[i].isLifetime() { // credits could be granted to it
-			f.Add(item("budgets", i)+".cadence",
-				"A default budget that the customer manages must reset. Choose a period, such as a month.")
-		}
-	}
-}
-
-func (t *txn) checkViewDefault(tn *accountState, d Default) *Error {
+func (t *txn) checkViewDefault(tn *accountState, d schema.Default) *schema.Error {
 	if err := tn.defaults.checkNotVendors(d.ID); err != nil {
 		return err
 	}
-	old := cmp.Or(tn.defaults.byID[d.ID], &Default{Under: d.Under})
+	old := cmp.Or(tn.defaults.byID[d.ID], &schema.Default{Under: d.Under})
 	if old.Under != d.Under { // also where two customers have chosen one id at once
-		return conflict("The ID %q is already used by a default budget in another part of the account. Choose another ID.", d.ID)
+		return schema.Conflict("The ID %q is already used by a default budget in another part of the account. Choose another ID.", d.ID)
 	}
-	if most := max(DefaultMaxValues, old.Max); d.Max > most {
-		return Invalid("max", "The maximum number of people or tag values for this default budget is too high. Enter %d or less.", most)
+	if most := max(schema.DefaultMaxValues, old.Max); d.Max > most {
+		return schema.Invalid("max", "The maximum number of people or tag values for this default budget is too high. Enter %d or less.", most)
 	}
 	d.Budgets = slices.Clone(d.Budgets)
-	d.normalize()
+	d.Normalize()
 	for i := range d.Budgets {
 		if err := t.s.checkCeiling(&d.Budgets[i], tn.ceilingOfDefault(&d, &d.Budgets[i])); err != nil {
 			return err
@@ -97,10 +83,10 @@ func (t *txn) checkViewDefault(tn *accountState, d Default) *Error {
 }
 
 // ceilingOfDefault returns the nearest budget like b that the vendor gives to all spenders of d, or nil.
-func (tn *accountState) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
+func (tn *accountState) ceilingOfDefault(d *schema.Default, b *schema.Assignment) *schema.Assignment {
 	for m := tn.entities[d.Under]; m != nil; m = tn.entities[m.Parent] {
 		for _, o := range tn.defaults.under[m.ID] {
-			i := slices.IndexFunc(Pointers(o.Budgets), b.measuresSame)
+			i := slices.IndexFunc(Pointers(o.Budgets), b.MeasuresSame)
 			if i >= 0 && !o.CustomerManaged && o.Type == d.Type && o.Subject == d.Subject {
 				return &o.Budgets[i]
 			}
@@ -110,7 +96,7 @@ func (tn *accountState) ceilingOfDefault(d *Default, b *Assignment) *Assignment 
 }
 
 // checkViewGuarantees leaves a prepaid budget to the vendor until its credits are divided.
-func (t *txn) checkViewGuarantees(tn *accountState, assignment string) *Error {
+func (t *txn) checkViewGuarantees(tn *accountState, assignment string) *schema.Error {
 	r, err := t.assignmentNamed(tn, assignment)
 	if err == nil && !r.terms.SharesCredits && t.s.isForCredits(t.s.assignment(r)) {
 		return prepaidIsVendors(r.of.ID)
@@ -119,7 +105,7 @@ func (t *txn) checkViewGuarantees(tn *accountState, assignment string) *Error {
 }
 
 // checkViewForgets refuses to give a value a fresh start under the vendor's limits.
-func (t *txn) checkViewForgets(tn *accountState, c ForgetValues) *Error {
+func (t *txn) checkViewForgets(tn *accountState, c ForgetValues) *schema.Error {
 	for _, sp := range c.Spenders {
 		for r := range tn.records(sp) {
 			isVendors := r.terms.Default == "" && !r.terms.OfView
@@ -133,12 +119,12 @@ func (t *txn) checkViewForgets(tn *accountState, c ForgetValues) *Error {
 }
 
 // checkViewArchives refuses to put credits or a plan out of use, or back into it.
-func (tn *accountState) checkViewArchives(id string) (err *Error) {
+func (tn *accountState) checkViewArchives(id string) (err *schema.Error) {
 	if tn.entities[id] == nil {
 		return nil
 	}
-	tn.walk(id, func(e *Entity, _ int) bool {
-		for r := range tn.records(Spender{Entity: e.ID}) {
+	tn.walk(id, func(e *schema.Entity, _ int) bool {
+		for r := range tn.records(schema.Spender{Entity: e.ID}) {
 			if r.credits() != nil {
 				err = forbidden("%s has credits from your vendor, so only your vendor can archive or restore it. To stop its calls, set a limit of 0.", message.Entity(e.ID))
 			}
@@ -150,13 +136,13 @@ func (tn *accountState) checkViewArchives(id string) (err *Error) {
 
 // checkViewMove refuses a move after which calls would escape the vendor's limits. A default's may be exchanged for
 // another of its kind, as between two departments. Credits were sold for those below them.
-func (t *txn) checkViewMove(tn *accountState, e *Entity, parent string) *Error {
+func (t *txn) checkViewMove(tn *accountState, e *schema.Entity, parent string) *schema.Error {
 	if !t.isByView() {
 		return nil
 	}
 	left, leavesDefault := t.s.governedBetween(tn, e.Parent, parent)
 	entered, entersDefault := t.s.governedBetween(tn, parent, e.Parent)
-	escapes := slices.ContainsFunc(left, func(a *Assignment) bool {
+	escapes := slices.ContainsFunc(left, func(a *schema.Assignment) bool {
 		return t.s.isForCredits(a) || !slices.ContainsFunc(entered, a.HasPeriodsLike)
 	})
 	if escapes || leavesDefault || entersDefault {
@@ -167,15 +153,16 @@ func (t *txn) checkViewMove(tn *accountState, e *Entity, parent string) *Error {
 
 // governedBetween returns the vendor's hard limits at an entity and above it, short of those that also hold another.
 // hasDefault: the vendor has a default at one of those entities.
-func (s *state) governedBetween(tn *accountState, entity, other string) (limits []*Assignment, hasDefault bool) {
+func (s *state) governedBetween(tn *accountState, entity, other string) (limits []*schema.Assignment, hasDefault bool) {
 	for m := tn.entities[entity]; m != nil && !tn.within(other, m.ID); m = tn.entities[m.Parent] {
-		for _, a := range (&View{s: s}).BudgetsOf(tn.ID, Spender{Entity: m.ID}) {
+		for _, a := range (&View{s: s}).BudgetsOf(tn.ID, schema.Spender{Entity: m.ID}) {
 			isGoverned := s.isForCredits(a) || s.ceilingOf(tn, a) != nil
 			if isGoverned && a.Leased() {
 				limits = append(limits, a)
 			}
 		}
-		hasDefault = hasDefault || slices.ContainsFunc(tn.defaults.under[m.ID], func(d *Default) bool { return !d.CustomerManaged })
+		hasDefault = hasDefault || slices.ContainsFunc(tn.defaults.under[m.ID],
+			func(d *schema.Default) bool { return !d.CustomerManaged })
 	}
 	return limits, hasDefault
 }

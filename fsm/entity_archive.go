@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -15,7 +16,7 @@ import (
 //
 // An archived entity takes no children and no assignments, and its allocated assignments give their
 // part back. Unarchiving needs that room again.
-func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
+func (t *txn) applyArchiveEntity(c ArchiveEntity) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
@@ -25,19 +26,21 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 		return err
 	}
 	if t.isKey(e.Type) {
-		return conflict("%[1]s is an API key, so it cannot be archived. Disable or revoke it instead.", message.Entity(e.ID), tn.ID, e.ID)
+		return schema.Conflict("%[1]s is an API key, so it cannot be archived. Disable or revoke it instead.",
+			message.Entity(e.ID), tn.ID, e.ID)
 	}
 	if !c.Archived {
 		return t.unarchive(tn, e)
 	}
 	if e.ID == tn.ID {
-		return conflict("%s is the account itself, so it cannot be archived. Freeze the account instead.", message.Entity(e.ID))
+		return schema.Conflict("%s is the account itself, so it cannot be archived. Freeze the account instead.",
+			message.Entity(e.ID))
 	}
 	if e.ArchivedBy == e.ID {
 		return nil
 	}
 	gone := map[string]bool{}
-	tn.walk(e.ID, func(d *Entity, _ int) bool {
+	tn.walk(e.ID, func(d *schema.Entity, _ int) bool {
 		gone[d.ID] = true
 		return true
 	})
@@ -45,11 +48,11 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 		tn.carvedBelow(gone)).checkAuthority(); err != nil {
 		return err
 	}
-	t.setArchived(tn, e, e.ArchivedBy, e.ID, actionEntityArchive)
+	t.setArchived(tn, e, e.ArchivedBy, e.ID, schema.ActionEntityArchive)
 	return nil
 }
 
-func (t *txn) unarchive(tn *accountState, e *Entity) *Error {
+func (t *txn) unarchive(tn *accountState, e *schema.Entity) *schema.Error {
 	if !e.Archived {
 		return nil
 	}
@@ -64,26 +67,28 @@ func (t *txn) unarchive(tn *accountState, e *Entity) *Error {
 		tn.carvedBelow(back)); err != nil {
 		return err
 	}
-	t.setArchived(tn, e, e.ID, "", actionEntityUnarchive)
+	t.setArchived(tn, e, e.ID, "", schema.ActionEntityUnarchive)
 	t.guaranteeNewPools(tn, e.ID)
 	return nil
 }
 
 // checkUnarchive checks all of a restore but its allocations.
-func (tn *accountState) checkUnarchive(e *Entity) *Error {
+func (tn *accountState) checkUnarchive(e *schema.Entity) *schema.Error {
 	switch {
 	case e.ArchivedBy != e.ID:
-		return conflict("%[1]s was archived together with %[2]s. Restore %[2]s to get both back.", message.Entity(e.ID), message.Entity(e.ArchivedBy))
+		return schema.Conflict("%[1]s was archived together with %[2]s. Restore %[2]s to get both back.",
+			message.Entity(e.ID), message.Entity(e.ArchivedBy))
 	case tn.entities[e.Parent].Archived:
-		return conflict("%s is under %s, which is archived. Restore %s first.", message.Entity(e.ID), message.Entity(e.Parent), message.Entity(tn.entities[e.Parent].ArchivedBy))
+		return schema.Conflict("%s is under %s, which is archived. Restore %s first.", message.Entity(e.ID),
+			message.Entity(e.Parent), message.Entity(tn.entities[e.Parent].ArchivedBy))
 	}
 	return nil
 }
 
 // rearchived returns copies of the entities at and below top whose ArchivedBy is from, with to in its place. Empty means
 // not archived.
-func (tn *accountState) rearchived(top, from, to string) (copies []Entity) {
-	tn.walk(top, func(d *Entity, _ int) bool {
+func (tn *accountState) rearchived(top, from, to string) (copies []schema.Entity) {
+	tn.walk(top, func(d *schema.Entity, _ int) bool {
 		if d.ArchivedBy == from {
 			next := *d
 			next.Archived = to != ""
@@ -104,11 +109,11 @@ func (t *txn) storeRearchived(tn *accountState, top, from, to string) {
 }
 
 // setArchived changes ArchivedBy from one value to another in e's subtree, and puts that on the audit trail.
-func (t *txn) setArchived(tn *accountState, e *Entity, from, to string, action string) {
+func (t *txn) setArchived(tn *accountState, e *schema.Entity, from, to string, action string) {
 	t.subtreeChanged(tn, e.ID)
-	before := e.document()
+	before := e.Document()
 	t.storeRearchived(tn, e.ID, from, to)
-	t.audit(action, tn.ID, e.ID, before, tn.entities[e.ID].document())
+	t.audit(action, tn.ID, e.ID, before, tn.entities[e.ID].Document())
 }
 
 // remove deletes an entity with its assignments, unless something is below it. Only modules remove
@@ -124,7 +129,7 @@ func (t *txn) remove(tn *accountState, id string) {
 	tn.removeEntity(id)
 	t.forgetLastCall(tn, id)
 	tn.moves++ // a reader of rows may stand on it
-	t.del(entityKey(tn.ID, id))
+	t.del(schema.EntityKey(tn.ID, id))
 	t.changes.tree(tn.ID, id)
 	t.changes.c.Removed++
 }

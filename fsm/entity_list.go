@@ -1,26 +1,31 @@
 package fsm
 
-import "math"
+import (
+	"math"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // TreeRow is one assignment of one entity with its present budget. The pointers are shared, so
 // change nothing.
 type TreeRow struct {
-	Entity     Entity
+	Entity     schema.Entity
 	Depth      int // of the entity; the root is 1
-	Assignment Assignment
-	Budget     Budget
+	Assignment schema.Assignment
+	Budget     lease.Budget
 	Start, End int64
 }
 
 // RowQuery selects the rows that Machine.Rows returns.
 type RowQuery struct {
 	Account string
-	Root    string               // entity at the top of the subtree; empty: the whole account
-	Depth   int                  // number of levels; 1: Root alone; 0: all
-	Now     int64                // Unix milliseconds; each budget is that of the period with this time
-	Entity  func(e *Entity) bool // selects entities; nil: all. It runs with the state locked, so keep it quick
-	Text    string               // in lower case; Entity selects none without it in its id or name, so a walk may skip those
-	Whole   bool                 // the caller reads to the end
+	Root    string                      // entity at the top of the subtree; empty: the whole account
+	Depth   int                         // number of levels; 1: Root alone; 0: all
+	Now     int64                       // Unix milliseconds; each budget is that of the period with this time
+	Entity  func(e *schema.Entity) bool // selects entities; nil: all. It runs with the state locked, so keep it quick
+	Text    string                      // in lower case; Entity selects none without it in its id or name, so a walk may skip those
+	Whole   bool                        // the caller reads to the end
 
 	// Sketch, if not nil, gets each row in place of the walk's own function, with the state locked; see Sketcher.
 	// RowsByID ends soon after it returns false.
@@ -71,7 +76,7 @@ func (m *Machine) walkRows(q RowQuery, visits int, begin func(v *View) error, f 
 	if q.Root == "" {
 		q.Root = q.Account
 	}
-	w := rowWalk{RowQuery: q, path: make([]rowFrame, 0, MaxDepth), visits: visits}
+	w := rowWalk{RowQuery: q, path: make([]rowFrame, 0, schema.MaxDepth), visits: visits}
 	for over := false; !over; {
 		var err error
 		if over, err = m.nextRows(&w, begin); err != nil {
@@ -141,9 +146,9 @@ type rowFrame struct {
 // start puts the walk before its first row.
 func (w *rowWalk) start(tn *accountState) {
 	w.tn, w.moves, w.path = tn, tn.moves, w.path[:0]
-	w.top, w.deepest = tn.depth(w.Root), MaxDepth
+	w.top, w.deepest = tn.depth(w.Root), schema.MaxDepth
 	if w.Depth > 0 {
-		w.deepest = min(MaxDepth, w.top+w.Depth-1)
+		w.deepest = min(schema.MaxDepth, w.top+w.Depth-1)
 	}
 	if w.restarts == maxRowRestarts {
 		w.visits = math.MaxInt

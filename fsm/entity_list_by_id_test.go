@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // byIDs returns the rows that RowsByID shows, as "entity/number@depth", until stop entities have been.
@@ -33,22 +35,22 @@ func rowName(r *TreeRow) string {
 func TestRowsByIDAreTheRowsInTheOrderOfIDs(t *testing.T) {
 	d := newAcme(t)
 	const users = 3*rowsPerLock + 7
-	for at := 0; at < users; at += MaxBulk {
+	for at := 0; at < users; at += schema.MaxBulk {
 		all, to := put(), PutAssignments{Account: "acme"}
-		for i := at; i < min(at+MaxBulk, users); i++ {
+		for i := at; i < min(at+schema.MaxBulk, users); i++ {
 			id := fmt.Sprintf("u%08x", uint32(i)*2654435761)
 			all.Items = append(all.Items, ok2(id, "user", []string{"a", "b"}[i%2]))
 			if i%5 == 0 {
 				continue // without any
 			}
 			to.Items = append(to.Items, assign(id, "tokens", 1).Items...)
-			if i%3 == 0 && len(to.Items) < MaxBulk {
+			if i%3 == 0 && len(to.Items) < schema.MaxBulk {
 				to.Items = append(to.Items, assign(id, "usd", 1).Items...)
 			}
 		}
 		d.must(all)
-		if extra := max(0, len(to.Items)-MaxBulk); extra > 0 {
-			to.Items = to.Items[:MaxBulk]
+		if extra := max(0, len(to.Items)-schema.MaxBulk); extra > 0 {
+			to.Items = to.Items[:schema.MaxBulk]
 		}
 		d.must(to)
 	}
@@ -56,7 +58,7 @@ func TestRowsByIDAreTheRowsInTheOrderOfIDs(t *testing.T) {
 	d.must(assign("a", "tokens", 100))
 	for _, q := range []RowQuery{
 		{Account: "acme"}, {Account: "acme", Root: "a"}, {Account: "acme", Root: "a", Depth: 1}, {Account: "acme", Depth: 2},
-		{Account: "acme", Entity: func(e *Entity) bool { return e.ID[len(e.ID)-1] == '1' }}, {Account: "acme", Root: "alice"},
+		{Account: "acme", Entity: func(e *schema.Entity) bool { return e.ID[len(e.ID)-1] == '1' }}, {Account: "acme", Root: "alice"},
 	} {
 		var rows []TreeRow
 		if err := d.m.Rows(q, func(*View) error { return nil }, func(r TreeRow) { rows = append(rows, r) }); err != nil {

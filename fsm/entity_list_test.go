@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // rows walks with the machine's own bound; fresh is called when the walk begins or starts over.
@@ -26,9 +28,9 @@ func (d *desk) rows(q RowQuery, fresh func(), f func(TreeRow)) {
 // crowd puts n users, each with an assignment, below team a.
 func (d *desk) crowd(n int) {
 	d.t.Helper()
-	for first := 0; first < n; first += MaxBulk {
+	for first := 0; first < n; first += schema.MaxBulk {
 		entities, assignments := PutEntities{Account: "acme"}, PutAssignments{Account: "acme"}
-		for i := first; i < min(n, first+MaxBulk); i++ {
+		for i := first; i < min(n, first+schema.MaxBulk); i++ {
 			id := fmt.Sprintf("u%06d", i)
 			entities.Items = append(entities.Items, ok2(id, "user", "a"))
 			assignments.Items = append(assignments.Items, assign(id, "tokens", 10).Items...)
@@ -54,7 +56,7 @@ func TestEntriesAreAppliedWhileRowsAreRead(t *testing.T) {
 			for i := range crowd {
 				change.Items = append(change.Items, assign(fmt.Sprintf("u%06d", i), "tokens", 20).Items...)
 			}
-			for part := range slices.Chunk(change.Items, MaxBulk) {
+			for part := range slices.Chunk(change.Items, schema.MaxBulk) {
 				d.must(PutAssignments{Account: "acme", Items: part})
 			}
 			changedAt = shown

@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"math"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Move is a change of an entity's parent.
@@ -54,7 +56,7 @@ func (x *MoveIndex) Since(ctx context.Context, account string, since int64) (mov
 	names := x.m.Names(account)
 	for _, move := range x.byAccount[account] {
 		if move.At >= since {
-			move.From, move.To = names.Name(subjectText, move.From), names.Name(subjectText, move.To) // an id may be an address
+			move.From, move.To = names.Name(schema.SubjectText, move.From), names.Name(schema.SubjectText, move.To) // an id may be an address
 			moves = append(moves, move)
 		}
 	}
@@ -63,7 +65,7 @@ func (x *MoveIndex) Since(ctx context.Context, account string, since int64) (mov
 }
 
 func (x *MoveIndex) readNewer(ctx context.Context) error {
-	lower, upper := auditRange([]byte{tableAudit}, x.newest, true)
+	lower, upper := auditRange([]byte{schema.TableAudit}, x.newest, true)
 	return x.m.scanRows(lower, upper, false, func(key, value []byte) (bool, error) {
 		err := cmp.Or(ctx.Err(), x.add(key, value))
 		return err == nil, err
@@ -75,7 +77,7 @@ func (x *MoveIndex) readOlder(ctx context.Context, since int64) error {
 		return nil
 	}
 	inOrder, reached := x.m.timeNeverReset(), int64(math.MinInt64)
-	lower, upper := auditRange([]byte{tableAudit}, x.oldest, false)
+	lower, upper := auditRange([]byte{schema.TableAudit}, x.oldest, false)
 	err := x.m.scanRows(lower, upper, true, func(key, value []byte) (bool, error) {
 		if err := cmp.Or(ctx.Err(), x.add(key, value)); err != nil {
 			return false, err
@@ -83,8 +85,8 @@ func (x *MoveIndex) readOlder(ctx context.Context, since int64) error {
 		if !inOrder || x.oldest%entriesPerTimeCheck != 0 {
 			return true, nil
 		}
-		var e AuditEntry
-		if err := DecodeValue(value, &e); err != nil || e.At >= since {
+		var e schema.AuditEntry
+		if err := schema.DecodeValue(value, &e); err != nil || e.At >= since {
 			return err == nil, err
 		}
 		reached = since
@@ -99,13 +101,13 @@ func (x *MoveIndex) readOlder(ctx context.Context, since int64) error {
 // add takes in the entry before oldest, or the one after newest.
 func (x *MoveIndex) add(key, value []byte) error {
 	seq := binary.BigEndian.Uint64(key[1:])
-	if bytes.Contains(value, []byte(actionEntityMove)) { // most entries need not be decoded
-		var stored AuditEntry
-		if err := DecodeValue(value, &stored); err != nil {
+	if bytes.Contains(value, []byte(schema.ActionEntityMove)) { // most entries need not be decoded
+		var stored schema.AuditEntry
+		if err := schema.DecodeValue(value, &stored); err != nil {
 			return err
 		}
-		if e := stored.Current(); e.Action == actionEntityMove && e.Outcome() == OutcomeOK {
-			var from, to entityDocument
+		if e := stored.Current(); e.Action == schema.ActionEntityMove && e.Outcome() == schema.OutcomeOK {
+			var from, to schema.EntityDocument
 			if err := cmp.Or(json.Unmarshal(e.From, &from), json.Unmarshal(e.To, &to)); err != nil {
 				return err
 			}

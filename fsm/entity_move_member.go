@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A member who moves takes their own entities along: API keys, and an entity that stands for them.
@@ -34,7 +35,7 @@ type MemberEntityKeeper interface {
 }
 
 // MemberEntities returns the entities that move with a member.
-func MemberEntities(v ModuleView, account, member string) (all []*Entity) {
+func MemberEntities(v ModuleView, account, member string) (all []*schema.Entity) {
 	for module := range maxModules {
 		if keeper, ok := v.Module(module).(MemberEntityKeeper); ok {
 			for _, id := range keeper.MemberEntities(v, account, member) {
@@ -46,9 +47,9 @@ func MemberEntities(v ModuleView, account, member string) (all []*Entity) {
 }
 
 // MoveMember makes a move that follows from a command, and does not decide it. After an error nothing has moved.
-func (x *Txn) MoveMember(m MemberMove) *Error { return x.t.moveMember(&m) }
+func (x *Txn) MoveMember(m MemberMove) *schema.Error { return x.t.moveMember(&m) }
 
-func (t *txn) moveMember(m *MemberMove) *Error {
+func (t *txn) moveMember(m *MemberMove) *schema.Error {
 	tn, err := t.account(m.Account)
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (t *txn) moveMember(m *MemberMove) *Error {
 	}
 	if t.old(replay.MovesCarryOnlyUsage) {
 		firstNew := t.s.nextAssignment
-		t.carryUsageV7(tn, SubjectMember+":"+m.Email, left, m.To)
+		t.carryUsageV7(tn, schema.SubjectMember+":"+m.Email, left, m.To)
 		t.cutBirthSlices(firstNew)
 	}
 	return nil
@@ -103,7 +104,7 @@ func (t *txn) cutBirthSlices(from uint64) {
 
 // checkMoves checks each move in the tree that the earlier ones leave, because allocations that fit one by one may not
 // fit together. It puts the tree back.
-func (t *txn) checkMoves(tn *accountState, ids []string, parent string) *Error {
+func (t *txn) checkMoves(tn *accountState, ids []string, parent string) *schema.Error {
 	for _, id := range ids {
 		before := tn.entities[id].Entity
 		if err := t.checkMove(tn, &before, parent); err != nil {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -21,16 +23,16 @@ type relocation struct {
 	move    *MemberMove
 	subject string
 
-	left   []*Assignment // the member's budgets that stop applying
-	gained []string      // the entities whose budgets begin to apply, nearest first
-	own    []*Assignment // those of left that go along
+	left   []*schema.Assignment // the member's budgets that stop applying
+	gained []string             // the entities whose budgets begin to apply, nearest first
+	own    []*schema.Assignment // those of left that go along
 	copies []AssignmentPut
 	cuts   []loweredLimit
 }
 
 // loweredLimit is a limit that a negative raise or a debt has lowered for a while.
 type loweredLimit struct {
-	of           *Assignment
+	of           *schema.Assignment
 	limit, until int64
 }
 
@@ -43,8 +45,8 @@ func (tn *accountState) placesOutside(id, other string) (places []string) {
 }
 
 // carryBudgets gives a member's limits and usage to their budgets at the new place. After an error nothing has changed.
-func (t *txn) carryBudgets(tn *accountState, m *MemberMove, from []string) *Error {
-	r := &relocation{t: t, tn: tn, move: m, subject: SubjectMember + ":" + m.Email}
+func (t *txn) carryBudgets(tn *accountState, m *MemberMove, from []string) *schema.Error {
+	r := &relocation{t: t, tn: tn, move: m, subject: schema.SubjectMember + ":" + m.Email}
 	var left []string
 	for _, place := range from {
 		left = append(left, tn.placesOutside(place, m.To)...)
@@ -59,7 +61,7 @@ func (t *txn) carryBudgets(tn *accountState, m *MemberMove, from []string) *Erro
 	}
 	write, err := t.checkAssignments(tn, r.copies, "budgets", false)
 	if err != nil {
-		return conflict("The member cannot be moved to %s, because their personal limit cannot be applied there. %s", message.Entity(m.To), err.Text)
+		return schema.Conflict("The member cannot be moved to %s, because their personal limit cannot be applied there. %s", message.Entity(m.To), err.Text)
 	}
 	firstNew := t.s.nextAssignment
 	write()
@@ -70,24 +72,24 @@ func (t *txn) carryBudgets(tn *accountState, m *MemberMove, from []string) *Erro
 }
 
 // budgetsAt returns the member's budgets at some entities, as their next call would meet them.
-func (r *relocation) budgetsAt(places ...string) (all []*Assignment) {
+func (r *relocation) budgetsAt(places ...string) (all []*schema.Assignment) {
 	v := &View{s: r.t.s}
 	for _, id := range places {
-		all = append(all, v.BudgetsOf(r.tn.ID, Spender{id, r.subject})...)
+		all = append(all, v.BudgetsOf(r.tn.ID, schema.Spender{Entity: id, Subject: r.subject})...)
 	}
 	return all
 }
 
 // isPrepaid reports whether a budget has had a credit grant.
-func (s *state) isPrepaid(a *Assignment) bool {
+func (s *state) isPrepaid(a *schema.Assignment) bool {
 	return a.Num != 0 && s.records.get(a.Num).credits() != nil
 }
 
 // plan chooses what goes along, and refuses a move that would lose something.
-func (r *relocation) plan() *Error {
+func (r *relocation) plan() *schema.Error {
 	for _, a := range r.left {
 		if r.t.s.isPrepaid(a) {
-			return conflict("The member cannot be moved, because their credits in %s would be left behind. Grant them the same credits at a level above both the old and the new team. Then delete %s, and retry the move.", message.Entity(a.Entity), message.Budget(a.ID))
+			return schema.Conflict("The member cannot be moved, because their credits in %s would be left behind. Grant them the same credits at a level above both the old and the new team. Then delete %s, and retry the move.", message.Entity(a.Entity), message.Budget(a.ID))
 		}
 		if isOwn := a.Default == "" && a.Policy == ""; isOwn && a.Leased() {
 			if err := r.planOwnLimit(a); err != nil {
@@ -100,9 +102,9 @@ func (r *relocation) plan() *Error {
 		if !isLowered {
 			continue
 		}
-		takesCut := func(b *Assignment) bool { return b.Leased() && b.HasPeriodsLike(a) }
+		takesCut := func(b *schema.Assignment) bool { return b.Leased() && b.HasPeriodsLike(a) }
 		if !slices.Contains(r.own, a) && !slices.ContainsFunc(r.budgetsAt(r.gained...), takesCut) {
-			return conflict("The member cannot be moved yet, because their limit in %[1]s is temporarily lowered. Moving them to %[2]s would cancel that reduction. Move the member after the reduction ends.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
+			return schema.Conflict("The member cannot be moved yet, because their limit in %[1]s is temporarily lowered. Moving them to %[2]s would cancel that reduction. Move the member after the reduction ends.", message.Entity(a.Entity), message.Entity(r.move.To), a.ID)
 		}
 		r.cuts = append(r.cuts, cut)
 	}
@@ -115,12 +117,12 @@ func (r *relocation) plan() *Error {
 //	$2    $5            $5            $2 goes along
 //	$2    $5            $1            it goes along as $1, so that a later move lifts nothing
 //	$50   $20           $20           it stays behind: the extra was the old place's to give
-func (r *relocation) planOwnLimit(own *Assignment) *Error {
+func (r *relocation) planOwnLimit(own *schema.Assignment) *schema.Error {
 	s := r.t.s
 	copied := *own
 	for _, there := range r.budgetsAt(r.move.To) {
 		if there.Alike(own) && s.isPrepaid(there) {
-			return conflict("The member cannot be moved, because the limit they have in %s would overwrite their prepaid budget in %s. Remove that limit by deleting %s, then retry the move.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
+			return schema.Conflict("The member cannot be moved, because the limit they have in %s would overwrite their prepaid budget in %s. Remove that limit by deleting %s, then retry the move.", message.Entity(own.Entity), message.Entity(there.Entity), message.Budget(own.ID))
 		}
 		if !there.Alike(own) || !there.Leased() || there.Limit > own.Limit {
 			continue
@@ -139,21 +141,22 @@ func (r *relocation) planOwnLimit(own *Assignment) *Error {
 		}
 	}
 	const ofCopy = 1 << 63 // keeps its id apart from those that defaults give
-	r.copies = append(r.copies, AssignmentPut{Assignment: Assignment{
-		ID:     followerID(s.now, ofCopy|s.nextAssignment<<16|uint64(len(r.copies))),
+	r.copies = append(r.copies, AssignmentPut{Assignment: schema.Assignment{
+		ID:     schema.FollowerID(s.now, ofCopy|s.nextAssignment<<16|uint64(len(r.copies))),
 		Entity: r.move.To, Subject: r.subject, Capability: copied.Capability, Models: copied.Models, Cadence: copied.Cadence,
-		Limit: copied.Limit, Enforcement: Hard, Thresholds: copied.Thresholds, CarryMax: copied.CarryMax, CarryDebt: copied.CarryDebt,
+		Limit: copied.Limit, Enforcement: schema.Hard, Thresholds: copied.Thresholds, CarryMax: copied.CarryMax,
+		CarryDebt: copied.CarryDebt,
 	}})
 	return nil
 }
 
 // loweredLimitOf returns a budget's present limit, without the usage that moves have brought, and whether that is less
 // than its usual limit.
-func (r *relocation) loweredLimitOf(a *Assignment) (cut loweredLimit, isLowered bool) {
+func (r *relocation) loweredLimitOf(a *schema.Assignment) (cut loweredLimit, isLowered bool) {
 	start, end := r.t.s.period(a.Cadence, r.t.s.now)
 	cut = loweredLimit{of: a, limit: a.Limit}
 	for _, g := range a.Raises {
-		if g.ID == carriedUsageID || g.Until <= r.t.s.now {
+		if g.ID == schema.CarriedUsageID || g.Until <= r.t.s.now {
 			continue
 		}
 		cut.limit = saturate.Add(cut.limit, g.Amount)
@@ -161,7 +164,7 @@ func (r *relocation) loweredLimitOf(a *Assignment) (cut loweredLimit, isLowered 
 			cut.until = max(cut.until, g.Until)
 		}
 	}
-	if b, _ := r.t.s.peek(BudgetKey{Assignment: a.Num, Start: start}); b.Carried < 0 {
+	if b, _ := r.t.s.peek(lease.BudgetKey{Assignment: a.Num, Start: start}); b.Carried < 0 {
 		cut.limit, cut.until = saturate.Add(cut.limit, b.Carried), max(cut.until, end)
 	}
 	return cut, a.Leased() && cut.limit < a.Limit
@@ -170,7 +173,7 @@ func (r *relocation) loweredLimitOf(a *Assignment) (cut loweredLimit, isLowered 
 // lowerGained makes the member's budgets at the new place, and lowers them. Those from a number on are new.
 func (r *relocation) lowerGained(firstNew uint64) {
 	for _, id := range r.gained {
-		r.t.admitMover(r.tn, Spender{id, r.subject})
+		r.t.admitMover(r.tn, schema.Spender{Entity: id, Subject: r.subject})
 	}
 	places := r.gained
 	movesUp := len(places) == 0 // such as from a team to its project, whose budgets have counted all along
@@ -178,7 +181,7 @@ func (r *relocation) lowerGained(firstNew uint64) {
 		places = []string{r.move.To}
 	}
 	for _, id := range places {
-		for _, record := range slices.Collect(r.tn.records(Spender{id, r.subject})) {
+		for _, record := range slices.Collect(r.tn.records(schema.Spender{Entity: id, Subject: r.subject})) {
 			if record.credits() != nil { // they were paid for
 				continue
 			}

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -20,64 +23,34 @@ import (
 //
 // With a balance of 100, an event of 150 charges 100, and its line gets the tag would_refuse.
 
-// Switch says whether the limits at and below an entity refuse calls.
-type Switch uint8
-
-// The positions of a switch.
-const (
-	// SwitchUnset follows the entity above. In a command, it leaves the switch as it is.
-	SwitchUnset Switch = iota
-	// SwitchObserve refuses nothing, and records what would have been refused.
-	SwitchObserve
-	// SwitchEnforce refuses calls, also below an entity that observes.
-	SwitchEnforce
-	// SwitchClear occurs only in commands. It stores SwitchUnset.
-	SwitchClear
-)
-
-// Observes returns the switch as the API has it: nil if it is unset.
-func (s Switch) Observes() *bool {
-	if s == SwitchUnset {
-		return nil
-	}
-	return new(s == SwitchObserve)
-}
-
-// after returns the switch once a command has been applied to it.
-func (s Switch) after(command Switch) Switch {
-	if command == SwitchClear {
-		return SwitchUnset
-	}
-	return cmp.Or(command, s)
-}
-
 // checkSwitch refuses a change of an entity's switch that nobody, or not this author, may make.
-func (p *entityPut) checkSwitch(e *Entity) *Error {
+func (p *entityPut) checkSwitch(e *schema.Entity) *schema.Error {
 	stored := cmp.Or(p.tn.entities[e.ID], &treeNode{}).Observe
 	switch {
-	case stored.after(e.Observe) == stored:
+	case stored.After(e.Observe) == stored:
 		return nil
-	case e.Observe > SwitchClear:
-		return Invalid("observe", "The observe setting has the invalid value %d. Set it to true or false.", e.Observe)
+	case e.Observe > schema.SwitchClear:
+		return schema.Invalid("observe", "The observe setting has the invalid value %d. Set it to true or false.",
+			e.Observe)
 	case p.t.isByView():
 		return forbidden("Only your vendor can decide whether limits are enforced. Ask your vendor.")
 	case p.t.isKey(e.Type):
-		return conflict("%s is an API key, and a single key cannot be put in observe mode. To record usage without enforcing limits, set observe mode on the team or customer that the key belongs to.", message.Entity(e.ID))
+		return schema.Conflict("%s is an API key, and a single key cannot be put in observe mode. To record usage without enforcing limits, set observe mode on the team or customer that the key belongs to.", message.Entity(e.ID))
 	}
 	return nil
 }
 
 // turnSwitch gives the next form of an entity its switch. old is nil for a new entity.
-func (p *entityPut) turnSwitch(next *Entity, old *treeNode, command Switch) {
+func (p *entityPut) turnSwitch(next *schema.Entity, old *treeNode, command schema.Switch) {
 	if old != nil {
 		next.Observe = old.Observe
 		next.SwitchedAt = old.SwitchedAt
 		next.WasObserved = old.WasObserved
 	}
-	if position := next.Observe.after(command); position != next.Observe {
+	if position := next.Observe.After(command); position != next.Observe {
 		next.Observe = position
 		next.SwitchedAt = p.t.s.now
-		next.WasObserved = p.t.s.observesAt(p.tn, old, Forever)
+		next.WasObserved = p.t.s.observesAt(p.tn, old, schema.Forever)
 	}
 }
 
@@ -91,8 +64,8 @@ func (s *state) observesAt(tn *accountState, entity *treeNode, calledAt int64) b
 		if entity.WasObserved && beganBeforeSwitch {
 			return true
 		}
-		if entity.Observe != SwitchUnset {
-			return entity.Observe == SwitchObserve
+		if entity.Observe != schema.SwitchUnset {
+			return entity.Observe == schema.SwitchObserve
 		}
 	}
 	return false
@@ -113,7 +86,7 @@ func (s *state) observingPolicy(r *assignmentRecord, calledAt int64) string {
 	}
 	until := s.policySource().ObservesUntil(r.account(), policy)
 	beganBeforeSwitch := calledAt < until && until <= s.now
-	if until != Forever && !beganBeforeSwitch {
+	if until != schema.Forever && !beganBeforeSwitch {
 		return ""
 	}
 	return policy
@@ -136,13 +109,13 @@ func (s *state) isObserved(r *assignmentRecord, calledAt int64) bool {
 // Observes reports whether the nearest switch at or above an entity observes.
 func (v *View) Observes(account, entity string) bool {
 	tn := v.s.accounts[account]
-	return tn != nil && v.s.observesAt(tn, tn.entities[entity], Forever)
+	return tn != nil && v.s.observesAt(tn, tn.entities[entity], schema.Forever)
 }
 
 // IsObserved reports whether a budget, which need not be stored yet, lets every call pass.
-func (v *View) IsObserved(a *Assignment) bool {
+func (v *View) IsObserved(a *schema.Assignment) bool {
 	if r := v.s.records.get(a.Num); r != nil {
-		return v.s.isObserved(r, Forever)
+		return v.s.isObserved(r, schema.Forever)
 	}
 	return v.Observes(a.Account, a.Entity)
 }
@@ -150,7 +123,7 @@ func (v *View) IsObserved(a *Assignment) bool {
 // PolicyObserves reports whether the assignment with a number would refuse calls if its policy or plan did not observe.
 func (v *View) PolicyObserves(num uint64) bool {
 	r := v.s.records.get(num)
-	return r != nil && v.s.observingPolicy(r, Forever) != "" && v.s.isMeantHard(r)
+	return r != nil && v.s.observingPolicy(r, schema.Forever) != "" && v.s.isMeantHard(r)
 }
 
 // isMeantHard reports whether a budget is a hard limit, or is stored as soft only because its policy observes.
@@ -158,16 +131,16 @@ func (s *state) isMeantHard(r *assignmentRecord) bool {
 	if r.leased() || r.terms.Policy == "" {
 		return r.leased()
 	}
-	return slices.ContainsFunc(s.policySource().Budgets(r.account(), r.terms.Policy), func(b Assignment) bool {
+	return slices.ContainsFunc(s.policySource().Budgets(r.account(), r.terms.Policy), func(b schema.Assignment) bool {
 		countsSameCalls := b.Capability == r.terms.Capability && slices.Equal(b.Models, r.terms.Models)
 		isAlike := countsSameCalls && b.Cadence.Every == r.terms.Cadence.Every
-		return isAlike && b.Enforcement != Soft && !b.Unlimited
+		return isAlike && b.Enforcement != schema.Soft && !b.Unlimited
 	})
 }
 
 // observeCharge lowers an event's charge to what an observed budget takes. It returns the budget's entity if the budget
 // would have refused the amount, and otherwise "".
-func (t *txn) observeCharge(event *Event, charge *Charge) (wouldRefuse string) {
+func (t *txn) observeCharge(event *schema.Event, charge *lease.Charge) (wouldRefuse string) {
 	r := t.s.records.get(charge.Budget.Assignment)
 	if r == nil || charge.Amount <= 0 || t.old(replay.ObservingPlansRefuse) {
 		return ""
@@ -191,7 +164,7 @@ func (t *txn) observeCharge(event *Event, charge *Charge) (wouldRefuse string) {
 }
 
 // budgetOfAccount is budget for a key that a node or a line has named. It returns nil if the account has no such budget.
-func (t *txn) budgetOfAccount(account string, r *assignmentRecord, key BudgetKey) *cachedBudget {
+func (t *txn) budgetOfAccount(account string, r *assignmentRecord, key lease.BudgetKey) *cachedBudget {
 	if r.account() != account {
 		return nil
 	}
@@ -204,7 +177,7 @@ func (t *txn) waiveExcess(r *assignmentRecord, b *cachedBudget, amount, calledAt
 	switch {
 	case b.Unlimited:
 		return amount
-	case r.terms.Cadence.Every != EveryNever:
+	case r.terms.Cadence.Every != schema.EveryNever:
 		b.ExcuseExcess(amount)
 		return amount
 	case r.terms.RestOf != 0:
@@ -214,13 +187,13 @@ func (t *txn) waiveExcess(r *assignmentRecord, b *cachedBudget, amount, calledAt
 	charged = min(amount, payable)
 	overage := min(amount, b.LeftIfEnforced()) - charged
 	if overage > 0 && !isLate && b.Credits.PermittedOverage() > 0 {
-		t.noteReported(r, b, func(c *Credits) { c.WaiveOverage(overage) })
+		t.noteReported(r, b, func(c *credit.Credits) { c.WaiveOverage(overage) })
 	}
 	return charged
 }
 
 // observeCorrection returns how much of a correction's difference a budget is charged or gets back.
-func (t *txn) observeCorrection(x *correction, key BudgetKey, difference int64) int64 {
+func (t *txn) observeCorrection(x *correction, key lease.BudgetKey, difference int64) int64 {
 	r, event := t.s.records.get(key.Assignment), &x.event.line.Event
 	if r == nil || t.old(replay.ObservingPlansRefuse) {
 		return difference
@@ -230,8 +203,8 @@ func (t *txn) observeCorrection(x *correction, key BudgetKey, difference int64) 
 			return t.waiveExcess(r, b, difference, event.At)
 		}
 	}
-	wasCharged := slices.ContainsFunc(event.Charges, func(c Charge) bool { return c.Budget == key })
-	if difference > 0 || !wasCharged || r.terms.Cadence.Every != EveryNever {
+	wasCharged := slices.ContainsFunc(event.Charges, func(c lease.Charge) bool { return c.Budget == key })
+	if difference > 0 || !wasCharged || r.terms.Cadence.Every != schema.EveryNever {
 		return difference
 	}
 	// What the event was not charged goes first.
@@ -245,19 +218,19 @@ func (t *txn) observeCorrection(x *correction, key BudgetKey, difference int64) 
 }
 
 // tagWouldRefuse gives a line's event the entity whose limit would have refused it, or "", in place of a sender's value.
-func (t *txn) tagWouldRefuse(event *Event, entity string) {
-	hasSendersValue := event.Subjects.Pair(SubjectWouldRefuse) != nil && !t.old(replay.ObservingPlansRefuse)
+func (t *txn) tagWouldRefuse(event *schema.Event, entity string) {
+	hasSendersValue := event.Subjects.Pair(schema.SubjectWouldRefuse) != nil && !t.old(replay.ObservingPlansRefuse)
 	if entity == "" && !hasSendersValue {
 		return
 	}
-	tag := []byte(SubjectWouldRefuse + ":" + entity + "\n")
-	var before, after Subjects
+	tag := []byte(schema.SubjectWouldRefuse + ":" + entity + "\n")
+	var before, after schema.Subjects
 	for pair := range event.Subjects.Pairs() {
-		name := Spender{Subject: view(pair)}.SubjectName()
+		name := schema.Spender{Subject: schema.StringView(pair)}.SubjectName()
 		switch {
-		case name < SubjectWouldRefuse:
+		case name < schema.SubjectWouldRefuse:
 			before = append(append(before, pair...), '\n')
-		case name > SubjectWouldRefuse:
+		case name > schema.SubjectWouldRefuse:
 			after = append(append(after, pair...), '\n')
 		}
 	}
@@ -270,10 +243,10 @@ func (t *txn) tagWouldRefuse(event *Event, entity string) {
 // chooseSpent adds what an end of observing would stop: the spenders below the switched entities with a budget that is used up.
 func (c *SandboxCopy) chooseSpent() {
 	n := 0
-	add := func(sp Spender) {
+	add := func(sp schema.Spender) {
 		for r := range c.tn.records(sp) {
 			start, _ := c.s.period(r.terms.Cadence, c.s.now)
-			b, isStored := c.s.peek(BudgetKey{Assignment: r.num, Start: start})
+			b, isStored := c.s.peek(lease.BudgetKey{Assignment: r.num, Start: start})
 			if !isStored {
 				b.Limit = r.limit
 			}
@@ -285,11 +258,11 @@ func (c *SandboxCopy) chooseSpent() {
 		}
 	}
 	for _, top := range c.Switched {
-		c.tn.walk(top, func(e *Entity, _ int) bool {
-			add(Spender{Entity: e.ID})
+		c.tn.walk(top, func(e *schema.Entity, _ int) bool {
+			add(schema.Spender{Entity: e.ID})
 			for _, name := range c.tn.poolNames[e.ID] {
-				for subject := range c.tn.pools[poolKey{e.ID, name}] {
-					add(Spender{e.ID, subject})
+				for subject := range c.tn.pools[schema.PoolKey{Entity: e.ID, Name: name}] {
+					add(schema.Spender{Entity: e.ID, Subject: subject})
 				}
 			}
 			return !c.Full(n)

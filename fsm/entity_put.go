@@ -5,16 +5,17 @@ import (
 	"maps"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-func (t *txn) applyPutEntities(c PutEntities) *Error {
+func (t *txn) applyPutEntities(c PutEntities) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
 	}
-	var f Faults
-	f.size("entities", len(c.Items))
+	var f schema.Faults
+	f.Size("entities", len(c.Items))
 	if err := f.Err(); err != nil {
 		return err
 	}
@@ -30,7 +31,7 @@ func (t *txn) applyPutEntities(c PutEntities) *Error {
 type entityPut struct {
 	t     *txn
 	tn    *accountState
-	items []Entity
+	items []schema.Entity
 	index map[string]int // index of an item, by its id
 	first int            // the place of the first item in the caller's list
 
@@ -38,7 +39,7 @@ type entityPut struct {
 }
 
 // check normalizes the items, and changes nothing else.
-func (p *entityPut) check() *Error {
+func (p *entityPut) check() *schema.Error {
 	if err := p.validate(); err != nil {
 		return err
 	}
@@ -59,12 +60,14 @@ func (p *entityPut) storeAll() {
 }
 
 // field names a field of item i.
-func (p *entityPut) field(i int, name string) string { return item("entities", p.first+i) + "." + name }
+func (p *entityPut) field(i int, name string) string {
+	return schema.ItemField("entities", p.first+i) + "." + name
+}
 
 // validate normalizes the items. It checks each against the tree as the whole call would leave it.
-func (p *entityPut) validate() *Error {
-	var f Faults
-	f.repeats("entities", len(p.items), func(i int) string { return p.items[i].ID })
+func (p *entityPut) validate() *schema.Error {
+	var f schema.Faults
+	f.Repeats("entities", len(p.items), func(i int) string { return p.items[i].ID })
 	for i := range p.items {
 		e := &p.items[i]
 		e.Account = p.tn.ID
@@ -76,7 +79,7 @@ func (p *entityPut) validate() *Error {
 		p.index[e.ID] = i
 		f.ID(p.field(i, "id"), "ID", e.ID)
 		f.Name(p.field(i, "name"), "name", e.Name)
-		f.metadata(p.field(i, "metadata"), e.Metadata)
+		f.Metadata(p.field(i, "metadata"), e.Metadata)
 	}
 	for i := range p.items {
 		if e := &p.items[i]; p.tn.entities[e.ID] == nil {
@@ -90,16 +93,16 @@ func (p *entityPut) validate() *Error {
 }
 
 // place checks the type, parent and depth of a new entity.
-func (p *entityPut) place(f *Faults, i int, e *Entity) {
+func (p *entityPut) place(f *schema.Faults, i int, e *schema.Entity) {
 	typ := p.t.s.types[e.Type]
 	switch {
-	case e.Type == TypeAccount:
-		f.Add(p.field(i, "type"), "Only the account itself has the type %q. Choose another type.", TypeAccount)
+	case e.Type == schema.TypeAccount:
+		f.Add(p.field(i, "type"), "Only the account itself has the type %q. Choose another type.", schema.TypeAccount)
 		return
-	case e.Type == TypeKey && p.module:
-		typ = &EntityType{ID: TypeKey}
+	case e.Type == schema.TypeKey && p.module:
+		typ = &schema.EntityType{ID: schema.TypeKey}
 	case p.t.isKey(e.Type):
-		f.Add(p.field(i, "type"), "The type %[1]q is reserved for API keys, which cannot be created here. Create the key under Keys, or choose another type.", TypeKey, p.tn.ID)
+		f.Add(p.field(i, "type"), "The type %[1]q is reserved for API keys, which cannot be created here. Create the key under Keys, or choose another type.", schema.TypeKey, p.tn.ID)
 		return
 	case typ == nil:
 		f.Add(p.field(i, "type"), "There is no entity type %q. %s", e.Type, p.t.s.typeAdvice())
@@ -110,24 +113,24 @@ func (p *entityPut) place(f *Faults, i int, e *Entity) {
 		f.Add(p.field(i, "parent"), "There is no team or customer with the ID %[1]q. Enter the parent's ID rather than its name, or create the parent first.", e.Parent, p.tn.ID)
 		return
 	}
-	if p.t.isKey(parent.Type) && e.Type != TypeKey { // only a module gets here with a key
+	if p.t.isKey(parent.Type) && e.Type != schema.TypeKey { // only a module gets here with a key
 		f.Add(p.field(i, "parent"), "The parent %s is an API key, and nothing can be created under a key. Choose the team or customer that the key belongs to.", message.Entity(e.Parent))
 		return
 	}
-	if !typ.allowsParent(parent.Type) {
-		f.Add(p.field(i, "parent"), "The type %[3]q cannot be placed under %[1]s, which has the type %[2]q. Choose a parent of the type %[5]s.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.parentsInWords())
+	if !typ.AllowsParent(parent.Type) {
+		f.Add(p.field(i, "parent"), "The type %[3]q cannot be placed under %[1]s, which has the type %[2]q. Choose a parent of the type %[5]s.", message.Entity(e.Parent), parent.Type, e.Type, typ.Parents, typ.ParentsInWords())
 		return
 	}
 	switch depth := p.depth(e); {
 	case depth == 0:
 		f.Add(p.field(i, "parent"), "%[2]q cannot have the parent %[1]q, because the parents in your list would form a loop. Choose another parent.", e.Parent, e.ID)
-	case depth > MaxDepth:
-		f.Add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, MaxDepth)
+	case depth > schema.MaxDepth:
+		f.Add(p.field(i, "parent"), "Under %s, the hierarchy would be %d levels deep, and the limit is %d. Choose a parent higher up.", message.Entity(e.Parent), depth, schema.MaxDepth)
 	}
 }
 
 // lookup returns an entity as it is or as the call would create it, or nil.
-func (p *entityPut) lookup(id string) *Entity {
+func (p *entityPut) lookup(id string) *schema.Entity {
 	if m := p.tn.entities[id]; m != nil {
 		return &m.Entity
 	}
@@ -139,7 +142,7 @@ func (p *entityPut) lookup(id string) *Entity {
 
 // depth returns the level of a new entity, or 0 if its parents form a circle. A parent that does
 // not exist is reported at the entity that names it.
-func (p *entityPut) depth(e *Entity) int {
+func (p *entityPut) depth(e *schema.Entity) int {
 	for above := 0; above <= len(p.items); above++ {
 		if p.tn.entities[e.ID] != nil {
 			return above + p.tn.depth(e.ID)
@@ -155,26 +158,27 @@ func (p *entityPut) depth(e *Entity) int {
 
 // checkExisting refuses changes that a PUT must not make to an existing entity, and new entities
 // below an archived parent.
-func (p *entityPut) checkExisting(e *Entity) *Error {
+func (p *entityPut) checkExisting(e *schema.Entity) *schema.Error {
 	old := p.tn.entities[e.ID]
 	switch {
 	case old == nil:
 		if parent := p.tn.entities[e.Parent]; parent != nil && parent.Archived {
-			return conflict("%q cannot be created under %s, which is archived. Restore %s first.", e.ID, message.Entity(e.Parent), message.Entity(parent.ArchivedBy))
+			return schema.Conflict("%q cannot be created under %s, which is archived. Restore %s first.", e.ID,
+				message.Entity(e.Parent), message.Entity(parent.ArchivedBy))
 		}
 	case e.ID == p.tn.ID && (e.Type != old.Type || e.Parent != ""):
-		return conflict("The ID %q belongs to the account itself, which has the type %q and no parent. Choose another ID.", e.ID, TypeAccount)
+		return schema.Conflict("The ID %q belongs to the account itself, which has the type %q and no parent. Choose another ID.", e.ID, schema.TypeAccount)
 	case e.ID == p.tn.ID && e.Name != old.Name:
-		return conflict("%[1]s is the account itself, so it cannot be renamed like a team or customer. Change the account's name instead.", message.Entity(e.ID), e.ID)
+		return schema.Conflict("%[1]s is the account itself, so it cannot be renamed like a team or customer. Change the account's name instead.", message.Entity(e.ID), e.ID)
 	case p.t.isKey(old.Type) && !p.module && (e.Name != old.Name || !maps.Equal(e.Metadata, old.Metadata)):
-		return conflict("%[1]s is an API key, but this request is for editing teams and customers. Make the change in the key's own settings.", message.Entity(e.ID), p.tn.ID, e.ID)
+		return schema.Conflict("%[1]s is an API key, but this request is for editing teams and customers. Make the change in the key's own settings.", message.Entity(e.ID), p.tn.ID, e.ID)
 	case e.Parent != old.Parent && p.customerAt(e.Parent) != p.customerAt(old.Parent):
 		// A move would hand the entity, with all that is below it, to another customer.
-		return conflict("The ID %q is already used elsewhere in the account, and all customers share one set of IDs. Choose another, such as %q.", e.ID, cmp.Or(p.customerAt(e.Parent), e.Parent)+"-"+e.ID)
+		return schema.Conflict("The ID %q is already used elsewhere in the account, and all customers share one set of IDs. Choose another, such as %q.", e.ID, cmp.Or(p.customerAt(e.Parent), e.Parent)+"-"+e.ID)
 	case e.Type != old.Type:
-		return conflict("The ID %q already exists with the type %q, and a type cannot be changed. Choose another ID.", e.ID, old.Type)
+		return schema.Conflict("The ID %q already exists with the type %q, and a type cannot be changed. Choose another ID.", e.ID, old.Type)
 	case e.Parent != old.Parent:
-		return conflict("The ID %[1]q is already used under %[2]s. To create something new, choose another ID. To put the existing %[1]q under %[3]s, move it there.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
+		return schema.Conflict("The ID %[1]q is already used under %[2]s. To create something new, choose another ID. To put the existing %[1]q under %[3]s, move it there.", e.ID, message.Entity(old.Parent), message.Entity(e.Parent), p.tn.ID, e.ID)
 	}
 	return nil
 }
@@ -198,8 +202,8 @@ func (p *entityPut) customerAt(id string) (customer string) {
 }
 
 // store creates or updates an entity, unless nothing changes.
-func (p *entityPut) store(e *Entity) {
-	to := &Entity{
+func (p *entityPut) store(e *schema.Entity) {
+	to := &schema.Entity{
 		Account: e.Account, ID: e.ID, Type: e.Type, Parent: e.Parent, Name: e.Name, Metadata: e.Metadata,
 		CreatedAt: p.t.s.now, UpdatedAt: p.t.s.now,
 	}
@@ -209,38 +213,32 @@ func (p *entityPut) store(e *Entity) {
 		if old.Name == e.Name && maps.Equal(old.Metadata, e.Metadata) && old.Observe == to.Observe {
 			return
 		}
-		from = old.document()
+		from = old.Document()
 		to.Archived, to.ArchivedBy, to.CreatedAt = old.Archived, old.ArchivedBy, old.CreatedAt
 	}
 	p.t.storeEntity(p.tn, to)
-	p.t.audit(actionEntityPut, p.tn.ID, e.ID, from, to.document())
+	p.t.audit(schema.ActionEntityPut, p.tn.ID, e.ID, from, to.Document())
 }
 
 // storeEntity stores e in the tree, in place of the entity that it replaces.
-func (t *txn) storeEntity(tn *accountState, e *Entity) {
+func (t *txn) storeEntity(tn *accountState, e *schema.Entity) {
 	old := tn.entities[e.ID]
-	changesRoles := old != nil && !t.isKey(e.Type) && e.changesRolesOf(&old.Entity)
+	changesRoles := old != nil && !t.isKey(e.Type) && e.ChangesRolesOf(&old.Entity)
 	tn.addEntity(e)
-	t.put(entityKey(tn.ID, e.ID), e)
+	t.put(schema.EntityKey(tn.ID, e.ID), e)
 	t.changes.tree(tn.ID, e.ID)
-	t.welcome(tn, Spender{Entity: e.ID})
+	t.welcome(tn, schema.Spender{Entity: e.ID})
 	if changesRoles && !t.old(replay.KeysOutliveRoles) {
 		t.judgeKeysBelow(tn, e.ID)
 	}
 }
 
-// changesRolesOf reports whether other roles may allow a member's key at the next form of an entity: it has moved, or stands
-// for somebody else.
-func (e *Entity) changesRolesOf(old *Entity) bool {
-	return e.Parent != old.Parent || e.Metadata["email"] != old.Metadata["email"]
-}
-
 // entity returns the entity that a command names, or the rejection.
-func (tn *accountState) entity(id string) (*Entity, *Error) {
+func (tn *accountState) entity(id string) (*schema.Entity, *schema.Error) {
 	if m := tn.entities[id]; m != nil {
 		return &m.Entity, nil
 	}
-	return nil, notFound("There is no team or customer with the ID %[2]q.", tn.ID, id)
+	return nil, schema.NotFound("There is no team or customer with the ID %[2]q.", tn.ID, id)
 }
 
 // depth returns the level of an entity. The root's is 1.
@@ -255,11 +253,11 @@ func (tn *accountState) depth(id string) int {
 
 // walk calls f for id and everything below it until f returns false: parents before children,
 // siblings by id. level is 0 for id itself.
-func (tn *accountState) walk(id string, f func(e *Entity, level int) bool) {
+func (tn *accountState) walk(id string, f func(e *schema.Entity, level int) bool) {
 	tn.entities[id].walk(0, f)
 }
 
-func (m *treeNode) walk(level int, f func(e *Entity, level int) bool) bool {
+func (m *treeNode) walk(level int, f func(e *schema.Entity, level int) bool) bool {
 	if !f(&m.Entity, level) {
 		return false
 	}

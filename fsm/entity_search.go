@@ -6,13 +6,15 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 // Found is an entity that a search has found, with the ids of the entities above it, the root
 // first.
 type Found struct {
-	Entity Entity
+	Entity schema.Entity
 	Above  []string
 	rank   fold.Rank
 }
@@ -101,33 +103,6 @@ func (t *accountState) forgetNames(id string) {
 	}
 }
 
-// A match in metadata ranks behind every match in an id or a name.
-const (
-	rankOfMetadata = fold.None // plus the value's own rank
-	rankOfNoMatch  = rankOfMetadata + fold.None
-)
-
-func (e *Entity) rank(lower string) fold.Rank {
-	if rank := fold.RankOf(lower, e.ID, e.Name); rank != fold.None {
-		return rank
-	}
-	best := fold.None
-	for _, value := range e.Metadata {
-		best = min(best, fold.RankOf(lower, value))
-	}
-	return rankOfMetadata + best
-}
-
-// hasText is rank for a caller that needs any match, and not the best.
-func (e *Entity) hasText(lower string) bool {
-	for _, value := range e.Metadata {
-		if fold.Contains(value, lower) {
-			return true
-		}
-	}
-	return fold.Contains(e.ID, lower) || fold.Contains(e.Name, lower)
-}
-
 // best returns a rank that no entity of the run beats. A nil filter cannot tell.
 func (f *runFilter) best(lower string) fold.Rank {
 	if f == nil {
@@ -137,9 +112,9 @@ func (f *runFilter) best(lower string) fold.Rank {
 		return rank
 	}
 	if f.metadata == nil {
-		return rankOfNoMatch
+		return schema.RankOfNoMatch
 	}
-	return rankOfMetadata + f.metadata.Best(lower)
+	return schema.RankOfMetadata + f.metadata.Best(lower)
 }
 
 // FindEntities looks for a text in the ids, names and metadata values of the entities in a part, ignoring case. It
@@ -156,14 +131,14 @@ func (m *Machine) FindEntities(account string, part Subtrees, text string, limit
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Entity.ID, b.Entity.ID))
 	}
 	better := func(rank fold.Rank) bool {
-		return rank != rankOfNoMatch && (len(found) < limit || rank < found[limit-1].rank)
+		return rank != schema.RankOfNoMatch && (len(found) < limit || rank < found[limit-1].rank)
 	}
 	mayHaveBetter := func(tn *accountState, run []*treeNode) bool {
 		filter := tn.names.of(run)
 		return filter == nil || better(filter.best(text))
 	}
-	m.EachEntity(EntityQuery{Account: account, Part: part, runs: mayHaveBetter}, func(v *View, e *Entity) bool {
-		if rank := e.rank(text); !e.Archived && better(rank) {
+	m.EachEntity(EntityQuery{Account: account, Part: part, runs: mayHaveBetter}, func(v *View, e *schema.Entity) bool {
+		if rank := e.Rank(text); !e.Archived && better(rank) {
 			f := Found{Entity: *e, Above: v.s.accounts[account].above(e), rank: rank}
 			at, _ := slices.BinarySearchFunc(found, f, order)
 			found = slices.Insert(found, at, f)
@@ -175,8 +150,8 @@ func (m *Machine) FindEntities(account string, part Subtrees, text string, limit
 }
 
 // above returns the ids of the entities above one, the root first.
-func (tn *accountState) above(e *Entity) (ids []string) {
-	for at := tn.entities[e.Parent]; at != nil && len(ids) < MaxDepth; at = tn.entities[at.Parent] {
+func (tn *accountState) above(e *schema.Entity) (ids []string) {
+	for at := tn.entities[e.Parent]; at != nil && len(ids) < schema.MaxDepth; at = tn.entities[at.Parent] {
 		ids = append(ids, at.ID)
 	}
 	slices.Reverse(ids)
@@ -185,7 +160,7 @@ func (tn *accountState) above(e *Entity) (ids []string) {
 
 // Kin is an entity with what it may spend and how many children it has.
 type Kin struct {
-	Entity   Entity
+	Entity   schema.Entity
 	Depth    int       // the root is 1
 	Children int       // directly below it, archived ones included
 	Rows     []TreeRow // its assignments, in the order in which they were made
@@ -215,7 +190,7 @@ func (b *byID) len() (n int) {
 // a time, so a child that comes or goes meanwhile is listed once or not at all. An entity that does
 // not exist has no children.
 func (m *Machine) Children(account, parent, after string, limit int, now int64) (items []Kin, next string) {
-	limit = pageSize(limit)
+	limit = ledger.PageSize(limit)
 	for more := true; more; {
 		more = false
 		m.View(func(v *View) {
@@ -252,7 +227,7 @@ func (v *View) Chain(account, id string, now int64) (items []Kin) {
 		return nil
 	}
 	var path []*treeNode
-	for m := tn.entities[id]; m != nil && len(path) < MaxDepth; m = tn.entities[m.Parent] {
+	for m := tn.entities[id]; m != nil && len(path) < schema.MaxDepth; m = tn.entities[m.Parent] {
 		path = append(path, m)
 	}
 	for i := range path {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // kin writes entities as "id/depth/children/budgets".
@@ -67,8 +69,8 @@ func TestManyChildrenComeInPages(t *testing.T) {
 func TestFindEntitiesPutsTheBestMatchFirst(t *testing.T) {
 	d := newAcme(t)
 	d.must(put(
-		Entity{ID: "x1", Type: "user", Parent: "a", Name: "Zoe Ali"}, Entity{ID: "ali", Type: "user", Parent: "b"},
-		Entity{ID: "x2", Type: "user", Parent: "b", Name: "ALI"}, ok2("gone-ali", "user", "b"),
+		schema.Entity{ID: "x1", Type: "user", Parent: "a", Name: "Zoe Ali"}, schema.Entity{ID: "ali", Type: "user", Parent: "b"},
+		schema.Entity{ID: "x2", Type: "user", Parent: "b", Name: "ALI"}, ok2("gone-ali", "user", "b"),
 	))
 	d.must(archive("gone-ali"))
 	found := func(text string, limit int) string {
@@ -98,12 +100,12 @@ func TestSearchesSeeEveryChangeOfALargeAccount(t *testing.T) {
 	d, random := newAcme(t), rand.New(rand.NewPCG(1, 2))
 	names := map[string]string{}
 	for round := range 60 {
-		var items []Entity
+		var items []schema.Entity
 		for range 1 + 3*maxRun/(1+round*round) {
 			id := fmt.Sprintf("u%04d", random.IntN(6*maxRun))
-			if !slices.ContainsFunc(items, func(e Entity) bool { return e.ID == id }) {
+			if !slices.ContainsFunc(items, func(e schema.Entity) bool { return e.ID == id }) {
 				names[id] = fmt.Sprintf("N%x", random.Uint32())
-				items = append(items, Entity{ID: id, Type: "user", Parent: "a", Name: names[id]})
+				items = append(items, schema.Entity{ID: id, Type: "user", Parent: "a", Name: names[id]})
 			}
 		}
 		for some := range slices.Chunk(items, 500) {
@@ -111,12 +113,14 @@ func TestSearchesSeeEveryChangeOfALargeAccount(t *testing.T) {
 		}
 		budgeted := items[len(items)-1]
 		shown := func() (rows int) {
-			q := RowQuery{Account: "acme", Now: d.now, Text: budgeted.ID, Entity: func(e *Entity) bool { return e.ID == budgeted.ID }}
+			q := RowQuery{Account: "acme", Now: d.now, Text: budgeted.ID, Entity: func(e *schema.Entity) bool { return e.ID == budgeted.ID }}
 			_ = d.m.RowsByID(q, "", false, func(*View) error { return nil }, func(r []TreeRow) bool { rows += len(r); return true })
 			return rows
 		}
 		if shown() == 0 {
-			a := Assignment{ID: "asg_" + budgeted.ID, Entity: budgeted.ID, Capability: CapRequests, Cadence: Cadence{Every: EveryNever}, Limit: 1}
+			a := schema.Assignment{
+				ID: "asg_" + budgeted.ID, Entity: budgeted.ID, Capability: schema.CapRequests, Cadence: schema.Cadence{Every: schema.EveryNever}, Limit: 1,
+			}
 			if d.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a}}}); shown() != 1 {
 				t.Fatalf("round %d: the new budget of %s is not shown", round, budgeted.ID)
 			}
@@ -146,14 +150,14 @@ func TestWalksByMetadataAndTypeSeeEveryChange(t *testing.T) {
 	}
 	visited := func(q EntityQuery) (ids []string) {
 		q.Account = "acme"
-		d.m.EachEntity(q, func(_ *View, e *Entity) bool { ids = append(ids, e.ID); return true })
+		d.m.EachEntity(q, func(_ *View, e *schema.Entity) bool { ids = append(ids, e.ID); return true })
 		return ids
 	}
 	for round := range 30 {
 		e := ok2(fmt.Sprintf("u%04d", random.IntN(3*maxRun)), "user", "a")
 		value := fmt.Sprintf("%08x", random.Uint32())
 		e.Metadata = map[string]string{"stripe_id": "cus_" + strings.ToUpper(value)}
-		team := Entity{ID: fmt.Sprint(e.ID, "-", round), Type: "team", Parent: "p", Name: "x" + value}
+		team := schema.Entity{ID: fmt.Sprint(e.ID, "-", round), Type: "team", Parent: "p", Name: "x" + value}
 		d.must(put(e, team))
 		if found := d.m.FindEntities("acme", nil, value, 9); len(found) != 2 || found[1].Entity.ID != e.ID {
 			t.Fatalf("round %d: %s finds %+v; want the name, then the metadata", round, value, found)

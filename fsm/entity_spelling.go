@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -10,9 +11,9 @@ import (
 // for alice has most likely made a mistake. Keys are left out, because nobody types their ids.
 type capitalIDs map[string][]string
 
-func (s *capitalIDs) add(e *Entity) {
+func (s *capitalIDs) add(e *schema.Entity) {
 	lower := modelname.Fold(e.ID)
-	if e.Type == TypeKey || lower == e.ID {
+	if e.Type == schema.TypeKey || lower == e.ID {
 		return
 	}
 	if *s == nil {

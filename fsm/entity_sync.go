@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -25,13 +26,13 @@ type SyncEntities struct {
 
 // SyncStep gives an entity a parent, a name and metadata. It creates or restores the entity if need be.
 type SyncStep struct {
-	Row    int    `msgpack:"r"` // its place in the caller's list, for errors
-	Entity Entity `msgpack:"e"`
+	Row    int           `msgpack:"r"` // its place in the caller's list, for errors
+	Entity schema.Entity `msgpack:"e"`
 }
 
 func (SyncEntities) kind() kind { return kindSyncEntities }
 
-func (t *txn) applySyncEntities(c SyncEntities) *Error {
+func (t *txn) applySyncEntities(c SyncEntities) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
@@ -85,8 +86,8 @@ func (tn *accountState) syncDigest(c *SyncEntities) uint64 {
 		}
 	}
 	for _, top := range append(tn.takenBy(c), c.Under) {
-		tn.walk(top, func(e *Entity, _ int) bool {
-			if e.Type == TypeKey {
+		tn.walk(top, func(e *schema.Entity, _ int) bool {
+			if e.Type == schema.TypeKey {
 				return true
 			}
 			line = line[:0]
@@ -126,7 +127,7 @@ func newSyncTrial(t *txn, tn *accountState) *syncTrial {
 }
 
 // run tries all steps, and leaves the tree as it was.
-func (s *syncTrial) run(c *SyncEntities) *Error {
+func (s *syncTrial) run(c *SyncEntities) *schema.Error {
 	defer func() {
 		for _, undo := range slices.Backward(s.undo) {
 			undo()
@@ -146,7 +147,7 @@ func (s *syncTrial) run(c *SyncEntities) *Error {
 }
 
 // suppose changes an entity in memory, until run ends.
-func (s *syncTrial) suppose(e Entity) {
+func (s *syncTrial) suppose(e schema.Entity) {
 	if m := s.tn.entities[e.ID]; m == nil {
 		s.undo = append(s.undo, func() { s.tn.removeEntity(e.ID) })
 	} else {
@@ -156,7 +157,7 @@ func (s *syncTrial) suppose(e Entity) {
 	s.tn.addEntity(&e)
 }
 
-func (s *syncTrial) step(step SyncStep) *Error {
+func (s *syncTrial) step(step SyncStep) *schema.Error {
 	next := step.Entity
 	if s.tn.entities[next.ID] == nil {
 		s.would.parents[next.ID] = next.Parent
@@ -183,30 +184,31 @@ func (s *syncTrial) step(step SyncStep) *Error {
 }
 
 // changeable returns an entity, unless it is the root or a key.
-func (s *syncTrial) changeable(id string) (*Entity, *Error) {
+func (s *syncTrial) changeable(id string) (*schema.Entity, *schema.Error) {
 	e, err := s.tn.entity(id)
 	switch {
 	case err != nil:
 		return nil, err
-	case id == s.tn.ID || e.Type == TypeKey:
-		return nil, conflict("A sync cannot change API keys or the account itself. Remove %s from the list.", message.Entity(id))
+	case id == s.tn.ID || e.Type == schema.TypeKey:
+		return nil, schema.Conflict("A sync cannot change API keys or the account itself. Remove %s from the list.",
+			message.Entity(id))
 	}
 	return e, nil
 }
 
-func (s *syncTrial) put(row int, e Entity) *Error {
-	p := &entityPut{t: s.t, tn: s.tn, items: []Entity{e}, index: map[string]int{}, first: row}
+func (s *syncTrial) put(row int, e schema.Entity) *schema.Error {
+	p := &entityPut{t: s.t, tn: s.tn, items: []schema.Entity{e}, index: map[string]int{}, first: row}
 	if err := p.check(); err != nil {
 		return err
 	}
 	if s.tn.entities[e.ID] == nil {
-		s.suppose(Entity{Account: s.tn.ID, ID: e.ID, Type: e.Type, Parent: p.items[0].Parent})
+		s.suppose(schema.Entity{Account: s.tn.ID, ID: e.ID, Type: e.Type, Parent: p.items[0].Parent})
 	}
 	s.writes = append(s.writes, p.storeAll)
 	return nil
 }
 
-func (s *syncTrial) move(e *Entity, parent string) *Error {
+func (s *syncTrial) move(e *schema.Entity, parent string) *schema.Error {
 	if err := cmp.Or(s.t.checkPlace(s.tn, e, parent, s.would.asking), s.checkBillingDay(e.ID, parent)); err != nil {
 		return err
 	}
@@ -223,17 +225,17 @@ func (s *syncTrial) move(e *Entity, parent string) *Error {
 
 // checkBillingDay refuses to move an allocation below budgets whose periods this sync changes. The check of allocations
 // knows only their present periods, and so might look at another pool.
-func (s *syncTrial) checkBillingDay(id, parent string) *Error {
+func (s *syncTrial) checkBillingDay(id, parent string) *schema.Error {
 	for m := s.tn.entities[parent]; m != nil; m = s.tn.entities[m.Parent] {
 		if s.redated[m.ID] && len(s.tn.allocatedBelow(id)) > 0 {
-			return conflict("Moving %[2]s changes its billing day, so the same sync cannot also move %[1]s under it. Move %[2]s in a separate request first, then retry the sync.", message.Entity(id), message.Entity(m.ID))
+			return schema.Conflict("Moving %[2]s changes its billing day, so the same sync cannot also move %[1]s under it. Move %[2]s in a separate request first, then retry the sync.", message.Entity(id), message.Entity(m.ID))
 		}
 	}
 	return nil
 }
 
 // archiveApart has an archived entity no longer depend on the ancestor that took it along.
-func (s *syncTrial) archiveApart(e *Entity) {
+func (s *syncTrial) archiveApart(e *schema.Entity) {
 	id, along := e.ID, e.ArchivedBy
 	if along == id {
 		return
@@ -245,16 +247,16 @@ func (s *syncTrial) archiveApart(e *Entity) {
 }
 
 // restore brings back an entity with its keys. Whatever else is below it comes back only by a step of its own.
-func (s *syncTrial) restore(e *Entity) *Error {
+func (s *syncTrial) restore(e *schema.Entity) *schema.Error {
 	if err := cmp.Or(s.tn.checkUnarchive(e), s.checkView(e.ID)); err != nil {
 		return err
 	}
 	for child := range s.tn.entities[e.ID].children.from("") {
-		if child.Type != TypeKey {
+		if child.Type != schema.TypeKey {
 			s.archiveApart(&child.Entity)
 		}
 	}
-	for _, id := range s.setArchived(e.ID, e.ID, "", actionEntityUnarchive) {
+	for _, id := range s.setArchived(e.ID, e.ID, "", schema.ActionEntityUnarchive) {
 		s.would.restored[id] = true
 		s.would.asking[id] = true
 	}
@@ -262,12 +264,12 @@ func (s *syncTrial) restore(e *Entity) *Error {
 	return nil
 }
 
-func (s *syncTrial) archive(id string) *Error {
+func (s *syncTrial) archive(id string) *schema.Error {
 	e, err := s.changeable(id)
 	if err = cmp.Or(err, s.checkView(id)); err != nil {
 		return err
 	}
-	for _, gone := range s.setArchived(id, e.ArchivedBy, id, actionEntityArchive) {
+	for _, gone := range s.setArchived(id, e.ArchivedBy, id, schema.ActionEntityArchive) {
 		s.would.archived[gone] = true
 	}
 	return nil
@@ -283,7 +285,7 @@ func (s *syncTrial) setArchived(top, from, to, action string) (ids []string) {
 	return ids
 }
 
-func (s *syncTrial) checkView(id string) *Error {
+func (s *syncTrial) checkView(id string) *schema.Error {
 	if !s.t.isByView() {
 		return nil
 	}
@@ -291,7 +293,7 @@ func (s *syncTrial) checkView(id string) *Error {
 }
 
 // checkAllocations checks what run has collected against the tree as it still is.
-func (s *syncTrial) checkAllocations() *Error {
+func (s *syncTrial) checkAllocations() *schema.Error {
 	if err := s.t.redivide(s.would, s.tn.carvedBelow(s.would.archived)).checkAuthority(); err != nil {
 		return err
 	}

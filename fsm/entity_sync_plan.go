@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -49,18 +50,19 @@ type syncPlanner struct {
 	Sync
 	v    *View
 	tn   *accountState
-	next map[string]*Entity // the listed entities, as they are to be
+	next map[string]*schema.Entity // the listed entities, as they are to be
 }
 
 // PlanSync returns what a Sync changes, or why it is refused. It reads only the subtree, and what is to be taken into it.
 // The command makes the checks of the single writes.
-func (v *View) PlanSync(s Sync) (SyncPlan, *Error) {
-	p := &syncPlanner{Sync: s, v: v, tn: v.s.liveAccount(s.Account), next: make(map[string]*Entity, len(s.Rows))}
+func (v *View) PlanSync(s Sync) (SyncPlan, *schema.Error) {
+	p := &syncPlanner{Sync: s, v: v, tn: v.s.liveAccount(s.Account), next: make(map[string]*schema.Entity, len(s.Rows))}
 	switch top := v.Entity(s.Account, s.Under); {
 	case top == nil:
-		return SyncPlan{}, notFound("There is no team or customer with the ID %[2]q.", s.Account, s.Under)
+		return SyncPlan{}, schema.NotFound("There is no team or customer with the ID %[2]q.", s.Account, s.Under)
 	case top.Archived:
-		return SyncPlan{}, conflict("%s is archived, so nothing under it can be synced. Restore it first.", message.Entity(s.Under))
+		return SyncPlan{}, schema.Conflict("%s is archived, so nothing under it can be synced. Restore it first.",
+			message.Entity(s.Under))
 	}
 	if err := p.readRows(); err != nil {
 		return SyncPlan{}, err
@@ -80,33 +82,34 @@ func (v *View) PlanSync(s Sync) (SyncPlan, *Error) {
 }
 
 // stored returns an entity as it is, or nil.
-func (p *syncPlanner) stored(id string) *Entity { return p.v.Entity(p.Account, id) }
+func (p *syncPlanner) stored(id string) *schema.Entity { return p.v.Entity(p.Account, id) }
 
 // afterwards returns an entity as the sync leaves it, or nil.
-func (p *syncPlanner) afterwards(id string) *Entity { return cmp.Or(p.next[id], p.stored(id)) }
+func (p *syncPlanner) afterwards(id string) *schema.Entity { return cmp.Or(p.next[id], p.stored(id)) }
 
 // readRows completes each row from its stored entity.
-func (p *syncPlanner) readRows() *Error {
-	var f Faults
+func (p *syncPlanner) readRows() *schema.Error {
+	var f schema.Faults
 	if len(p.Rows) == 0 {
 		f.Add("entities", "The list is empty. List everything that belongs under %s.", message.Entity(p.Under))
 	}
-	f.repeats("entities", len(p.Rows), func(i int) string { return p.Rows[i].ID })
+	f.Repeats("entities", len(p.Rows), func(i int) string { return p.Rows[i].ID })
 	for _, row := range p.Rows {
-		p.next[row.ID] = &Entity{Account: p.Account, ID: row.ID}
+		p.next[row.ID] = &schema.Entity{Account: p.Account, ID: row.ID}
 	}
 	for i, row := range p.Rows {
-		old := cmp.Or(p.stored(row.ID), &Entity{})
+		old := cmp.Or(p.stored(row.ID), &schema.Entity{})
 		switch {
-		case old.Type == TypeKey:
-			f.Add(item("entities", i)+".id", "%s is an API key, so it cannot be synced. Remove it from the list. Keys are moved and archived along with their team or customer.", message.Entity(row.ID))
+		case old.Type == schema.TypeKey:
+			f.Add(schema.ItemField("entities", i)+".id", "%s is an API key, so it cannot be synced. Remove it from the list. Keys are moved and archived along with their team or customer.", message.Entity(row.ID))
 		case old.ID == p.Under && old.ID != "":
-			f.Add(item("entities", i)+".id",
+			f.Add(schema.ItemField("entities", i)+".id",
 				"Remove %[1]s from the list. This sync can change only what is under %[1]s.", message.Entity(p.Under))
 		case p.tn.within(p.Under, old.ID) && old.ID != "":
-			f.Add(item("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
+			f.Add(schema.ItemField("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":
-			f.Add(item("entities", i)+".type", "%q is new, so it needs a type. Add its type to the list.", row.ID)
+			f.Add(schema.ItemField("entities", i)+".type",
+				"%q is new, so it needs a type. Add its type to the list.", row.ID)
 		}
 		next := p.next[row.ID]
 		next.Type = cmp.Or(row.Type, old.Type)
@@ -143,18 +146,18 @@ func withMetadata(stored, changes map[string]string) map[string]string {
 }
 
 // checkParents makes sure that every row ends up below Under. It says the same of a parent elsewhere as of one that does not exist.
-func (p *syncPlanner) checkParents() *Error {
-	var f Faults
+func (p *syncPlanner) checkParents() *schema.Error {
+	var f schema.Faults
 	for i, row := range p.Rows {
 		parent := p.next[row.ID].Parent
 		isListed := parent == p.Under || p.next[parent] != nil
 		switch {
 		case !p.mayBeParent(parent):
-			f.Add(item("entities", i)+".parent", "The parent %q is neither in the list nor under %s. Add it to the list, or choose another parent.", parent, message.Entity(p.Under))
+			f.Add(schema.ItemField("entities", i)+".parent", "The parent %q is neither in the list nor under %s. Add it to the list, or choose another parent.", parent, message.Entity(p.Under))
 		case !isListed && p.ArchiveMissing:
-			f.Add(item("entities", i)+".parent", "The parent %q is not in the list, so it would be archived. Add it to the list, or choose another parent.", parent)
-		case p.level(row.ID) == MaxDepth:
-			f.Add(item("entities", i)+".parent", "The parent %q cannot be used, because the hierarchy would either contain a loop or be more than %d levels deep. Choose a parent higher up.", parent, MaxDepth)
+			f.Add(schema.ItemField("entities", i)+".parent", "The parent %q is not in the list, so it would be archived. Add it to the list, or choose another parent.", parent)
+		case p.level(row.ID) == schema.MaxDepth:
+			f.Add(schema.ItemField("entities", i)+".parent", "The parent %q cannot be used, because the hierarchy would either contain a loop or be more than %d levels deep. Choose a parent higher up.", parent, schema.MaxDepth)
 		}
 	}
 	return f.Err()
@@ -162,7 +165,7 @@ func (p *syncPlanner) checkParents() *Error {
 
 // level returns how far below Under an entity ends up, and at most MaxDepth.
 func (p *syncPlanner) level(id string) (level int) {
-	for e := p.afterwards(id); e != nil && e.ID != p.Under && level < MaxDepth; e = p.afterwards(e.Parent) {
+	for e := p.afterwards(id); e != nil && e.ID != p.Under && level < schema.MaxDepth; e = p.afterwards(e.Parent) {
 		level++
 	}
 	return level
@@ -203,8 +206,8 @@ func (p *syncPlanner) changesHands(id string) bool {
 	case !p.tn.within(id, p.Under):
 		return true
 	}
-	former := cmp.Or(p.v.customerIn(p.stored, id), &Entity{})
-	later := cmp.Or(p.v.customerIn(p.afterwards, id), &Entity{})
+	former := cmp.Or(p.v.customerIn(p.stored, id), &schema.Entity{})
+	later := cmp.Or(p.v.customerIn(p.afterwards, id), &schema.Entity{})
 	return former.ID != later.ID
 }
 
@@ -215,7 +218,7 @@ func (p *syncPlanner) isTaken(id string) bool {
 }
 
 // checkAskedFor refuses to take or restore entities unless the Sync says so. It names only what the rows name.
-func (p *syncPlanner) checkAskedFor(plan *SyncPlan) *Error {
+func (p *syncPlanner) checkAskedFor(plan *SyncPlan) *schema.Error {
 	var reasons []string
 	taken := slices.DeleteFunc(slices.Clone(plan.Moved), func(id string) bool { return !p.isTaken(id) })
 	if len(taken) > 0 && !p.TakeFromOthers {
@@ -229,7 +232,7 @@ func (p *syncPlanner) checkAskedFor(plan *SyncPlan) *Error {
 	if len(reasons) == 0 {
 		return nil
 	}
-	return conflict("%s", strings.Join(reasons, " "))
+	return schema.Conflict("%s", strings.Join(reasons, " "))
 }
 
 // someIDs lists the first few of some ids, and counts the others.
@@ -250,7 +253,7 @@ func (p *syncPlanner) order(steps []SyncStep) {
 		rank[id] = p.level(id)
 		for above := id; above != p.Under; above = p.afterwards(above).Parent {
 			if p.changesHands(above) {
-				rank[id] += MaxDepth
+				rank[id] += schema.MaxDepth
 				break
 			}
 		}
@@ -263,9 +266,9 @@ func (p *syncPlanner) order(steps []SyncStep) {
 // findMissing looks for what the list lacks, also below the entities that it takes.
 func (p *syncPlanner) findMissing(plan *SyncPlan) {
 	for _, top := range append(p.tn.takenBy(&plan.Command), p.Under) {
-		p.tn.walk(top, func(e *Entity, level int) bool {
+		p.tn.walk(top, func(e *schema.Entity, level int) bool {
 			isMissing := level > 0 && p.next[e.ID] == nil
-			if isMissing && !e.Archived && e.Type != TypeKey {
+			if isMissing && !e.Archived && e.Type != schema.TypeKey {
 				plan.Missing = append(plan.Missing, e.ID)
 			}
 			return true

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-func put(items ...Entity) PutEntities { return PutEntities{Account: "acme", Items: items} }
+func put(items ...schema.Entity) PutEntities { return PutEntities{Account: "acme", Items: items} }
 func archive(id string) ArchiveEntity {
 	return ArchiveEntity{Account: "acme", ID: id, Archived: true}
 }
@@ -38,16 +40,16 @@ func TestAnAccountHasARootEntityThatBearsItsName(t *testing.T) {
 	d.idle(PutAccount{ID: "acme", Name: "Acme"})
 	d.must(PutAccount{ID: "acme", Name: "Acme Inc"})
 	root := d.entity("acme")
-	if root.Type != TypeAccount || root.Parent != "" || root.Name != "Acme Inc" {
+	if root.Type != schema.TypeAccount || root.Parent != "" || root.Name != "Acme Inc" {
 		t.Errorf("root %+v", root)
 	}
-	d.idle(put(Entity{ID: "acme", Type: TypeAccount, Name: "Acme Inc"}))
-	d.must(put(Entity{ID: "acme", Type: TypeAccount, Name: "Acme Inc", Metadata: map[string]string{"crm": "1"}}))
-	d.refuse(CodeConflict, put(Entity{ID: "acme", Type: TypeAccount, Name: "Other"}))
-	d.refuse(CodeConflict, put(Entity{ID: "acme", Type: "org", Name: "Acme Inc"}))
-	d.refuse(CodeConflict, put(Entity{ID: "acme", Type: TypeAccount, Parent: "a", Name: "Acme Inc"}))
-	d.refuse(CodeConflict, archive("acme"))
-	d.refuse(CodeConflict, move("acme", "a"))
+	d.idle(put(schema.Entity{ID: "acme", Type: schema.TypeAccount, Name: "Acme Inc"}))
+	d.must(put(schema.Entity{ID: "acme", Type: schema.TypeAccount, Name: "Acme Inc", Metadata: map[string]string{"crm": "1"}}))
+	d.refuse(schema.CodeConflict, put(schema.Entity{ID: "acme", Type: schema.TypeAccount, Name: "Other"}))
+	d.refuse(schema.CodeConflict, put(schema.Entity{ID: "acme", Type: "org", Name: "Acme Inc"}))
+	d.refuse(schema.CodeConflict, put(schema.Entity{ID: "acme", Type: schema.TypeAccount, Parent: "a", Name: "Acme Inc"}))
+	d.refuse(schema.CodeConflict, archive("acme"))
+	d.refuse(schema.CodeConflict, move("acme", "a"))
 }
 
 func TestFreezingAnAccount(t *testing.T) {
@@ -64,7 +66,7 @@ func TestFreezingAnAccount(t *testing.T) {
 func TestAPutOfAnEntityThatExistsChangesNameAndMetadataOnly(t *testing.T) {
 	d := newAcme(t)
 	d.idle(put(ok2("alice", "user", "a"), ok2("o", "org", "acme"), ok2("p", "project", "")))
-	d.must(put(Entity{ID: "alice", Type: "user", Name: "Alice", Metadata: map[string]string{"k": "v"}}))
+	d.must(put(schema.Entity{ID: "alice", Type: "user", Name: "Alice", Metadata: map[string]string{"k": "v"}}))
 	if e := d.entity("alice"); e.Name != "Alice" || e.Metadata["k"] != "v" || e.Parent != "a" || e.UpdatedAt != d.now || e.CreatedAt >= d.now {
 		t.Errorf("%+v", e)
 	}
@@ -73,7 +75,7 @@ func TestAPutOfAnEntityThatExistsChangesNameAndMetadataOnly(t *testing.T) {
 		put(ok2("alice", "team", "a")),
 		put(ok2("bob", "user", "a"), ok2("alice", "user", "acme")),
 	} {
-		err := d.refuse(CodeConflict, body)
+		err := d.refuse(schema.CodeConflict, body)
 		if !strings.Contains(err.Message, "move it there") && !strings.Contains(err.Message, "cannot be changed. Choose another ID.") {
 			t.Errorf("the conflict does not say what to do: %s", err.Message)
 		}
@@ -86,13 +88,13 @@ func TestArchivingTakesTheSubtreeAndUnarchivingBringsBackWhatItTook(t *testing.T
 	for _, step := range []struct {
 		do   Body
 		want string
-		code Code
+		code schema.Code
 	}{
 		{archive("bob"), "bob<bob", ""},
 		{archive("a"), "a<a alice<a bob<bob", ""},
 		{archive("p"), "a<a alice<a b<p bob<bob p<p", ""},
-		{unarchive("bob"), "a<a alice<a b<p bob<bob p<p", CodeConflict}, // its parent is archived
-		{unarchive("b"), "a<a alice<a b<p bob<bob p<p", CodeConflict},   // p took it
+		{unarchive("bob"), "a<a alice<a b<p bob<bob p<p", schema.CodeConflict}, // its parent is archived
+		{unarchive("b"), "a<a alice<a b<p bob<bob p<p", schema.CodeConflict},   // p took it
 		{unarchive("p"), "a<a alice<a bob<bob", ""},
 		{unarchive("a"), "bob<bob", ""},
 		{unarchive("bob"), "", ""},
@@ -126,12 +128,12 @@ func TestAnArchivedEntityTakesNoChildrenAndNoAssignments(t *testing.T) {
 		assign("a", "tokens", 10),
 		assign("alice", "requests", 10),
 	} {
-		if err := d.refuse(CodeConflict, body); !strings.Contains(err.Message, `Restore "a" first.`) {
+		if err := d.refuse(schema.CodeConflict, body); !strings.Contains(err.Message, `Restore "a" first.`) {
 			t.Errorf("the conflict does not say what to do: %s", err.Message)
 		}
 	}
 	d.must(assign("alice", "tokens", 20)) // one that exists may change
-	d.must(put(Entity{ID: "alice", Type: "user", Name: "Alice"}))
+	d.must(put(schema.Entity{ID: "alice", Type: "user", Name: "Alice"}))
 	if e := d.entity("alice"); !e.Archived || e.ArchivedBy != "a" {
 		t.Errorf("a PUT unarchived it: %+v", e)
 	}
@@ -165,13 +167,13 @@ func TestMoveTakesTheSubtreeAlong(t *testing.T) {
 		if name == "out of an archived parent" {
 			d.must(archive("b"))
 		}
-		t.Run(name, func(t *testing.T) { d.refuse(CodeConflict, body) })
+		t.Run(name, func(t *testing.T) { d.refuse(schema.CodeConflict, body) })
 	}
 }
 
 func TestMoveKeepsTheTreeWithinItsDepth(t *testing.T) {
 	d := newAcme(t)
-	chain := func(name string, n int) (items []Entity) {
+	chain := func(name string, n int) (items []schema.Entity) {
 		parent := "acme"
 		for i := range n {
 			id := fmt.Sprintf("%s%d", name, i+1)
@@ -180,60 +182,60 @@ func TestMoveKeepsTheTreeWithinItsDepth(t *testing.T) {
 		}
 		return items
 	}
-	d.must(put(chain("x", MaxDepth-1)...)) // x31 is on level 32
+	d.must(put(chain("x", schema.MaxDepth-1)...)) // x31 is on level 32
 	d.must(put(chain("y", 3)...))
-	d.refuse(CodeInvalid, put(ok2("z", "user", "x31")))
+	d.refuse(schema.CodeInvalid, put(ok2("z", "user", "x31")))
 	d.must(move("y1", "x28")) // y3 on level 32
 	d.must(move("y1", "acme"))
-	err := d.refuse(CodeConflict, move("y1", "x29"))
+	err := d.refuse(schema.CodeConflict, move("y1", "x29"))
 	wantNumbers(t, err, map[string]int64{"limit": 32, "requested": 33})
 }
 
 func TestANarrowedTypeCountsForWhatIsPlacedFromThenOn(t *testing.T) {
 	d := newAcme(t)
-	d.must(PutEntities{Account: "acme", Items: []Entity{{ID: "old", Type: "user"}}})
+	d.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "old", Type: "user"}}})
 	types := func(parents ...string) Body {
-		return PutEntityTypes{Items: []EntityType{{ID: "user", Parents: parents}}}
+		return PutEntityTypes{Items: []schema.EntityType{{ID: "user", Parents: parents}}}
 	}
 	d.must(types("team")) // another tenant's tree must not keep the cluster from changing a rule
 	if !d.seen.Global {
 		t.Error("the observer was not told")
 	}
 	d.idle(types("team"))
-	d.must(PutEntities{Account: "acme", Items: []Entity{{ID: "old", Type: "user", Name: "Old"}}})
+	d.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "old", Type: "user", Name: "Old"}}})
 	d.must(archive("old"))
 	d.must(unarchive("old"))
-	d.refuse(CodeInvalid, PutEntities{Account: "acme", Items: []Entity{{ID: "new", Type: "user"}}})
-	d.refuse(CodeConflict, move("old", "o"))
+	d.refuse(schema.CodeInvalid, PutEntities{Account: "acme", Items: []schema.Entity{{ID: "new", Type: "user"}}})
+	d.refuse(schema.CodeConflict, move("old", "o"))
 }
 
 func TestWhatACapabilityMeansDoesNotChange(t *testing.T) {
 	d := newAcme(t)
-	caps := func(items ...Capability) Body { return PutCapabilities{Items: items} }
-	d.must(caps(Capability{ID: "images", Unit: "image"}, Capability{ID: "eur", Unit: "EUR", Decimals: 18}))
-	d.idle(caps(Capability{ID: "images", Unit: "image"}, Capability{ID: CapUSD, Unit: "USD", Decimals: 9}))
-	d.refuse(CodeConflict, caps(Capability{ID: "images", Unit: "picture"}))
-	d.refuse(CodeConflict, caps(Capability{ID: "new", Unit: "x"}, Capability{ID: "images", Unit: "image", Decimals: 1}))
-	d.refuse(CodeConflict, caps(Capability{ID: CapTokens, Unit: "token", Decimals: 1}))
+	caps := func(items ...schema.Capability) Body { return PutCapabilities{Items: items} }
+	d.must(caps(schema.Capability{ID: "images", Unit: "image"}, schema.Capability{ID: "eur", Unit: "EUR", Decimals: 18}))
+	d.idle(caps(schema.Capability{ID: "images", Unit: "image"}, schema.Capability{ID: schema.CapUSD, Unit: "USD", Decimals: 9}))
+	d.refuse(schema.CodeConflict, caps(schema.Capability{ID: "images", Unit: "picture"}))
+	d.refuse(schema.CodeConflict, caps(schema.Capability{ID: "new", Unit: "x"}, schema.Capability{ID: "images", Unit: "image", Decimals: 1}))
+	d.refuse(schema.CodeConflict, caps(schema.Capability{ID: schema.CapTokens, Unit: "token", Decimals: 1}))
 }
 
 func TestTypesAndCapabilitiesHaveALimitOfTheirNumber(t *testing.T) {
 	d := newDesk(t)
 	for i := range 3 {
-		var types []EntityType
-		var caps []Capability
+		var types []schema.EntityType
+		var caps []schema.Capability
 		for j := range 400 {
-			types = append(types, EntityType{ID: fmt.Sprintf("t%d-%d", i, j)})
-			caps = append(caps, Capability{ID: fmt.Sprintf("c%d-%d", i, j), Unit: "x"})
+			types = append(types, schema.EntityType{ID: fmt.Sprintf("t%d-%d", i, j)})
+			caps = append(caps, schema.Capability{ID: fmt.Sprintf("c%d-%d", i, j), Unit: "x"})
 		}
 		if i < 2 {
 			d.must(PutEntityTypes{Items: types})
 			d.must(PutCapabilities{Items: caps})
 			continue
 		}
-		err := d.refuse(CodeConflict, PutEntityTypes{Items: types})
-		wantNumbers(t, err, map[string]int64{"limit": MaxEntityTypes, "have": 800, "requested": 400})
-		d.refuse(CodeConflict, PutCapabilities{Items: caps})
+		err := d.refuse(schema.CodeConflict, PutEntityTypes{Items: types})
+		wantNumbers(t, err, map[string]int64{"limit": schema.MaxEntityTypes, "have": 800, "requested": 400})
+		d.refuse(schema.CodeConflict, PutCapabilities{Items: caps})
 	}
 }
 
@@ -243,7 +245,7 @@ func TestRowsWalkTheTreeParentsFirst(t *testing.T) {
 	for _, e := range []string{"alice", "c", "b", "a", "o", "acme", "bob"} {
 		d.must(assign(e, "tokens", 10))
 	}
-	d.must(assign("a", "requests", 5, every(EveryNever)))
+	d.must(assign("a", "requests", 5, every(schema.EveryNever)))
 	rows := func(root string, depth int) (out []string) {
 		d.rows(RowQuery{Account: "acme", Root: root, Depth: depth, Now: d.now}, func() { out = nil }, func(r TreeRow) {
 			out = append(out, fmt.Sprintf("%s/%d/%s", r.Entity.ID, r.Depth, r.Assignment.Capability))

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // treeNode is an entity in memory, with its children and assignments.
 type treeNode struct {
-	Entity
+	schema.Entity
 	children    *byID             // nil: none
 	first, last *assignmentRecord // of the entity's assignments, ascending by number
 }
@@ -63,8 +65,8 @@ func (m *treeNode) records() iter.Seq[*assignmentRecord] {
 }
 
 // assignmentsOf returns the entity's assignments, ascending by number.
-func (s *state) assignmentsOf(m *treeNode) []*Assignment {
-	var out []*Assignment
+func (s *state) assignmentsOf(m *treeNode) []*schema.Assignment {
+	var out []*schema.Assignment
 	for r := range m.records() {
 		out = append(out, s.assignment(r))
 	}
@@ -73,7 +75,7 @@ func (s *state) assignmentsOf(m *treeNode) []*Assignment {
 
 // addEntity adds e to the tree, or replaces the entity with the same id, even if that has another
 // parent.
-func (t *accountState) addEntity(e *Entity) *treeNode {
+func (t *accountState) addEntity(e *schema.Entity) *treeNode {
 	m := t.entities[e.ID]
 	if m == nil || m.Name != e.Name || m.Type != e.Type || !maps.Equal(m.Metadata, e.Metadata) {
 		t.forgetNames(e.ID)

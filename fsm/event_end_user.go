@@ -2,9 +2,10 @@ package fsm
 
 import (
 	"slices"
-	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: if Ann@x.test and ann@x.test were two end users, a change of case would get a fresh budget.
@@ -13,36 +14,16 @@ import (
 // lower case, unless an earlier release has stored budgets under capitals. Those budgets may hold credits, so they keep
 // their spelling, and the other spellings count there. Other ids keep their case, which may tell users apart.
 
-const endUserPrefix = SubjectEndUser + ":"
-
-// IsEndUserAddress reports whether a subject, given as "name:value", is an end user's email address. It allocates nothing.
-func IsEndUserAddress(subject string) bool {
-	value, isEndUser := strings.CutPrefix(subject, endUserPrefix)
-	_, domain, _ := strings.Cut(value, "@")
-	return isEndUser && strings.Contains(domain, ".")
-}
-
-// FoldedSubject returns a subject, given as "name:value", in the form that all its spellings share.
-func FoldedSubject(subject string) string {
-	if IsEndUserAddress(subject) {
-		return foldAddress(subject)
-	}
-	return NormalSubject(subject)
-}
-
-// FoldedValue is FoldedSubject for a value by itself.
-func FoldedValue(name, value string) string { return FoldedSubject(name + ":" + value)[len(name)+1:] }
-
 // capitalized has the spellings with capitals under which end users' addresses have budgets, by their lower case. Each
 // list is ascending. It is nil in most accounts.
 type capitalized map[string][]string
 
 // set notes whether a value of a subject has budgets.
 func (c *capitalized) set(subject string, hasBudgets bool) {
-	if !IsEndUserAddress(subject) {
+	if !schema.IsEndUserAddress(subject) {
 		return
 	}
-	folded := foldAddress(subject)
+	folded := schema.FoldAddress(subject)
 	if folded == subject {
 		return
 	}
@@ -80,46 +61,16 @@ func (s *state) spellEndUser(account string, subject []byte) {
 	if tn == nil || tn.values[string(subject)] != nil {
 		return
 	}
-	LowerEndUser(subject)
+	schema.LowerEndUser(subject)
 	if stored := tn.capitalized[string(subject)]; len(stored) > 0 && tn.values[string(subject)] == nil {
 		copy(subject, stored[0])
 	}
 }
 
-// LowerEndUser is SpellEndUser for an account without capitalized end users.
-func LowerEndUser(subject []byte) {
-	for i := 0; i < len(subject); {
-		letter, size := utf8.DecodeRune(subject[i:])
-		if lower := unicode.ToLower(letter); lower != letter && capitalOf(lower) == letter {
-			utf8.EncodeRune(subject[i:], lower)
-		}
-		i += size
-	}
-}
-
-// capitalOf returns the capital of a letter, or else the letter. A capital of another length in UTF-8 does not count,
-// because an address is spelled in place.
-func capitalOf(letter rune) rune {
-	if capital := unicode.ToUpper(letter); utf8.RuneLen(capital) == utf8.RuneLen(letter) {
-		return capital
-	}
-	return letter
-}
-
-// foldAddress returns an end user's address in lower case.
-func foldAddress(address string) string {
-	if !strings.ContainsFunc(address, func(letter rune) bool { return unicode.ToLower(letter) != letter }) {
-		return address
-	}
-	lower := []byte(address)
-	LowerEndUser(lower)
-	return string(lower)
-}
-
 // SpelledSubject returns a subject, given as "name:value", as an account's budgets have it.
 func (v *View) SpelledSubject(account, subject string) string {
-	if !IsEndUserAddress(subject) {
-		return NormalSubject(subject)
+	if !schema.IsEndUserAddress(subject) {
+		return schema.NormalSubject(subject)
 	}
 	spelled := []byte(subject)
 	v.s.spellEndUser(account, spelled)
@@ -129,13 +80,13 @@ func (v *View) SpelledSubject(account, subject string) string {
 // spellingsToErase returns an end user's address in lower case, and then its other spellings that may have budgets or
 // pseudonyms.
 func (x *Erasure) spellingsToErase(tn *accountState) []string {
-	folded := foldAddress(x.Value)
+	folded := schema.FoldAddress(x.Value)
 	all := []string{x.Value, folded}
-	for _, subject := range tn.capitalized[endUserPrefix+folded] {
-		all = append(all, subject[len(endUserPrefix):])
+	for _, subject := range tn.capitalized[schema.EndUserPrefix+folded] {
+		all = append(all, subject[len(schema.EndUserPrefix):])
 	}
 	// Only beginnings that some key has are followed, so this takes about two seeks a letter.
-	table := appendPseudonymKey(nil, tn.ID, SubjectEndUser, "")
+	table := schema.AppendPseudonymKey(nil, tn.ID, schema.SubjectEndUser, "")
 	var follow func(begun []byte)
 	follow = func(begun []byte) {
 		n := len(begun)
@@ -146,7 +97,7 @@ func (x *Erasure) spellingsToErase(tn *accountState) []string {
 		default:
 			letter, size := utf8.DecodeRuneInString(folded[n:])
 			follow(append(slices.Clip(begun), folded[n:n+size]...))
-			if capital := capitalOf(letter); capital != letter && unicode.ToLower(capital) == letter {
+			if capital := schema.CapitalOf(letter); capital != letter && unicode.ToLower(capital) == letter {
 				follow(utf8.AppendRune(slices.Clip(begun), capital))
 			}
 		}
@@ -159,8 +110,8 @@ func (x *Erasure) spellingsToErase(tn *accountState) []string {
 }
 
 func (x *Erasure) hasKeyBelow(prefix []byte) (found bool) {
-	lower, upper := prefixRange(prefix)
-	err := x.store.scan(lower, upper, false, func(_, _ []byte) (bool, error) {
+	lower, upper := schema.PrefixRange(prefix)
+	err := x.store.Scan(lower, upper, false, func(_, _ []byte) (bool, error) {
 		found = true
 		return false, nil
 	})

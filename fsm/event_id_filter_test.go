@@ -5,13 +5,16 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // filtering is a rig that knows which events it has applied.
 type filtering struct {
 	*rig
 	t      *testing.T
-	budget BudgetKey
+	budget lease.BudgetKey
 	ids    int
 }
 
@@ -23,7 +26,7 @@ func newFiltering(t *testing.T) *filtering {
 // send applies the events with these numbers. Those from f.ids on must be next in order.
 func (f *filtering) send(numbers ...int) {
 	f.t.Helper()
-	var events []Event
+	var events []schema.Event
 	for _, n := range numbers {
 		events = append(events, f.event(fmt.Sprint("e", n), f.budget, 1, 0, 1))
 		if _, _, known, err := f.m.Event("acme", fmt.Sprint("e", n)); known != (n < f.ids) || err != nil {
@@ -32,9 +35,9 @@ func (f *filtering) send(numbers ...int) {
 	}
 	f.must(settle(1, events...))
 	for i, n := range numbers {
-		want := Duplicate
+		want := schema.Duplicate
 		if n == f.ids {
-			want, f.ids = Settled, n+1
+			want, f.ids = schema.Settled, n+1
 		}
 		if got := f.last().Events[i].Outcome; got != want {
 			f.t.Fatalf("event %d: %v, want %v", n, got, want)
@@ -70,10 +73,10 @@ func (f *filtering) hasAll() {
 	f.with(func(filter *idFilter) {
 		wrong := 0
 		for n := range f.ids {
-			if filter.lacks(eventKey("acme", fmt.Sprint("e", n))) {
+			if filter.lacks(schema.EventKey("acme", fmt.Sprint("e", n))) {
 				f.t.Fatalf("the filter lacks event %d of %d", n, f.ids)
 			}
-			if !filter.lacks(eventKey("acme", fmt.Sprint("other", n))) {
+			if !filter.lacks(schema.EventKey("acme", fmt.Sprint("other", n))) {
 				wrong++
 			}
 		}

@@ -8,10 +8,11 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // outcomes returns what became of the events of the last call.
-func (r *rig) outcomes() (out []EventOutcome) {
+func (r *rig) outcomes() (out []schema.EventOutcome) {
 	for _, e := range r.last().Events {
 		out = append(out, e.Outcome)
 	}
@@ -19,12 +20,12 @@ func (r *rig) outcomes() (out []EventOutcome) {
 }
 
 // ledger returns acme's lines, oldest first.
-func (r *rig) ledger() (lines []Line) {
+func (r *rig) ledger() (lines []schema.Line) {
 	r.t.Helper()
-	lower, upper := prefixRange(accountPrefix(tableLedger, "acme"))
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, "acme"))
 	err := r.m.scan(lower, upper, false, func(_, v []byte) (bool, error) {
-		var l Line
-		err := DecodeValue(v, &l)
+		var l schema.Line
+		err := schema.DecodeValue(v, &l)
 		lines = append(lines, l)
 		return true, err
 	})
@@ -40,18 +41,19 @@ func TestEventIsChargedOnceHoweverOftenItComes(t *testing.T) {
 	e, other := r.event("e1", k, 10, 10, 1), r.event("e1", k, 99, 0, 1)
 	other.Hash = [32]byte{0xff}
 	fromElsewhere := e
-	fromElsewhere.Charges = []Charge{{Budget: k, Amount: 10, Drawn: 10, On: 2}}
+	fromElsewhere.Charges = []lease.Charge{{Budget: k, Amount: 10, Drawn: 10, On: 2}}
 	// In one entry, in one call, in the next call, and after a restart.
 	r.apply(
-		Reconcile{Parts: []Part{{Node: 1, Boot: 1, Events: []Event{e, e}}, {Node: 2, Boot: 1, Events: []Event{fromElsewhere, other}}}},
+		Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{e, e}}, {Node: 2, Boot: 1, Events: []schema.Event{fromElsewhere, other}}}},
 		settle(2, e),
 	)
-	if diff := cmp.Diff([]EventOutcome{Settled, Duplicate, Duplicate, IDConflict, Duplicate}, r.outcomes()); diff != "" {
+	if diff := cmp.Diff([]schema.EventOutcome{schema.Settled, schema.Duplicate, schema.Duplicate, schema.IDConflict, schema.Duplicate},
+		r.outcomes()); diff != "" {
 		t.Errorf("outcomes (-want +got):\n%s", diff)
 	}
 	r.reopen()
 	r.must(settle(1, e, other))
-	if diff := cmp.Diff([]EventOutcome{Duplicate, IDConflict}, r.outcomes()); diff != "" {
+	if diff := cmp.Diff([]schema.EventOutcome{schema.Duplicate, schema.IDConflict}, r.outcomes()); diff != "" {
 		t.Errorf("reopened: outcomes (-want +got):\n%s", diff)
 	}
 	if b := r.budget(k); b.Used != 10 || leases(b) != "1:90 2:100 3:100" {
@@ -90,15 +92,15 @@ func TestLedgerNumbersLinesWithoutGaps(t *testing.T) {
 
 func TestEventOfAnUnknownAccountIsDropped(t *testing.T) {
 	r := newRig(t)
-	e := r.event("e1", BudgetKey{}, 1, 0, 1)
+	e := r.event("e1", lease.BudgetKey{}, 1, 0, 1)
 	e.Account = "nobody"
 	r.must(settle(1, e))
-	if diff := cmp.Diff([]EventOutcome{Dropped}, r.outcomes()); diff != "" {
+	if diff := cmp.Diff([]schema.EventOutcome{schema.Dropped}, r.outcomes()); diff != "" {
 		t.Errorf("outcomes (-want +got):\n%s", diff)
 	}
 	r.must(PutAccount{ID: "nobody"})
 	r.must(settle(1, e))
-	if diff := cmp.Diff([]EventOutcome{Settled}, r.outcomes()); diff != "" {
+	if diff := cmp.Diff([]schema.EventOutcome{schema.Settled}, r.outcomes()); diff != "" {
 		t.Errorf("once the account is there: outcomes (-want +got):\n%s", diff)
 	}
 }
@@ -109,14 +111,14 @@ func TestLinesThatNameNoBudgetAreLeftOut(t *testing.T) {
 	k := r.period(a)
 	e := r.event("e1", k, 10, 4, 1)
 	good := e.Charges[0]
-	e.Charges = []Charge{
-		{Budget: BudgetKey{Assignment: 99, Start: k.Start}, Amount: 1},               // no such assignment
-		{Budget: BudgetKey{Assignment: k.Assignment, Start: k.Start + 1}, Amount: 1}, // no period starts there
+	e.Charges = []lease.Charge{
+		{Budget: lease.BudgetKey{Assignment: 99, Start: k.Start}, Amount: 1},               // no such assignment
+		{Budget: lease.BudgetKey{Assignment: k.Assignment, Start: k.Start + 1}, Amount: 1}, // no period starts there
 		{Budget: k, Amount: -1}, // nothing is given back by an event
 		good,
 	}
 	r.must(settle(1, e))
-	if diff := cmp.Diff([]Charge{good}, r.last().Events[0].Charges); diff != "" {
+	if diff := cmp.Diff([]lease.Charge{good}, r.last().Events[0].Charges); diff != "" {
 		t.Errorf("applied lines (-want +got):\n%s", diff)
 	}
 	if b := r.budget(k); b.Used != 10 || leases(b) != "1:96 2:100 3:100" {
@@ -126,7 +128,7 @@ func TestLinesThatNameNoBudgetAreLeftOut(t *testing.T) {
 
 func TestLineFlags(t *testing.T) {
 	r := newRig(t)
-	month, minute := r.assign(10), r.assign(10, per(EveryMinute))
+	month, minute := r.assign(10), r.assign(10, per(schema.EveryMinute))
 	now, past := r.period(month), r.period(minute)
 	r.now += 120_000
 	r.must(settle(1, r.event("at the limit", now, 10, 0, 0)))
@@ -136,7 +138,7 @@ func TestLineFlags(t *testing.T) {
 	got := map[string]flags{}
 	for _, l := range r.ledger() {
 		got[l.Event.ID] = flags{l.Overage, l.Late}
-		if l.Kind != KindUsage || l.Settled != r.now || l.Index == 0 {
+		if l.Kind != schema.KindUsage || l.Settled != r.now || l.Index == 0 {
 			t.Errorf("line %+v", l)
 		}
 	}
@@ -148,7 +150,7 @@ func TestLineFlags(t *testing.T) {
 
 func TestLateLineChargesItsOwnPeriod(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(100, per(EveryMinute))
+	a := r.assign(100, per(schema.EveryMinute))
 	first := r.period(a)
 	// Long enough that the budget has left memory, and its first touch was never logged.
 	r.now += 3 * budgetKeep
@@ -204,21 +206,21 @@ func TestSettledReservationIsRememberedForItsLife(t *testing.T) {
 		return ok
 	}
 	mark("rsv_1")
-	r.now += MaxLeasedTTL.Milliseconds()
+	r.now += schema.MaxLeasedTTL.Milliseconds()
 	mark("rsv_2")
-	r.now += MaxLeasedTTL.Milliseconds()
+	r.now += schema.MaxLeasedTTL.Milliseconds()
 	mark("rsv_3")
 	r.reopen()
 	if !settled("rsv_1") || !settled("rsv_2") || !settled("rsv_3") || settled("rsv_4") {
 		t.Error("a reservation settled two hours ago is forgotten, or one never settled is known")
 	}
-	r.now += endedHours * hourMS
+	r.now += endedHours * schema.HourMS
 	mark("rsv_5")
 	if settled("rsv_1") || settled("rsv_3") || !settled("rsv_5") {
 		t.Error("reservations settled long ago are still known")
 	}
 	count := 0
-	lower, upper := tableRange(tableReservation)
+	lower, upper := schema.TableRange(schema.TableReservation)
 	if err := r.m.scan(lower, upper, false, func(_, _ []byte) (bool, error) { count++; return true, nil }); err != nil {
 		t.Fatal(err)
 	}
@@ -229,13 +231,13 @@ func TestSettledReservationIsRememberedForItsLife(t *testing.T) {
 
 func TestSoftBudgetCountsWithoutLeases(t *testing.T) {
 	r := newRig(t)
-	k := r.period(r.assign(10, func(a *Assignment) { a.Enforcement = Soft }))
+	k := r.period(r.assign(10, func(a *schema.Assignment) { a.Enforcement = schema.Soft }))
 	r.must(settle(1, r.event("e1", k, 25, 25, 1)))
-	want := Budget{Key: k, Limit: 10, Used: 25, Alerts: &lease.AlertState{Limits: []int64{10}}}
+	want := lease.Budget{Key: k, Limit: 10, Used: 25, Alerts: &lease.AlertState{Limits: []int64{10}}}
 	if diff := cmp.Diff(want, r.budget(k), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if o := r.must(ask(1, Ask{Budget: k, NeedMin: 1, NeedSum: 1})); o.Grants[0][0].Amount != 0 {
+	if o := r.must(ask(1, schema.Ask{Budget: k, NeedMin: 1, NeedSum: 1})); o.Grants[0][0].Amount != 0 {
 		t.Errorf("a soft budget granted %d", o.Grants[0][0].Amount)
 	}
 }

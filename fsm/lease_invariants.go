@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/invariants"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -16,11 +17,11 @@ import (
 
 // obligation is what a budget was before an entry, and what the entry did to it.
 type obligation struct {
-	used, committed int64             // committed = used + held + Σlease
-	leases          map[NodeNum]int64 // before
-	gone            map[NodeNum]int64 // rightly taken out of leases
-	charged         int64             // added to used
-	overdrawn       int64             // charged without having been leased
+	used, committed int64                   // committed = used + held + Σlease
+	leases          map[lease.NodeNum]int64 // before
+	gone            map[lease.NodeNum]int64 // rightly taken out of leases
+	charged         int64                   // added to used
+	overdrawn       int64                   // charged without having been leased
 }
 
 // note records what b is, before this entry changes it.
@@ -29,13 +30,13 @@ func (t *txn) note(b *cachedBudget) {
 		return
 	}
 	if t.before == nil {
-		t.before = map[BudgetKey]*obligation{}
+		t.before = map[lease.BudgetKey]*obligation{}
 	}
 	o := &obligation{
 		used:      b.Used,
 		committed: saturate.Sub(b.Limit, b.Free()),
-		leases:    map[NodeNum]int64{},
-		gone:      map[NodeNum]int64{},
+		leases:    map[lease.NodeNum]int64{},
+		gone:      map[lease.NodeNum]int64{},
 	}
 	for _, l := range b.Leases {
 		o.leases[l.Node] = l.Amount
@@ -44,7 +45,7 @@ func (t *txn) note(b *cachedBudget) {
 }
 
 // noteDrawn records that a charge of amount took drawn out of n's lease.
-func (t *txn) noteDrawn(b *cachedBudget, n NodeNum, amount, drawn int64) {
+func (t *txn) noteDrawn(b *cachedBudget, n lease.NodeNum, amount, drawn int64) {
 	if invariants.Enabled {
 		o := t.before[b.Key]
 		o.gone[n] += drawn
@@ -54,7 +55,7 @@ func (t *txn) noteDrawn(b *cachedBudget, n NodeNum, amount, drawn int64) {
 }
 
 // noteGiven records that n gave amount of its lease back.
-func (t *txn) noteGiven(b *cachedBudget, n NodeNum, amount int64) {
+func (t *txn) noteGiven(b *cachedBudget, n lease.NodeNum, amount int64) {
 	if invariants.Enabled {
 		t.before[b.Key].gone[n] += amount
 	}
@@ -62,7 +63,7 @@ func (t *txn) noteGiven(b *cachedBudget, n NodeNum, amount int64) {
 
 // noteHeld records that a row has taken over own from n, fromLease of it out of n's lease. What is held while a budget is
 // soft has no lease, and counts as overdrawn when it becomes a row.
-func (t *txn) noteHeld(b *cachedBudget, n NodeNum, own, fromLease int64) {
+func (t *txn) noteHeld(b *cachedBudget, n lease.NodeNum, own, fromLease int64) {
 	if invariants.Enabled {
 		o := t.before[b.Key]
 		o.gone[n] += fromLease
@@ -71,7 +72,7 @@ func (t *txn) noteHeld(b *cachedBudget, n NodeNum, own, fromLease int64) {
 }
 
 // noteForfeit records that an amount of n's lease was forfeited.
-func (t *txn) noteForfeit(b *cachedBudget, n NodeNum, amount int64, charge bool) {
+func (t *txn) noteForfeit(b *cachedBudget, n lease.NodeNum, amount int64, charge bool) {
 	if invariants.Enabled {
 		t.before[b.Key].gone[n] += amount
 		if charge {

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestReleasesSeenIsASet(t *testing.T) {
@@ -52,7 +54,7 @@ func TestReleaseBeyondTheGapBoundIsLeftToTheNode(t *testing.T) {
 func TestReleaseOfAnOlderBootIsVoid(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(1000))
-	late := release(1, Release{Seq: 1, Budget: k, Amount: 100})
+	late := release(1, schema.Release{Seq: 1, Budget: k, Amount: 100})
 	r.must(BootNode{Node: 1, Boot: 2})
 	r.must(late)
 	if got := r.lease(k, 1); got != 100 {
@@ -76,13 +78,13 @@ func TestReleaseOfAnOlderBootIsVoid(t *testing.T) {
 func TestRetriedPartCountsOnce(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(1000))
-	p := Part{
+	p := schema.Part{
 		Node: 1, Boot: 1,
-		Events:   []Event{r.event("e1", k, 10, 10, 1)},
-		Releases: []Release{{Seq: 1, Budget: k, Amount: 20}, {Seq: 1, Budget: k, Amount: 20}},
+		Events:   []schema.Event{r.event("e1", k, 10, 10, 1)},
+		Releases: []schema.Release{{Seq: 1, Budget: k, Amount: 20}, {Seq: 1, Budget: k, Amount: 20}},
 	}
 	for range 3 {
-		r.must(Reconcile{Parts: []Part{p, p}})
+		r.must(Reconcile{Parts: []schema.Part{p, p}})
 		r.reopen()
 	}
 	b := r.budget(k)
@@ -90,9 +92,9 @@ func TestRetriedPartCountsOnce(t *testing.T) {
 		t.Errorf("used %d, leases %s; want 10 and 1:70 2:100 3:100", b.Used, leases(b))
 	}
 	p.ReleaseFloor = 2
-	r.must(Reconcile{Parts: []Part{p}})
+	r.must(Reconcile{Parts: []schema.Part{p}})
 	p.ReleaseFloor = 0
-	r.must(Reconcile{Parts: []Part{p}})
+	r.must(Reconcile{Parts: []schema.Part{p}})
 	if got := r.lease(k, 1); got != 70 {
 		t.Errorf("a release below the floor was applied: lease %d, want 70", got)
 	}

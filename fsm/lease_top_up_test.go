@@ -6,6 +6,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
@@ -22,7 +25,7 @@ func (r *rig) topUpAll() (entries int) {
 	return entries
 }
 
-func (r *rig) restartNode(n NodeNum) {
+func (r *rig) restartNode(n lease.NodeNum) {
 	boot := r.m.s.node(n).Boot
 	r.must(DrainNode{Node: n, Boot: boot})
 	r.must(BootNode{Node: n, Boot: boot + 1})
@@ -33,12 +36,12 @@ func TestAfterRestartsAndReplacementsEveryBudgetHasItsSlices(t *testing.T) {
 	rapid.Check(t, func(dice *rapid.T) {
 		r := newRig(t)
 		defer r.m.Close()
-		var all []*Assignment
-		for _, every := range []Every{EveryMinute, EveryHour, EveryDay, EveryMonth, EveryYear, EveryNever} {
+		var all []*schema.Assignment
+		for _, every := range []schema.Every{schema.EveryMinute, schema.EveryHour, schema.EveryDay, schema.EveryMonth, schema.EveryYear, schema.EveryNever} {
 			all = append(all, r.assign(rapid.Int64Range(10, 5_000).Draw(dice, "limit"), per(every)))
 		}
 		for range rapid.IntRange(1, 4).Draw(dice, "changes") {
-			r.now += rapid.SampledFrom([]int64{1, 55_000, hourMS - 5_000, 40 * dayMS}).Draw(dice, "pause")
+			r.now += rapid.SampledFrom([]int64{1, 55_000, schema.HourMS - 5_000, 40 * schema.DayMS}).Draw(dice, "pause")
 			n := r.m.s.node(rapid.SampledFrom(r.m.s.roster(0).Live).Draw(dice, "node"))
 			if rapid.Bool().Draw(dice, "restarts") {
 				r.restartNode(n.Num)
@@ -54,8 +57,8 @@ func TestAfterRestartsAndReplacementsEveryBudgetHasItsSlices(t *testing.T) {
 		live := r.m.s.roster(0).Live
 		r.topUpAll()
 		for _, a := range all {
-			slice := min(a.Limit/10, sliceUnits)
-			if a.Cadence.Every == EveryMinute {
+			slice := min(a.Limit/10, schema.SliceUnits)
+			if a.Cadence.Every == schema.EveryMinute {
 				slice = max(slice, a.Limit/15)
 			}
 			want := fmt.Sprintf("%[2]d:%[1]d %[3]d:%[1]d %[4]d:%[1]d", slice, live[0], live[1], live[2])
@@ -78,16 +81,16 @@ func TestATopUpGivesOnlyFreeRoomToNodesThatCanGiveItBack(t *testing.T) {
 	r.topUpAll()
 	r.expect(k, "one leaves, and one has not booted", 0, "2:100 3:100", 0, 0)
 	r.restartNode(2)
-	r.must(ask(3, Ask{Budget: k, NeedMin: 870, NeedSum: 870}))
+	r.must(ask(3, schema.Ask{Budget: k, NeedMin: 870, NeedSum: 870}))
 	r.topUpAll()
 	r.expect(k, "30 are free", 0, "2:30 3:970", 0, 0)
 }
 
 func TestATopUpLeavesTheCarryOverOpen(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(1000, per(EveryDay), func(a *Assignment) { a.CarryMax = 1000 })
+	a := r.assign(1000, per(schema.EveryDay), func(a *schema.Assignment) { a.CarryMax = 1000 })
 	yesterday := r.period(a)
-	r.now += dayMS
+	r.now += schema.DayMS
 	r.restartNode(1)
 	r.topUpAll()
 	r.reopen()
@@ -103,8 +106,10 @@ func TestTopUpsComeInBatchesAndLeaveUnusedBudgetsWithoutMemory(t *testing.T) {
 	entities, budgets := PutEntities{Account: "acme"}, PutAssignments{Account: "acme"}
 	for i := range 2*maxToppedUp + 1 {
 		id := fmt.Sprint("u", i)
-		a := Assignment{ID: "asg_" + id, Entity: id, Capability: CapRequests, Cadence: *monthly, Limit: 1000, Enforcement: Hard, Mode: Cap}
-		entities.Items = append(entities.Items, Entity{ID: id, Type: "user"})
+		a := schema.Assignment{
+			ID: "asg_" + id, Entity: id, Capability: schema.CapRequests, Cadence: *monthly, Limit: 1000, Enforcement: schema.Hard, Mode: schema.Cap,
+		}
+		entities.Items = append(entities.Items, schema.Entity{ID: id, Type: "user"})
 		budgets.Items = append(budgets.Items, AssignmentPut{Assignment: a})
 	}
 	r.must(entities)
@@ -119,20 +124,20 @@ func TestTopUpsComeInBatchesAndLeaveUnusedBudgetsWithoutMemory(t *testing.T) {
 		}
 	}
 	r.must(TopUpLeases{[]uint64{0, 1 << 60}})
-	r.refused(CodeInvalid, TopUpLeases{make([]uint64, maxToppedUp+1)})
+	r.refused(schema.CodeInvalid, TopUpLeases{make([]uint64, maxToppedUp+1)})
 }
 
 func TestARenewalGivesEveryNodeASlice(t *testing.T) {
-	for version, want := range map[Version]string{Version8: "", Version9: each(100)} {
+	for version, want := range map[schema.Version]string{schema.Version8: "", schema.Version9: each(100)} {
 		w := newRigAt(t, version).wallet(0)
-		w.grant(CreditTerms{ID: "allowance", Amount: 1000, Renews: monthly})
+		w.grant(credit.CreditTerms{ID: "allowance", Amount: 1000, Renews: monthly})
 		for range 20 {
 			w.pay(50)
 		}
-		for n := range NodeNum(3) {
-			w.must(release(n+1, Release{Seq: 1, Budget: w.key(), Amount: 100}))
+		for n := range lease.NodeNum(3) {
+			w.must(release(n+1, schema.Release{Seq: 1, Budget: w.key(), Amount: 100}))
 		}
-		w.now += 31 * dayMS
+		w.now += 31 * schema.DayMS
 		w.must(Tick{})
 		if got := leases(w.budget(w.key())); got != want {
 			t.Errorf("at version %d: leases %q, want %q", version, got, want)

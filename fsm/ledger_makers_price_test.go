@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const claudeAtItsMaker = "@anthropic in=10000000 in>100=20000000\n\tclaude-opus-9\n"
@@ -25,11 +28,11 @@ func (r *rig) replaceStandIns(job string) {
 }
 
 func TestTheMakersPriceAtACloudIsCorrectedOnceByTheCloudsPrice(t *testing.T) {
-	r := newRigAt(t, Version11)
+	r := newRigAt(t, schema.Version11)
 	r.must(PutPriceCatalog{Serial: 1, Text: claudeAtItsMaker})
 	r.must(r.importOf("other", 1))
 	r.callAtBedrock("old", "us")
-	r.must(Upgrade{To: Version12})
+	r.must(Upgrade{To: schema.Version12})
 	r.callAtBedrock("right", "eu")
 	r.callAtBedrock("us", "us")
 	r.replaceStandIns("early")
@@ -44,7 +47,7 @@ func TestTheMakersPriceAtACloudIsCorrectedOnceByTheCloudsPrice(t *testing.T) {
 		r.replaceStandIns(fmt.Sprint(job))
 	}
 	r.wantDollars("old-converse:[10 3] old-invoke:[10] right-converse:[11] right-invoke:[11] us-converse:[11 2] us-invoke:[11 2]")
-	var d Doubts
+	var d ledger.Doubts
 	if err := r.m.AddDoubts(context.Background(), &d, "acme", "acme", 0); err != nil || d.Events != 1 {
 		t.Errorf("%d events are still uncertain (%v), want the older one that has never waited", d.Events, err)
 	}
@@ -64,14 +67,16 @@ func TestALongPromptsPriceIsMarkedIfTheSumOfTurnsHasChosenIt(t *testing.T) {
 		{120_000, []int64{120_000, 900}, false}, // the second is an advisor's
 		{120_000, nil, false},
 	} {
-		e := Event{At: r.now, Model: "claude-opus-9", Usage: []Quantity{{CapInputTokens, c.input}}, Billing: &Billing{}}
+		e := schema.Event{
+			At: r.now, Model: "claude-opus-9", Usage: []schema.Quantity{{Capability: schema.CapInputTokens, Amount: c.input}}, Billing: &schema.Billing{},
+		}
 		for i, tokens := range c.turns {
 			e.Billing.Reported = append(e.Billing.Reported,
-				ReportedNumber{fmt.Sprintf("iterations.%d.cache_read_input_tokens", i), fmt.Sprint(tokens - 10)},
-				ReportedNumber{fmt.Sprintf("iterations.%d.input_tokens", i), "10"})
+				schema.ReportedNumber{Name: fmt.Sprintf("iterations.%d.cache_read_input_tokens", i), Value: fmt.Sprint(tokens - 10)},
+				schema.ReportedNumber{Name: fmt.Sprintf("iterations.%d.input_tokens", i), Value: "10"})
 		}
 		pricer, err := r.m.pricerAt(e.At, 0)
-		if err != nil || pricer.Price(&e) != nil || slices.Contains(e.Pricing.Doubts, doubtTurns) != c.marked {
+		if err != nil || pricer.Price(&e) != nil || slices.Contains(e.Pricing.Doubts, schema.DoubtTurns) != c.marked {
 			t.Errorf("%+v: %+v, %v", c, e.Pricing, err)
 		}
 	}
@@ -109,12 +114,16 @@ func TestARelativesPriceGivesWayToTheMakersAndThenToTheClouds(t *testing.T) {
 	if again := r.standInPlans("again"); len(again) > 0 {
 		t.Errorf("without the cloud's price: %+v", again)
 	}
-	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "adjusted", Kind: KindAdjust, Usage: []Quantity{{CapUSD, 12e9}}}}})
+	r.must(Correct{
+		Account: "acme", Items: []Correction{{
+			ID: "c", Event: "adjusted", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 12e9}},
+		}},
+	})
 	r.must(r.importOf(model, 13))
 	r.now += 60_000
 	r.replaceStandIns("cloud")
 	r.wantDollars("a:[7 4 2] adjusted:[7 4 1]")
-	if _, waits, _ := r.m.NextStandInGroup(StandInGroup{}); waits {
+	if _, waits, _ := r.m.NextStandInGroup(ledger.StandInGroup{}); waits {
 		t.Error("a line still waits")
 	}
 	if got, err := r.m.Reprice("acme", "a", 0); err != nil || got.Changes {

@@ -4,25 +4,27 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Repricing is what an event would cost by a version of the price book.
 type Repricing struct {
 	Event    string
-	Seq      uint64         // as it was asked for
-	From, To int64          // the present and the new usd, nano-dollars
-	Pricing  *Pricing       // how To was computed
-	Parts    []RepricedPart // of a call with parts: one for each
-	Estimate EstimatedCosts // of an event that has one
-	Changes  bool           // To differs from From, or the cost of a part does
-	StandsIn bool           // a part keeps a stand-in's price or its maker's, because its model still has none
+	Seq      uint64                // as it was asked for
+	From, To int64                 // the present and the new usd, nano-dollars
+	Pricing  *schema.Pricing       // how To was computed
+	Parts    []RepricedPart        // of a call with parts: one for each
+	Estimate schema.EstimatedCosts // of an event that has one
+	Changes  bool                  // To differs from From, or the cost of a part does
+	StandsIn bool                  // a part keeps a stand-in's price or its maker's, because its model still has none
 	// Why says why the event cannot be repriced. Empty: it can, even if nothing changes.
 	Why string
 
-	atMakersPrice bool         // a stand-in's part gets its maker's price, because the cloud still has none
-	group         StandInGroup // in which such a line has begun to wait
+	atMakersPrice bool                // a stand-in's part gets its maker's price, because the cloud still has none
+	group         ledger.StandInGroup // in which such a line has begun to wait
 }
 
 // Reprice computes an event's cost from what the event counts as and from a version of the price
@@ -47,7 +49,9 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 		return nil, err
 	}
 	e := was.line.Event
-	r := &Repricing{Event: event, Seq: seq, From: was.usage[CapUSD], To: was.usage[CapUSD], Why: was.whyNotRepriced()}
+	r := &Repricing{
+		Event: event, Seq: seq, From: was.usage[schema.CapUSD], To: was.usage[schema.CapUSD], Why: was.whyNotRepriced(),
+	}
 	if r.Why != "" {
 		return r, nil
 	}
@@ -61,31 +65,32 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 		}
 	}
 	// A correction may have lowered the input and left the total, so only a line that came with a total has it priced.
-	pricer.TotalsHaveNoPrice = !e.Pricing.Unpriced && !e.IsUncertainFor(doubtTotal)
+	pricer.TotalsHaveNoPrice = !e.Pricing.Unpriced && !e.IsUncertainFor(schema.DoubtTotal)
 	if e.Usage = was.Counts(); len(was.parts) > 0 {
-		e.Billing = &Billing{Parts: was.parts}
+		e.Billing = &schema.Billing{Parts: was.parts}
 	}
 	var unread error
-	pricer.forPart = func(p *CallPart, q price.Quantities) *Pricer {
+	pricer.ForPart = func(p *schema.CallPart, q price.Quantities) *schema.Pricer {
 		own, err := x.ownPrices(pricer, p, q, version == 0)
 		unread = cmp.Or(unread, err)
 		if own != nil {
-			if p.namesStandIn() && own.listCost(p, q).MakersPrice {
-				r.group, r.atMakersPrice = groupOf(&was.line, price.MarkStandIn, (*CallPart).namesStandIn)
+			if p.NamesStandIn() && own.ListCost(p, q).MakersPrice {
+				r.group, r.atMakersPrice = ledger.MarkedGroupOf(&was.line, price.MarkStandIn,
+					(*schema.CallPart).NamesStandIn)
 			}
 			return own
 		}
-		if pricer.listCost(p, q).MakersPrice {
+		if pricer.ListCost(p, q).MakersPrice {
 			r.StandsIn = true
 			return pricer
 		}
-		if !p.namesStandIn() {
+		if !p.NamesStandIn() {
 			return pricer
 		}
 		r.StandsIn = true
-		return &Pricer{} // without a price, the part keeps its cost
+		return &schema.Pricer{} // without a price, the part keeps its cost
 	}
-	err = pricer.again(&e)
+	err = pricer.Again(&e)
 	if err == nil && e.HasEstimate() {
 		standsIn := r.StandsIn // the line's own usage decides that
 		r.Estimate = pricer.Estimate(&e)
@@ -96,8 +101,8 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 	}
 	r.Pricing = e.Pricing
 	switch found := err == nil && r.take(was, &e); {
-	case err != nil || r.To > MaxAmount:
-		return nil, conflict("At these prices, the call %q would cost more than the ledger can record. Check the model's prices.", event)
+	case err != nil || r.To > schema.MaxAmount:
+		return nil, schema.Conflict("At these prices, the call %q would cost more than the ledger can record. Check the model's prices.", event)
 	case !found:
 		r.Why = "Its model has no price. Set one first."
 	}
@@ -120,19 +125,19 @@ func (e *correctedEvent) whyNotRepriced() string {
 
 // take notes the costs of an event that has been priced again. found is false if the price book has none
 // of its models.
-func (r *Repricing) take(was *correctedEvent, now *Event) (found bool) {
+func (r *Repricing) take(was *correctedEvent, now *schema.Event) (found bool) {
 	if len(was.parts) == 0 {
 		if found = now.Pricing.Model != ""; found {
-			r.To = amountOf(now.Usage, CapUSD)
+			r.To = schema.AmountOf(now.Usage, schema.CapUSD)
 		}
 		r.Changes = r.To != r.From
 		return found
 	}
 	for i, p := range now.Parts() {
-		before := amountOf(was.parts[i].Usage, CapUSD)
+		before := schema.AmountOf(was.parts[i].Usage, schema.CapUSD)
 		part := RepricedPart{USD: before}
 		if p.Pricing != nil && p.Pricing.Model != "" {
-			part, found = RepricedPart{USD: amountOf(p.Usage, CapUSD), Pricing: p.Pricing}, true
+			part, found = RepricedPart{USD: schema.AmountOf(p.Usage, schema.CapUSD), Pricing: p.Pricing}, true
 		}
 		r.To, r.Changes = saturate.Add(r.To, part.USD-before), r.Changes || part.USD != before
 		r.Parts = append(r.Parts, part)
@@ -145,7 +150,7 @@ func (x *Repricer) withAnnouncements(then *price.Book, at int64) (*price.Book, e
 	if x.then == then {
 		return x.announced, nil
 	}
-	var later []PriceVersion
+	var later []schema.PriceVersion
 	x.m.View(func(v *View) {
 		for _, version := range v.s.prices {
 			if version.Announces && version.EffectiveAt > at && version.EffectiveAt <= v.Now() {
@@ -167,17 +172,18 @@ func (x *Repricer) withAnnouncements(then *price.Book, at int64) (*price.Book, e
 }
 
 // pricerAt returns the prices for an event's time, with the imported ones of a version unless that is 0.
-func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
-	var edition PriceEdition
+func (m *Machine) pricerAt(at int64, version uint64) (*schema.Pricer, error) {
+	var edition schema.PriceEdition
 	found := version == 0
 	m.View(func(v *View) {
 		if edition = v.PriceEditionAt(at); !found {
 			edition.Version = version
-			found = slices.ContainsFunc(v.PriceVersions(), func(p PriceVersion) bool { return p.Version == version })
+			found = slices.ContainsFunc(v.PriceVersions(),
+				func(p schema.PriceVersion) bool { return p.Version == version })
 		}
 	})
 	if !found {
-		return nil, notFound("There is no version %d of the prices.", version)
+		return nil, schema.NotFound("There is no version %d of the prices.", version)
 	}
 	book, err := m.Book(edition)
 	decimals := func(id string) (n uint8) {
@@ -188,13 +194,13 @@ func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
 		})
 		return n
 	}
-	return &Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: decimals}, err
+	return &schema.Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: decimals}, err
 }
 
 // Correction returns the correction that gives the event the computed cost.
 func (r *Repricing) Correction(id, reason string) Correction {
 	return Correction{
-		ID: id, Event: r.Event, Seq: r.Seq, Kind: KindReprice, Usage: []Quantity{{CapUSD, r.To}}, Pricing: r.Pricing, Parts: r.Parts, Reason: reason,
+		ID: id, Event: r.Event, Seq: r.Seq, Kind: schema.KindReprice, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: r.To}}, Pricing: r.Pricing, Parts: r.Parts, Reason: reason,
 		Estimate: r.Estimate,
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A model is often called before its price is known. That price counts from its arrival on, whether it comes by an
@@ -17,51 +18,28 @@ import (
 // compiled. Use one for a page of lines. It is not safe for concurrent use.
 type Repricer struct {
 	m     *Machine
-	first map[string]*Pricer // nil for a model without a later price
+	first map[string]*schema.Pricer // nil for a model without a later price
 
 	then, announced *price.Book // of the latest withAnnouncements
 }
 
 // Repricer returns a new Repricer.
-func (m *Machine) Repricer() *Repricer { return &Repricer{m: m, first: map[string]*Pricer{}} }
-
-// listCost returns what a part costs without its conditions.
-func (r *Pricer) listCost(p *CallPart, q price.Quantities) price.Cost {
-	cost, _ := price.Of(r.Book, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.names()}, q, nil)
-	return cost
-}
-
-// hasOwnPrice reports whether a part's model has a price that is not a stand-in's. For a part that hadMakersPrice, only
-// the cloud's price counts. For another the maker's does, too, since a cloud's may never be listed.
-func (r *Pricer) hasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice bool) bool {
-	cost := r.listCost(p, q)
-	waits := hadMakersPrice || p.namesStandIn()
-	switch {
-	case cost.StandIn, cost.MakersPrice && hadMakersPrice:
-		return false
-	case cost.Complete || !waits:
-		return cost.Complete || cost.Nano > 0
-	}
-	// The correction of a stand-in must not leave its input or its output free. Rarer usage may never get a price,
-	// and must not hold up the other lines of its group.
-	var plain price.Quantities
-	plain.Set(price.InputTokens, amountOf(p.Usage, CapInputTokens), 0)
-	plain.Set(price.OutputTokens, amountOf(p.Usage, CapOutputTokens), 0)
-	return r.listCost(p, plain).Complete && cost.Nano > 0
-}
+func (m *Machine) Repricer() *Repricer { return &Repricer{m: m, first: map[string]*schema.Pricer{}} }
 
 // ownPrices returns the prices of an event's time if they have a part's model. Otherwise, with lookAhead, it returns the
 // first that have it. It returns nil if there are none.
-func (x *Repricer) ownPrices(then *Pricer, p *CallPart, q price.Quantities, lookAhead bool) (*Pricer, error) {
-	hadMakersPrice := then.listCost(p, q).MakersPrice
-	if then.hasOwnPrice(p, q, hadMakersPrice) {
+func (x *Repricer) ownPrices(
+	then *schema.Pricer, p *schema.CallPart, q price.Quantities, lookAhead bool,
+) (*schema.Pricer, error) {
+	hadMakersPrice := then.ListCost(p, q).MakersPrice
+	if then.HasOwnPrice(p, q, hadMakersPrice) {
 		return then, nil
 	}
 	if !lookAhead {
 		return nil, nil
 	}
 	var next int64
-	x.m.View(func(v *View) { next = v.PriceEditionAt(then.at).Until })
+	x.m.View(func(v *View) { next = v.PriceEditionAt(then.At).Until })
 	var key strings.Builder
 	fmt.Fprintf(&key, "%d %q %q", next, p.Model, p.Conditions.PriceAs)
 	for _, u := range p.Usage {
@@ -70,11 +48,11 @@ func (x *Repricer) ownPrices(then *Pricer, p *CallPart, q price.Quantities, look
 	first, known := x.first[key.String()]
 	if !known {
 		var err error
-		if p.namesStandIn() && !hadMakersPrice { // the cloud's price wins over the maker's, even if it came later
-			first, err = x.firstAfter(then.at, p, q, true)
+		if p.NamesStandIn() && !hadMakersPrice { // the cloud's price wins over the maker's, even if it came later
+			first, err = x.firstAfter(then.At, p, q, true)
 		}
 		if first == nil && err == nil {
-			first, err = x.firstAfter(then.at, p, q, hadMakersPrice)
+			first, err = x.firstAfter(then.At, p, q, hadMakersPrice)
 		}
 		if err != nil {
 			return nil, err
@@ -82,26 +60,29 @@ func (x *Repricer) ownPrices(then *Pricer, p *CallPart, q price.Quantities, look
 		x.first[key.String()] = first
 	}
 	if first != nil {
-		first.at = then.at
+		first.At = then.At
 	}
 	return first, nil
 }
 
 // firstAfter returns the first prices after a time that have a part's model, with the discounts of that time; or nil.
 // It bisects, since a daily refresh makes an edition a day.
-func (x *Repricer) firstAfter(at int64, p *CallPart, q price.Quantities, hadMakersPrice bool) (first *Pricer, failed error) {
+func (x *Repricer) firstAfter(
+	at int64, p *schema.CallPart, q price.Quantities, hadMakersPrice bool,
+) (first *schema.Pricer, failed error) {
 	var starts []int64
 	var discounts []price.Discount
 	x.m.View(func(v *View) {
-		discounts = v.s.revisions.discounts(at)
-		for next := v.PriceEditionAt(at).Until; next != Forever; next = period.Advance(next, v.PriceEditionAt(next).Until) {
+		discounts = v.s.revisions.Discounts(at)
+		for next := v.PriceEditionAt(at).Until; next != schema.Forever; next = period.Advance(next,
+			v.PriceEditionAt(next).Until) {
 			starts = append(starts, next)
 		}
 	})
 	sort.Search(len(starts), func(i int) bool {
 		later, err := x.m.pricerAt(starts[i], 0)
 		failed = cmp.Or(failed, err)
-		if err != nil || !later.hasOwnPrice(p, q, hadMakersPrice) {
+		if err != nil || !later.HasOwnPrice(p, q, hadMakersPrice) {
 			return false
 		}
 		first = later

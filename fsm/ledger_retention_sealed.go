@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -19,19 +21,19 @@ type SealedDrop struct {
 	Corrections []string `msgpack:"c,omitempty"`
 }
 
-func (t *txn) dropSealed(tn *accountState, d *retiring, c *DropLines) *Error {
+func (t *txn) dropSealed(tn *accountState, d *retiring, c *DropLines) *schema.Error {
 	s := c.Sealed
 	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || !d.isDue(s.LastSettled, s.LastAt) {
-		return conflict("Old records cannot be removed from the ledger of %[2]s yet, because the account's retention settings require some of them to be kept.", c.Through, message.Account(tn.ID))
+		return schema.Conflict("Old records cannot be removed from the ledger of %[2]s yet, because the account's retention settings require some of them to be kept.", c.Through, message.Account(tn.ID))
 	}
 	for _, id := range s.Events {
-		var row dedup
-		if ok, _ := t.get(eventKey(tn.ID, id), &row); ok && row.Seq <= c.Through { // a forgotten ID may have been used again
-			t.del(eventKey(tn.ID, id))
+		var row schema.EventRow
+		if ok, _ := t.Get(schema.EventKey(tn.ID, id), &row); ok && row.Seq <= c.Through { // a forgotten ID may have been used again
+			t.del(schema.EventKey(tn.ID, id))
 		}
 	}
 	for _, id := range s.Corrections {
-		t.del(correctionIDKey(tn.ID, id))
+		t.del(schema.CorrectionIDKey(tn.ID, id))
 	}
 	latest := s.LastAt
 	if tn.mark.Dropped > 0 {
@@ -41,24 +43,22 @@ func (t *txn) dropSealed(tn *accountState, d *retiring, c *DropLines) *Error {
 	return nil
 }
 
-// errEnough ends a walk over lines early.
-var errEnough = errors.New("enough lines were read")
-
 // nextSealedDrop is NextDrop for the sealed lines up to through. It ends before a segment that it cannot read.
 func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq uint64) bool) (due *DropLines, err error) {
-	err = m.readHistory(context.Background(), d.account, func(h *Reader) error {
+	err = m.readHistory(context.Background(), d.account, func(h *ledger.Reader) error {
 		young := false
-		err := eachSegment(h, d.account, d.mark.Dropped+1, func(s *Segment) (bool, error) { young = s.FirstSettled > d.cutoff; return false, nil })
+		err := ledger.EachSegment(h, d.account, d.mark.Dropped+1,
+			func(s *schema.Segment) (bool, error) { young = s.FirstSettled > d.cutoff; return false, nil })
 		if err != nil || young || h.Mark().Dropped != d.mark.Dropped {
 			return err
 		}
 		s := SealedDrop{After: d.mark.Dropped, LastAt: period.MinTime}
-		return h.each(&LedgerFilter{}, s.After, through, func(l *Line) error {
+		return h.Each(&ledger.Filter{}, s.After, through, func(l *schema.Line) error {
 			if !d.isDue(l.Settled, l.Event.At) {
-				return errEnough
+				return ledger.ErrEnough
 			}
 			s.Hash, s.LastAt, s.LastSettled = l.Hash, max(s.LastAt, l.Event.At), max(s.LastSettled, l.Settled)
-			if l.Kind == KindUsage {
+			if l.Kind == schema.KindUsage {
 				s.Events = append(s.Events, l.Event.ID)
 			} else {
 				s.Corrections = append(s.Corrections, l.Correction)
@@ -69,7 +69,7 @@ func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq ui
 			return nil
 		})
 	})
-	if due == nil && !errors.Is(err, errEnough) {
+	if due == nil && !errors.Is(err, ledger.ErrEnough) {
 		return nil, err
 	}
 	return due, nil
@@ -77,20 +77,22 @@ func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq ui
 
 // nextUnreadDrop is NextDrop for a first segment whose file cannot be read. Its entry in the list tells whether all its
 // lines are due, and the state has the IDs that must go with them.
-func (m *Machine) nextUnreadDrop(d *retiring, s *Segment) (*DropLines, error) {
+func (m *Machine) nextUnreadDrop(d *retiring, s *schema.Segment) (*DropLines, error) {
 	if s.File.Through > d.limit || !d.isDue(s.LastSettled, s.LastAt) {
 		return nil, nil
 	}
 	drop := &SealedDrop{After: d.mark.Dropped, LastAt: s.LastAt, LastSettled: s.LastSettled}
-	through := min(s.File.Through, d.mark.Evicted, (drop.After+maxDropLines)&^(blockLines-1))
+	through := min(s.File.Through, d.mark.Evicted, (drop.After+schema.MaxDropLines)&^(schema.BlockLines-1))
 	if through == s.File.Through { // the hashes before are unknown, and unused: the rest is due at once
 		drop.Hash = s.LastHash
 	}
 	var err error
-	if drop.Events, err = m.idsOfLines(accountPrefix(tableEvent, d.account), drop.After, through); err != nil {
+	if drop.Events, err = m.idsOfLines(schema.AccountPrefix(schema.TableEvent, d.account), drop.After,
+		through); err != nil {
 		return nil, err
 	}
-	if drop.Corrections, err = m.idsOfLines(accountPrefix(tableCorrectionID, d.account), drop.After, through); err != nil {
+	if drop.Corrections, err = m.idsOfLines(schema.AccountPrefix(schema.TableCorrectionID, d.account), drop.After,
+		through); err != nil {
 		return nil, err
 	}
 	return &DropLines{Account: d.account, Through: through, Sealed: drop}, nil
@@ -99,10 +101,10 @@ func (m *Machine) nextUnreadDrop(d *retiring, s *Segment) (*DropLines, error) {
 // idsOfLines returns the IDs below a prefix that lead to the lines in (after, through]. The rows of events and of
 // corrections have one form.
 func (m *Machine) idsOfLines(prefix []byte, after, through uint64) (ids []string, err error) {
-	lower, upper := prefixRange(prefix)
+	lower, upper := schema.PrefixRange(prefix)
 	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
-		var row dedup
-		err := DecodeValue(value, &row)
+		var row schema.EventRow
+		err := schema.DecodeValue(value, &row)
 		if row.Seq > after && row.Seq <= through {
 			ids = append(ids, string(key[len(prefix):]))
 		}

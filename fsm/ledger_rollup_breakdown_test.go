@@ -8,15 +8,19 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/verify"
 )
 
 // breakdownRig has an account whose lines begin before Version8, and every line that it has ever had.
 type breakdownRig struct {
 	*rig
 	dice   *rand.Rand
-	lines  []Line
+	lines  []schema.Line
 	events int
 	pieces []Body // that leaders have planned, and may still propose
 }
@@ -24,11 +28,11 @@ type breakdownRig struct {
 const breakdownZone = "Asia/Kathmandu"
 
 // bySession is the grouping whose place is a member.
-var bySession = BySubject(SubjectSession)
+var bySession = ledger.BySubject(schema.SubjectSession)
 
 var breakdownPlaces = []string{"acme", "eng", "web", "ops"}
 
-func (r *breakdownRig) withHistory(body Body) *Error {
+func (r *breakdownRig) withHistory(body Body) *schema.Error {
 	r.t.Helper()
 	whole, err := r.m.WithHistory(r.t.Context(), body)
 	if err != nil {
@@ -45,31 +49,35 @@ func (r *breakdownRig) withHistory(body Body) *Error {
 
 func (r *breakdownRig) record() {
 	pick := func(from ...string) string { return from[r.dice.IntN(len(from))] }
-	var events []Event
+	var events []schema.Event
 	for range 1 + r.dice.IntN(12) {
 		r.events++
-		e := Event{
-			Account: "acme", ID: fmt.Sprint("e", r.events), Node: 1, ReceivedAt: r.now, At: r.now - r.dice.Int64N(3*dayMS),
+		e := schema.Event{
+			Account: "acme", ID: fmt.Sprint("e", r.events), Node: 1, ReceivedAt: r.now, At: r.now - r.dice.Int64N(3*schema.DayMS),
 			Chain:  [][]string{{"web", "eng", "acme"}, {"ops", "acme"}, {"acme"}, {"web", "eng", "acme", "ops", "acme"}}[r.dice.IntN(4)],
 			Member: pick("", "", "ada", "Ada", "x\x00y"), Model: pick("", "small", "large"),
-			Usage: []Quantity{{CapRequests, 1}, {CapUSD, 100 + r.dice.Int64N(1e6)}},
+			Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapUSD, Amount: 100 + r.dice.Int64N(1e6)}},
 		}
 		copy(e.Hash[:], e.ID)
-		e.Subjects = Subjects(pick("", "session:s1\n", "session:s2\ntask:7\n"))
+		e.Subjects = schema.Subjects(pick("", "session:s1\n", "session:s2\ntask:7\n"))
 		if e.Key = pick("", "key_1", "key_2"); e.Key != "" {
 			e.Chain = append([]string{e.Key}, e.Chain...)
 		}
 		if provider := pick("", "openai", "groq"); provider != "" {
-			e.Metadata = map[string]string{MetadataProvider: provider}
+			e.Metadata = map[string]string{schema.MetadataProvider: provider}
 		}
 		switch r.dice.IntN(6) {
 		case 0:
-			e.Billing = &Billing{Uncertain: []string{pick("usage.missing", "usage.cost")}}
+			e.Billing = &schema.Billing{Uncertain: []string{pick("usage.missing", "usage.cost")}}
 		case 1:
-			e.Pricing = &Pricing{Unpriced: true}
+			e.Pricing = &schema.Pricing{Unpriced: true}
 		case 2:
-			e.Billing = &Billing{Parts: []CallPart{
-				{Model: e.Model, Usage: []Quantity{{CapRequests, 1}, {CapUSD, e.Usage[1].Amount - 70}}}, {Model: "judge", Usage: []Quantity{{CapUSD, 70}}},
+			e.Billing = &schema.Billing{Parts: []schema.CallPart{
+				{
+					Model: e.Model, Usage: []schema.Quantity{
+						{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapUSD, Amount: e.Usage[1].Amount - 70},
+					},
+				}, {Model: "judge", Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 70}}},
 			}}
 		}
 		events = append(events, e)
@@ -81,9 +89,9 @@ func (r *breakdownRig) record() {
 
 // correct may be refused, as for an event that is void or dropped.
 func (r *breakdownRig) correct() {
-	c := Correction{ID: fmt.Sprint("c", r.dice.Uint64()), Event: fmt.Sprint("e", 1+r.dice.IntN(r.events)), Kind: KindVoid}
+	c := Correction{ID: fmt.Sprint("c", r.dice.Uint64()), Event: fmt.Sprint("e", 1+r.dice.IntN(r.events)), Kind: schema.KindVoid}
 	if r.dice.IntN(3) > 0 {
-		c.Kind, c.Usage = KindAdjust, []Quantity{{CapUSD, 100 + r.dice.Int64N(1000)}}
+		c.Kind, c.Usage = schema.KindAdjust, []schema.Quantity{{Capability: schema.CapUSD, Amount: 100 + r.dice.Int64N(1000)}}
 	}
 	r.withHistory(correct(c))
 }
@@ -107,8 +115,8 @@ func (r *breakdownRig) seal() {
 }
 
 func (r *breakdownRig) drop() {
-	r.must(SetRetention{Account: "acme", Retention: Retention{Days: 30}})
-	r.now += 20 * dayMS
+	r.must(SetRetention{Account: "acme", Retention: schema.Retention{Days: 30}})
+	r.now += 20 * schema.DayMS
 	r.must(Tick{})
 	if s, err := DraftStatement(r.t.Context(), r.m, "acme", StatementQuery{FinalizeAt: r.now}); err == nil {
 		r.apply(FinalizeStatement{Head: s.StatementHead, Rows: s.StatementRows})
@@ -142,41 +150,43 @@ func (r *breakdownRig) dropped() (seq uint64) {
 }
 
 // wantSums compares a grouping with the lines. Only dropped lines are a reason to refuse it.
-func (r *breakdownRig) wantSums(by Dimension, place string, from int64) {
+func (r *breakdownRig) wantSums(by schema.Dimension, place string, from int64) {
 	r.t.Helper()
 	type key struct {
 		day          int64
 		value, model string
 	}
 	want, got := map[key][2]int64{}, map[key][2]int64{}
-	add := func(sums map[key][2]int64, k key, events int64, usage []Quantity) {
-		if sums[k] = [2]int64{sums[k][0] + events, sums[k][1] + amountOf(usage, CapUSD)}; sums[k] == [2]int64{} {
+	add := func(sums map[key][2]int64, k key, events int64, usage []schema.Quantity) {
+		if sums[k] = [2]int64{sums[k][0] + events, sums[k][1] + schema.AmountOf(usage, schema.CapUSD)}; sums[k] == [2]int64{} {
 			delete(sums, k)
 		}
 	}
 	for _, l := range r.lines {
-		l.Event.EachShare(l.Counts(), func(e *Event, events int64) {
-			day, _ := BucketDay.Period(period.Newest().Zone(breakdownZone), e.At)
-			value := map[Dimension]string{ByProvider: e.Metadata["provider"], ByMember: normalValue(SubjectMember, e.Member)}[by]
-			if by == BySpender {
-				value = map[bool]string{true: e.Key, false: normalValue(SubjectMember, e.Member)}[e.Member == ""]
+		l.Event.EachShare(l.Counts(), func(e *schema.Event, events int64) {
+			day, _ := schema.BucketDay.Period(period.Newest().Zone(breakdownZone), e.At)
+			value := map[schema.Dimension]string{
+				ledger.ByProvider: e.Metadata["provider"], ledger.ByMember: schema.NormalValue(schema.SubjectMember, e.Member),
+			}[by]
+			if by == ledger.BySpender {
+				value = map[bool]string{true: e.Key, false: schema.NormalValue(schema.SubjectMember, e.Member)}[e.Member == ""]
 			}
 			isWithin := slices.Contains(e.Chain, place)
 			if by == bySession {
-				value, isWithin = string(e.Subjects.Get(SubjectSession)), normalValue(SubjectMember, e.Member) == place
+				value, isWithin = string(e.Subjects.Get(schema.SubjectSession)), schema.NormalValue(schema.SubjectMember, e.Member) == place
 			}
-			if day >= from && isWithin && (value != "" || by == ByProvider) {
+			if day >= from && isWithin && (value != "" || by == ledger.ByProvider) {
 				add(want, key{day, value, e.Model}, events, e.Usage)
 			}
 		})
 	}
-	q := UsageQuery{Bucket: BucketDay, From: from, To: period.MaxTime, GroupBy: []Dimension{by, ByModel}, Entity: place, Limit: 7}
+	q := ledger.UsageQuery{Bucket: schema.BucketDay, From: from, To: period.MaxTime, GroupBy: []schema.Dimension{by, ledger.ByModel}, Entity: place, Limit: 7}
 	if by == bySession {
 		q.Entity, q.Member = "", place
 	}
 	for source := NewUsageSource(r.m, q, false); ; {
 		rows, next, err := source(q)
-		if errors.Is(err, ErrConflict) && r.dropped() > 0 {
+		if errors.Is(err, schema.ErrConflict) && r.dropped() > 0 {
 			return
 		}
 		if err != nil {
@@ -196,7 +206,7 @@ func (r *breakdownRig) wantSums(by Dimension, place string, from int64) {
 
 func (r *breakdownRig) wantDoubts(place string, from int64) {
 	r.t.Helper()
-	corrected, want, got := map[uint64]bool{}, map[Doubt]int64{}, map[Doubt]int64{}
+	corrected, want, got := map[uint64]bool{}, map[ledger.Doubt]int64{}, map[ledger.Doubt]int64{}
 	for _, l := range r.lines {
 		corrected[l.Corrects] = true
 	}
@@ -204,15 +214,15 @@ func (r *breakdownRig) wantDoubts(place string, from int64) {
 	for _, l := range r.lines[r.dropped():] {
 		e := &l.Event
 		switch {
-		case l.Kind != KindUsage || corrected[l.Seq] || e.At < from || !slices.Contains(e.Chain, place):
+		case l.Kind != schema.KindUsage || corrected[l.Seq] || e.At < from || !slices.Contains(e.Chain, place):
 		case e.Uncertain():
-			want[Doubt{e.Model, e.Billing.Uncertain[0]}]++
-			usd += amountOf(e.Usage, CapUSD)
+			want[ledger.Doubt{Model: e.Model, Reason: e.Billing.Uncertain[0]}]++
+			usd += schema.AmountOf(e.Usage, schema.CapUSD)
 		case e.Pricing != nil:
-			want[Doubt{Model: e.Model}]++
+			want[ledger.Doubt{Model: e.Model}]++
 		}
 	}
-	var d Doubts
+	var d ledger.Doubts
 	if err := r.m.AddDoubts(r.t.Context(), &d, "acme", place, from); err != nil {
 		r.t.Fatal(err)
 	}
@@ -236,7 +246,7 @@ func (r *breakdownRig) wantLastCalls() {
 			}
 		}
 	}
-	err := r.m.ReadLedger(r.t.Context(), "acme", func(l *Reader) (err error) {
+	err := r.m.ReadLedger(r.t.Context(), "acme", func(l *ledger.Reader) (err error) {
 		for _, place := range breakdownPlaces {
 			err = errors.Join(err, l.LastCallsOfMembers(place, func(member string, at int64) { got[place+" "+member] = at }))
 		}
@@ -255,7 +265,7 @@ func (r *breakdownRig) wantLastCalls() {
 func TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := &breakdownRig{rig: newRigAt(t, Version7), dice: rand.New(rand.NewPCG(seed, 1))}
+			r := &breakdownRig{rig: newRigAt(t, schema.Version7), dice: rand.New(rand.NewPCG(seed, 1))}
 			r.must(PutAccount{ID: "acme", Name: "Acme", Timezone: breakdownZone})
 			r.record()
 			steps := []func(){r.record, r.record, r.correct, r.seal, r.reopen, r.proposePiece, r.proposePiece, func() { r.planPiece() }, func() { r.planPiece() }}
@@ -264,12 +274,12 @@ func TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade(t *testing.T) {
 			}
 			for step := range 70 {
 				if step == 30 {
-					r.must(Upgrade{To: Version8})
+					r.must(Upgrade{To: schema.Version8})
 				}
-				r.now += r.dice.Int64N(6 * hourMS)
+				r.now += r.dice.Int64N(6 * schema.HourMS)
 				steps[r.dice.IntN(len(steps))]()
-				place, from := breakdownPlaces[r.dice.IntN(4)], r.now-r.dice.Int64N(40*dayMS)
-				r.wantSums([]Dimension{ByProvider, BySpender, ByMember}[step%3], place, from)
+				place, from := breakdownPlaces[r.dice.IntN(4)], r.now-r.dice.Int64N(40*schema.DayMS)
+				r.wantSums([]schema.Dimension{ledger.ByProvider, ledger.BySpender, ledger.ByMember}[step%3], place, from)
 				r.wantSums(bySession, "ada", from)
 				r.wantDoubts(place, from)
 			}
@@ -277,15 +287,15 @@ func TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade(t *testing.T) {
 				r.must(r.pieces[len(r.pieces)-1])
 			}
 			for _, place := range breakdownPlaces {
-				r.wantSums(ByProvider, place, 1)
-				r.wantSums(BySpender, place, 1)
+				r.wantSums(ledger.ByProvider, place, 1)
+				r.wantSums(ledger.BySpender, place, 1)
 				r.wantDoubts(place, 0)
 			}
 			if r.dropped() == 0 {
 				r.wantLastCalls()
 			}
-			v, err := r.m.VerifyLedger(t.Context(), "acme", VerifyOptions{})
-			if err != nil || slices.ContainsFunc(v.Faults, func(f LedgerFault) bool { return f.Kind == FaultSum }) {
+			v, err := r.m.VerifyLedger(t.Context(), "acme", verify.Options{})
+			if err != nil || slices.ContainsFunc(v.Faults, func(f verify.Fault) bool { return f.Kind == verify.FaultSum }) {
 				t.Fatalf("%+v, %v", v.Faults, err)
 			}
 		})
@@ -294,20 +304,20 @@ func TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade(t *testing.T) {
 
 // With its segments gone, a node can answer only from sums.
 func TestBrokenDownHistoryIsReadWithoutItsLines(t *testing.T) {
-	r := &breakdownRig{rig: newRigAt(t, Version7), dice: rand.New(rand.NewPCG(1, 1))}
+	r := &breakdownRig{rig: newRigAt(t, schema.Version7), dice: rand.New(rand.NewPCG(1, 1))}
 	r.must(PutAccount{ID: "acme", Name: "Acme", Timezone: breakdownZone})
 	for range 10 {
 		r.record()
 	}
-	r.must(Upgrade{To: Version8})
+	r.must(Upgrade{To: schema.Version8})
 	for r.planPiece() {
 		r.must(r.pieces[len(r.pieces)-1])
 	}
-	lower, upper := prefixRange(accountPrefix(tableLedger, "acme"))
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, "acme"))
 	if err := committed(t, r.m).DeleteRange(lower, upper, nil); err != nil {
 		t.Fatal(err)
 	}
-	for _, by := range []Dimension{ByProvider, BySpender, ByMember} {
+	for _, by := range []schema.Dimension{ledger.ByProvider, ledger.BySpender, ledger.ByMember} {
 		r.wantSums(by, "web", 1)
 	}
 	r.wantSums(bySession, "ada", 1)
@@ -319,16 +329,16 @@ func TestAStandInThatIsConfirmedLeavesOtherDoubtsOpen(t *testing.T) {
 	r := &breakdownRig{rig: newRig(t)}
 	r.must(catalogOf(1, 5))
 	r.must(r.importOf("other", 1))
-	e := r.event("e", BudgetKey{}, 0, 0, 1)
-	e.Charges, e.Model, e.Usage = nil, "same", []Quantity{{CapInputTokens, 1}}
-	e.Billing = &Billing{Conditions: Conditions{PriceAs: []string{"~>gpt"}}, Uncertain: []string{"usage.missing"}}
+	e := r.event("e", lease.BudgetKey{}, 0, 0, 1)
+	e.Charges, e.Model, e.Usage = nil, "same", []schema.Quantity{{Capability: schema.CapInputTokens, Amount: 1}}
+	e.Billing = &schema.Billing{Conditions: schema.Conditions{PriceAs: []string{"~>gpt"}}, Uncertain: []string{"usage.missing"}}
 	if pricer, err := r.m.pricerAt(e.At, 0); err != nil || pricer.Price(&e) != nil {
 		t.Fatal(err)
 	}
 	r.must(settle(1, e))
 	r.seal()
 	reasons := func() (all []string) {
-		var d Doubts
+		var d ledger.Doubts
 		if err := r.m.AddDoubts(t.Context(), &d, "acme", "acme", 0); err != nil || d.Events != 1 {
 			t.Fatalf("%d events, %v", d.Events, err)
 		}

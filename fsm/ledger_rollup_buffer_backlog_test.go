@@ -8,14 +8,17 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // backlog returns events of the account acme, each dated as many hours ago as hoursAgo says.
-func backlog(r *rig, dice *rand.Rand, n int, hoursAgo func() int) []Event {
+func backlog(r *rig, dice *rand.Rand, n int, hoursAgo func() int) []schema.Event {
 	events := customerEvents(r, dice, n, 40)
 	for i := range events {
 		e := &events[i]
-		e.Account, e.Chain[len(e.Chain)-1], e.At = "acme", "acme", r.now-int64(hoursAgo())*hourMS
+		e.Account, e.Chain[len(e.Chain)-1], e.At = "acme", "acme", r.now-int64(hoursAgo())*schema.HourMS
 	}
 	return events
 }
@@ -35,14 +38,14 @@ func bufferedHours(r *rig, waitMS int64) (hours []int) {
 	r.must(Tick{})
 	committed(r.t, r.m)
 	for _, b := range r.m.s.rollups.buffers.Heads() {
-		hours = append(hours, int((r.now-b.Starts[0])/hourMS))
+		hours = append(hours, int((r.now-b.Starts[0])/schema.HourMS))
 	}
 	return hours
 }
 
 func rigAtTheHour(t *testing.T) (*rig, *rand.Rand) {
 	r := newRig(t)
-	r.now += hourMS - r.now%hourMS
+	r.now += schema.HourMS - r.now%schema.HourMS
 	return r, rand.New(rand.NewPCG(1, 1))
 }
 
@@ -53,19 +56,19 @@ func TestABacklogsSumsWaitOnlyWhileMoreOfTheirHourComes(t *testing.T) {
 			t.Errorf("events of %d hours ago have read %d rows", hoursAgo, n)
 		}
 	}
-	r.now += bufferIdleMS / 2
+	r.now += ledger.BufferIdleMS / 2
 	recordHour(r, dice, 30)
 	before := dump(t, r.m)
-	if got := bufferedHours(r, bufferIdleMS/2); !slices.Equal(got, []int{0, 30}) {
+	if got := bufferedHours(r, ledger.BufferIdleMS/2); !slices.Equal(got, []int{0, 30}) {
 		t.Errorf("hours %v are buffered, want the present and the busy one", got)
 	}
 	r.reopen()
-	if got := bufferedHours(r, bufferIdleMS); !slices.Equal(got, []int{0}) {
+	if got := bufferedHours(r, ledger.BufferIdleMS); !slices.Equal(got, []int{0}) {
 		t.Errorf("hours %v are buffered after a restart, want the present one", got)
 	}
 	after := dump(t, r.m)
-	delete(before, string(keyApplied))
-	delete(after, string(keyApplied))
+	delete(before, string(schema.KeyApplied))
+	delete(after, string(schema.KeyApplied))
 	if !maps.Equal(before, after) {
 		t.Errorf("folding has changed the sums\n%.1000s", cmp.Diff(before, after))
 	}
@@ -73,17 +76,17 @@ func TestABacklogsSumsWaitOnlyWhileMoreOfTheirHourComes(t *testing.T) {
 
 func TestAnImportOfManyHoursFindsBuffersAndTheirNumberIsBounded(t *testing.T) {
 	r, dice := rigAtTheHour(t)
-	for hoursAgo := 2 * maxAccountBuffers; hoursAgo > 0; hoursAgo-- {
+	for hoursAgo := 2 * ledger.MaxAccountBuffers; hoursAgo > 0; hoursAgo-- {
 		recordHour(r, dice, hoursAgo)
 		if got := bufferedHours(r, 200); !slices.Contains(got, hoursAgo) {
 			t.Fatalf("hour %d found no buffer beside %v", hoursAgo, got)
 		}
 	}
-	for hoursAgo := range 2 * maxAccountBuffers { // all at once, and the present hour last
-		recordHour(r, dice, 2*maxAccountBuffers-1-hoursAgo)
+	for hoursAgo := range 2 * ledger.MaxAccountBuffers { // all at once, and the present hour last
+		recordHour(r, dice, 2*ledger.MaxAccountBuffers-1-hoursAgo)
 	}
-	if got := bufferedHours(r, 0); len(got) != maxAccountBuffers+1 || !slices.Contains(got, 0) {
-		t.Errorf("hours %v are buffered, want %d and the present one", got, maxAccountBuffers)
+	if got := bufferedHours(r, 0); len(got) != ledger.MaxAccountBuffers+1 || !slices.Contains(got, 0) {
+		t.Errorf("hours %v are buffered, want %d and the present one", got, ledger.MaxAccountBuffers)
 	}
 }
 
@@ -110,9 +113,9 @@ func TestReplicasAgreeOnABacklogWhetherOrNotTheyBufferIt(t *testing.T) {
 			}
 		}
 		for step := range 8 {
-			hours := []int{2, 5, 2 * maxAccountBuffers}[dice.IntN(3)]
+			hours := []int{2, 5, 2 * ledger.MaxAccountBuffers}[dice.IntN(3)]
 			direct.must(settle(1, backlog(direct, dice, 1+dice.IntN(150), func() int { return dice.IntN(hours) })...))
-			direct.now += []int64{0, crowdedIdleMS, bufferIdleMS / 2, bufferIdleMS, hourMS}[dice.IntN(5)]
+			direct.now += []int64{0, ledger.CrowdedIdleMS, ledger.BufferIdleMS / 2, ledger.BufferIdleMS, schema.HourMS}[dice.IntN(5)]
 			if dice.IntN(6) == 0 {
 				sealHours(direct)
 			}

@@ -9,25 +9,30 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // customerEvents returns calls of some customers in two accounts. A few are late.
-func customerEvents(r *rig, dice *rand.Rand, n, customers int) (events []Event) {
+func customerEvents(r *rig, dice *rand.Rand, n, customers int) (events []schema.Event) {
 	for range n {
 		who, account := dice.IntN(customers), []string{"acme", "acme", "acme2"}[dice.IntN(3)]
-		e := Event{
+		e := schema.Event{
 			Account: account, ID: fmt.Sprint(dice.Uint64()), Node: 1, ReceivedAt: r.now, At: r.now, Model: []string{"", "small"}[dice.IntN(2)],
 			Chain: []string{fmt.Sprint("key_", who), fmt.Sprint("c", who/2), "alice", account},
-			Usage: []Quantity{{CapRequests, 1}, {CapUSD, dice.Int64N(MaxAmount)}}[:1+dice.IntN(2)],
+			Usage: []schema.Quantity{
+				{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapUSD, Amount: dice.Int64N(schema.MaxAmount)},
+			}[:1+dice.IntN(2)],
 		}
 		copy(e.Hash[:], e.ID)
 		switch dice.IntN(20) {
 		case 0:
-			e.At -= dice.Int64N(2 * hourMS)
+			e.At -= dice.Int64N(2 * schema.HourMS)
 		case 1:
-			e.Member, e.Subjects = "x\x00y", Subjects("session:s1\n")
+			e.Member, e.Subjects = "x\x00y", schema.Subjects("session:s1\n")
 		case 2:
-			e.Billing = &Billing{Uncertain: []string{"usage.missing"}}
+			e.Billing = &schema.Billing{Uncertain: []string{"usage.missing"}}
 		}
 		events = append(events, e)
 	}
@@ -44,7 +49,7 @@ func TestSumsAreTheSameWhereverTheyAreBuffered(t *testing.T) {
 			r.must(settle(1, customerEvents(r, dice, 1+dice.IntN(700), 300)...))
 			committed(t, r.m)
 			if dice.IntN(2) == 0 {
-				r.now += dice.Int64N(2 * hourMS)
+				r.now += dice.Int64N(2 * schema.HourMS)
 			} else {
 				r.m.writeBuffer.maxBufferBytes = dice.IntN(400 << 10)
 			}
@@ -86,7 +91,7 @@ var bufferSeeds = flag.Uint64("buffer-seeds", 2, "of the tests that compare repl
 
 // sealHours seals the present hour, too.
 func sealHours(r *rig) {
-	for _, old := range r.m.OldRows(RowAges{Hours: r.now + hourMS}) {
+	for _, old := range r.m.OldRows(RowAges{Hours: r.now + schema.HourMS}) {
 		if c, err := r.m.BuildRows(r.t.Context(), old, 1); err != nil {
 			r.t.Fatal(err)
 		} else if c != nil {
@@ -110,11 +115,11 @@ func TestEventsOfThisHourReadNoSumsAndChangeNoReadersSums(t *testing.T) {
 	}
 	record()
 	before := dump(t, r.m)
-	err := r.m.readSums(nil, func(snap *sumSnapshot) error {
+	err := r.m.readSums(nil, func(snap *ledger.Snapshot) error {
 		if n := record(); n != 0 {
 			t.Errorf("a commit has read %d rows", n)
 		}
-		r.now += hourMS
+		r.now += schema.HourMS
 		record()
 		return snap.EachReplicatedRow(func(key, value []byte) error {
 			if before[string(key)] != string(value) {

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Lines that were written under replay.NoBreakdowns are in no breakdown. The leader adds them up, the newest first, and proposes the sums
@@ -15,7 +17,7 @@ import (
 
 // Bounds of one BreakDownLines.
 const (
-	rebuildLines = 32 * MaxPage
+	rebuildLines = 32 * ledger.MaxPage
 	rebuildBytes = 128 << 10
 )
 
@@ -44,28 +46,20 @@ type SumOfHour struct {
 
 func (BreakDownLines) kind() kind { return kindBreakDownLines }
 
-// notBrokenDown returns the last line that the breakdowns lack, or 0.
-func (k *ledgerMark) notBrokenDown(last uint64) uint64 {
-	if k.BrokenDown == 0 {
-		return last
-	}
-	return k.BrokenDown - 1
-}
-
-func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
+func (t *txn) applyBreakDownLines(c BreakDownLines) *schema.Error {
 	tn, refusal := t.account(c.Account)
 	if refusal != nil {
 		return refusal
 	}
-	if c.Through != tn.mark.notBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
-		return conflict("Bursar could not add ledger lines %d to %d to the usage totals. This is an internal error.", c.From, c.Through)
+	if c.Through != tn.mark.NotBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
+		return schema.Conflict("Bursar could not add ledger lines %d to %d to the usage totals. This is an internal error.", c.From, c.Through)
 	}
 	sums, doubtful, err := c.decode(tn)
 	if err != nil {
-		return Invalid("sums", "The usage totals cannot be read: %v. This is an internal error.", err)
+		return schema.Invalid("sums", "The usage totals cannot be read: %v. This is an internal error.", err)
 	}
 	tn.mark.BrokenDown = c.From
-	tn.mark.noteGap(c.From, c.Through)
+	tn.mark.NoteGap(c.From, c.Through)
 	t.putMark(tn)
 	rollups := &t.s.rollups
 	for i := range sums {
@@ -79,32 +73,25 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 	return nil
 }
 
-func (c *BreakDownLines) decode(tn *accountState) (sums []subtotal, doubtful []Line, err error) {
-	sums, doubtful = make([]subtotal, len(c.Sums)), make([]Line, len(c.Doubtful))
+func (c *BreakDownLines) decode(tn *accountState) (sums []subtotal, doubtful []schema.Line, err error) {
+	sums, doubtful = make([]subtotal, len(c.Sums)), make([]schema.Line, len(c.Doubtful))
 	for i, x := range c.Sums {
-		sums[i] = subtotal{tn: tn, chain: x.Chain, model: x.Model, origin: origin{x.Member, x.Provider, x.SharedKey, x.ChildKey, x.Session}, lastCall: x.LastCall}
-		if err := sums[i].mergeStored(x.Rollup); err != nil {
+		sums[i] = subtotal{
+			tn: tn, chain: x.Chain, model: x.Model, RollupOrigin: schema.RollupOrigin{
+				Member: x.Member, Provider: x.Provider, SharedKey: x.SharedKey, ChildKey: x.ChildKey,
+				Session: x.Session,
+			}, lastCall: x.LastCall,
+		}
+		if err := sums[i].MergeStored(x.Rollup); err != nil {
 			return nil, nil, err
 		}
 	}
 	for i, value := range c.Doubtful {
-		if err := DecodeValue(value, &doubtful[i]); err != nil {
+		if err := schema.DecodeValue(value, &doubtful[i]); err != nil {
 			return nil, nil, err
 		}
 	}
 	return sums, doubtful, nil
-}
-
-// noteGap widens the gap by those of some lines that were dropped or written off, and so could not be summed.
-func (k *ledgerMark) noteGap(from, through uint64) {
-	if from <= k.Dropped {
-		k.Gap = max(k.Gap, k.DroppedLast)
-	}
-	for _, w := range k.WriteOffs {
-		if w.From <= through && w.Through >= from {
-			k.Gap = max(k.Gap, w.LastAt)
-		}
-	}
 }
 
 // NotBrokenDown returns how many of an account's lines the breakdowns still lack.
@@ -113,7 +100,7 @@ func (v *View) NotBrokenDown(account string) uint64 {
 	if tn == nil {
 		return 0
 	}
-	return tn.mark.notBrokenDown(tn.ledgerSeq)
+	return tn.mark.NotBrokenDown(tn.ledgerSeq)
 }
 
 // NextBreakDown sums the newest of an account's lines that the breakdowns lack. It returns nil if there are none.
@@ -128,7 +115,7 @@ func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines ui
 		return nil, nil
 	}
 	p := &rebuildPiece{Account: account, From: through + 1, Through: through, maxLines: maxLines, open: map[string]*openSum{}}
-	err = m.ReadLedger(ctx, account, func(l *Reader) error {
+	err = m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		p.zone = l.Zone()
 		return cmp.Or(p.read(l), ctx.Err())
 	})
@@ -137,7 +124,7 @@ func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines ui
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.open)) {
 		s := p.open[key]
-		s.Rollup = s.sum.append(nil)
+		s.Rollup = s.sum.Append(nil)
 		p.Sums = append(p.Sums, s.SumOfHour)
 	}
 	return &p.BreakDownLines, nil
@@ -150,12 +137,12 @@ type rebuildPiece struct {
 	zone     period.Zone
 	open     map[string]*openSum
 	bytes    int // about those of the command
-	packer   eventPacker
+	packer   schema.EventPacker
 }
 
 type openSum struct {
 	SumOfHour
-	sum rollup
+	sum schema.Rollup
 }
 
 func (p *rebuildPiece) isFull() bool {
@@ -163,9 +150,9 @@ func (p *rebuildPiece) isFull() bool {
 }
 
 // read goes back through the lines until the piece is full.
-func (p *rebuildPiece) read(h *Reader) error {
+func (p *rebuildPiece) read(h *ledger.Reader) error {
 	for p.From > 1 && !p.isFull() {
-		lines, next, err := h.page(&LedgerFilter{SkipWrittenOff: true}, p.From, MaxPage)
+		lines, next, err := h.Page(&ledger.Filter{SkipWrittenOff: true}, p.From, ledger.MaxPage)
 		if err != nil {
 			return err
 		}
@@ -181,36 +168,36 @@ func (p *rebuildPiece) read(h *Reader) error {
 	return nil
 }
 
-func (p *rebuildPiece) add(l *Line) {
+func (p *rebuildPiece) add(l *schema.Line) {
 	l.Event.EachShare(l.Counts(), p.addShare)
-	if isDoubtful(l) {
+	if ledger.IsDoubtful(l) {
 		l.Event.Charges, l.Event.Metadata = nil, nil // doubts need neither
-		value := appendLedgerLine(nil, &p.packer, l)
+		value := schema.AppendLedgerLine(nil, &p.packer, l)
 		p.Doubtful = append(p.Doubtful, value)
 		p.bytes += len(value)
 	}
 }
 
-func (p *rebuildPiece) addShare(e *Event, events int64) {
+func (p *rebuildPiece) addShare(e *schema.Event, events int64) {
 	const bytesOfAnAmount = 32
-	hour, _ := BucketHour.Period(p.zone, e.At)
-	day, _ := BucketDay.Period(p.zone, e.At)
-	o := originOf(e)
-	key := appendNumber(nil, uint64(max(hour, day)))
-	key = appendTexts(key, e.Chain)
-	key = appendTexts(key, []string{o.member, o.provider, o.sharedKey, o.childKey, o.session, e.Model})
+	hour, _ := schema.BucketHour.Period(p.zone, e.At)
+	day, _ := schema.BucketDay.Period(p.zone, e.At)
+	o := schema.RollupOriginOf(e)
+	key := schema.AppendNumber(nil, uint64(max(hour, day)))
+	key = schema.AppendTexts(key, e.Chain)
+	key = schema.AppendTexts(key, []string{o.Member, o.Provider, o.SharedKey, o.ChildKey, o.Session, e.Model})
 	s := p.open[string(key)]
 	if s == nil {
 		s = &openSum{
 			At: e.At, Chain: e.Chain, Model: e.Model,
-			Member: o.member, Provider: o.provider, SharedKey: o.sharedKey, ChildKey: o.childKey, Session: o.session,
+			Member: o.Member, Provider: o.Provider, SharedKey: o.SharedKey, ChildKey: o.ChildKey, Session: o.Session,
 		}
 		p.open[string(key)] = s
 		p.bytes += len(key)
 	}
-	known := len(s.sum.sums)
-	s.sum.addEvent(e, events)
-	p.bytes += (len(s.sum.sums) - known) * bytesOfAnAmount
+	known := len(s.sum.Sums)
+	s.sum.AddEvent(e, events)
+	p.bytes += (len(s.sum.Sums) - known) * bytesOfAnAmount
 	if events > 0 {
 		s.LastCall = max(s.LastCall, e.At)
 	}

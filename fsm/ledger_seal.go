@@ -1,11 +1,14 @@
 package fsm
 
 import (
+	"context"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -23,33 +26,12 @@ import (
 //
 // Applying never reads a segment. A command that needs sealed lines carries them (ledger_history_command.go).
 
-// Segment is an entry of the replicated list of segments.
-type Segment struct {
-	File         segment.File `msgpack:"f"`
-	LastHash     [32]byte     `msgpack:"h"`           // of its last line
-	FirstAt      int64        `msgpack:"a"`           // the earliest time of its events, in Unix milliseconds
-	LastAt       int64        `msgpack:"b"`           // the latest
-	FirstSettled int64        `msgpack:"s"`           // the earliest time at which one of its lines was settled
-	LastSettled  int64        `msgpack:"t"`           // the latest
-	Archive      string       `msgpack:"r,omitempty"` // the ArchiveMark of an archive that has the file
-
-	Digests []StatementDigest `msgpack:"d,omitempty"`
-
-	WrittenOff bool `msgpack:"w,omitempty"` // its file is lost for good; see ledger_write_off.go
-}
-
 // ArchiveMark says where a cluster has put a file. A restored cluster has another ID, so it checks every file again.
 func ArchiveMark(location, cluster string) string { return location + "\x00" + cluster }
 
-// IsAt reports whether the file was put into the archive at a location.
-func (s *Segment) IsAt(location string) bool {
-	at, _, _ := strings.Cut(s.Archive, "\x00")
-	return at != "" && at == location
-}
-
 // SealLines lists the segment of an account's next lines.
 type SealLines struct {
-	Segment Segment `msgpack:"s"`
+	Segment schema.Segment `msgpack:"s"`
 }
 
 // EvictLines deletes an account's sealed lines up to Through from the store.
@@ -71,62 +53,51 @@ func (MarkArchived) kind() kind { return kindMarkArchived }
 // maxEvictLines bounds one EvictLines, because applying may read each of its lines.
 const maxEvictLines = 4096
 
-// segmentKey has the last line, so that the first key from a line on is the segment with that line.
-func segmentKey(account string, through uint64) []byte {
-	return binary.BigEndian.AppendUint64(accountPrefix(tableSegment, account), through)
-}
-
-// unsealedAfter returns the line after which the next segment begins.
-func (k *ledgerMark) unsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
-
-// storedAfter returns the line after which the store has all lines.
-func (k *ledgerMark) storedAfter() uint64 { return max(k.Evicted, k.Dropped) }
-
 // evictable returns how far the next EvictLines may go.
 func (t *accountState) evictable() uint64 {
-	return min(t.mark.Sealed, max(t.ledgerSeq, 1)-1, t.mark.storedAfter()+maxEvictLines) &^ (blockLines - 1)
+	return min(t.mark.Sealed, max(t.ledgerSeq, 1)-1, t.mark.StoredAfter()+maxEvictLines) &^ (schema.BlockLines - 1)
 }
 
-func (t *txn) applySealLines(c SealLines) *Error {
+func (t *txn) applySealLines(c SealLines) *schema.Error {
 	f := &c.Segment.File
 	tn, err := t.account(f.Account)
 	if err != nil {
 		return err
 	}
-	if f.From != tn.mark.unsealedAfter()+1 || f.Through < f.From || f.Through > tn.ledgerSeq || f.Bytes <= 0 {
-		return conflict("Bursar could not archive part of the ledger of %[3]s. The records remain in the database. This is an internal error.", f.From, f.Through, message.Account(tn.ID), tn.mark.unsealedAfter())
+	if f.From != tn.mark.UnsealedAfter()+1 || f.Through < f.From || f.Through > tn.ledgerSeq || f.Bytes <= 0 {
+		return schema.Conflict("Bursar could not archive part of the ledger of %[3]s. The records remain in the database. This is an internal error.", f.From, f.Through, message.Account(tn.ID), tn.mark.UnsealedAfter())
 	}
-	var last Line
-	if _, bad := t.get(ledgerKey(tn.ID, f.Through), &last); bad != nil {
+	var last schema.Line
+	if _, bad := t.Get(schema.LedgerKey(tn.ID, f.Through), &last); bad != nil {
 		return nil // the whole Apply call fails
 	}
 	if last.Hash != c.Segment.LastHash {
-		return conflict("The archive file does not match the ledger of %s at line %d. This is an internal error.", message.Account(tn.ID), f.Through)
+		return schema.Conflict("The archive file does not match the ledger of %s at line %d. This is an internal error.", message.Account(tn.ID), f.Through)
 	}
-	t.put(segmentKey(tn.ID, f.Through), &c.Segment)
+	t.put(schema.SegmentKey(tn.ID, f.Through), &c.Segment)
 	tn.mark.Sealed = f.Through
 	t.putMark(tn)
 	return nil
 }
 
-func (t *txn) applyEvictLines(c EvictLines) *Error {
+func (t *txn) applyEvictLines(c EvictLines) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
 	}
-	from := tn.mark.storedAfter()
-	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
-		return conflict("Bursar could not move old ledger records of %[2]s out of the database. Nothing was removed. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
+	from := tn.mark.StoredAfter()
+	if c.Through&(schema.BlockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
+		return schema.Conflict("Bursar could not move old ledger records of %[2]s out of the database. Nothing was removed. This is an internal error.", c.Through, message.Account(tn.ID), from, tn.mark.Sealed)
 	}
 	if unfiltered := min(c.Through, tn.mark.Filtered-1); unfiltered > from && t.deleteIndexRows(tn, from, unfiltered) != nil { // 0 wraps around
 		return nil // the whole Apply call fails
 	}
 	// The ranges of successive entries do not overlap: overlapping tombstones slow down every read.
-	t.delRange(ledgerKey(tn.ID, from+1), ledgerKey(tn.ID, c.Through+1))
-	t.delRange(filterKey(tn.ID, blockOf(from+1)), filterKey(tn.ID, blockOf(c.Through+1)))
-	for level := range spanLevels {
+	t.delRange(schema.LedgerKey(tn.ID, from+1), schema.LedgerKey(tn.ID, c.Through+1))
+	t.delRange(schema.FilterKey(tn.ID, schema.BlockOf(from+1)), schema.FilterKey(tn.ID, schema.BlockOf(c.Through+1)))
+	for level := range schema.SpanLevels {
 		if lower, upper := firstNeededStride(level, from), firstNeededStride(level, c.Through); lower < upper {
-			t.delRange(timesKey(tn.ID, level, lower), timesKey(tn.ID, level, upper))
+			t.delRange(schema.TimesKey(tn.ID, level, lower), schema.TimesKey(tn.ID, level, upper))
 		}
 	}
 	tn.mark.Evicted = c.Through
@@ -136,37 +107,40 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 
 // deleteIndexRows deletes the index of the lines in (after, through], whose blocks have no filters.
 func (t *txn) deleteIndexRows(tn *accountState, after, through uint64) error {
-	var packed packedLine
+	var packed schema.PackedLine
 	var key []byte
 	rows := map[string]struct{}{}
-	err := t.scan(ledgerKey(tn.ID, after+1), ledgerKey(tn.ID, through+1), false, func(_, value []byte) (bool, error) {
-		l, err := packed.decode(value)
-		if err != nil {
-			return false, err
-		}
-		eachIndexed(&l.Event, func(dimension byte, value string) {
-			key = append(append(append(appendAccount(key[:0], tableIndex, tn.ID), dimension), value...), 0)
-			key = binary.BigEndian.AppendUint64(key, blockOf(l.Seq))
-			if _, known := rows[string(key)]; !known {
-				rows[string(key)] = struct{}{}
+	err := t.Scan(schema.LedgerKey(tn.ID, after+1), schema.LedgerKey(tn.ID, through+1), false,
+		func(_, value []byte) (bool, error) {
+			l, err := packed.Decode(value)
+			if err != nil {
+				return false, err
 			}
+			schema.EachIndexed(&l.Event, func(dimension byte, value string) {
+				key = append(append(append(schema.AppendAccount(key[:0], schema.TableIndex, tn.ID), dimension),
+					value...), 0)
+				key = binary.BigEndian.AppendUint64(key, schema.BlockOf(l.Seq))
+				if _, known := rows[string(key)]; !known {
+					rows[string(key)] = struct{}{}
+				}
+			})
+			return true, nil
 		})
-		return true, nil
-	})
 	for _, row := range slices.Sorted(maps.Keys(rows)) {
 		t.del([]byte(row))
 	}
 	return err
 }
 
-func (t *txn) applyMarkArchived(c MarkArchived) *Error {
-	var s Segment
-	key := segmentKey(c.File.Account, c.File.Through)
-	switch ok, err := t.get(key, &s); {
+func (t *txn) applyMarkArchived(c MarkArchived) *schema.Error {
+	var s schema.Segment
+	key := schema.SegmentKey(c.File.Account, c.File.Through)
+	switch ok, err := t.Get(key, &s); {
 	case err != nil:
 		return nil // the whole Apply call fails
 	case !ok || s.File != c.File:
-		return notFound("There is no ledger file named %s. To list the files, run `bursar ledger segments`.", c.File.Name())
+		return schema.NotFound("There is no ledger file named %s. To list the files, run `bursar ledger segments`.",
+			c.File.Name())
 	}
 	s.Archive = c.Archive
 	t.put(key, &s)
@@ -186,7 +160,7 @@ type LedgerExtent struct {
 func (v *View) Ledgers() (all []LedgerExtent) {
 	for id, tn := range v.s.accounts {
 		if tn.ledgerSeq > 0 {
-			all = append(all, LedgerExtent{id, tn.mark.Dropped, tn.mark.unsealedAfter(), tn.ledgerSeq})
+			all = append(all, LedgerExtent{id, tn.mark.Dropped, tn.mark.UnsealedAfter(), tn.ledgerSeq})
 		}
 	}
 	if n := v.s.sealedRows; n > 0 {
@@ -198,7 +172,7 @@ func (v *View) Ledgers() (all []LedgerExtent) {
 // NextEviction returns the EvictLines that is due for an account, or nil.
 func (v *View) NextEviction(account string) *EvictLines {
 	tn := v.s.accounts[account]
-	if tn == nil || tn.evictable() <= tn.mark.storedAfter() {
+	if tn == nil || tn.evictable() <= tn.mark.StoredAfter() {
 		return nil
 	}
 	return &EvictLines{Account: account, Through: tn.evictable()}
@@ -208,9 +182,11 @@ func (v *View) NextEviction(account string) *EvictLines {
 func (m *Machine) SegmentFiles() *segment.Dir { return m.segments }
 
 // ListSegments lists an account's segments, the oldest first. It continues after the one that ends with line after.
-func (m *Machine) ListSegments(account string, after uint64, limit int) (items []Segment, next uint64, err error) {
-	limit = pageSize(limit)
-	err = eachSegment(machineRows{m}, account, after+1, func(s *Segment) (bool, error) {
+func (m *Machine) ListSegments(
+	account string, after uint64, limit int,
+) (items []schema.Segment, next uint64, err error) {
+	limit = ledger.PageSize(limit)
+	err = ledger.EachSegment(machineRows{m}, account, after+1, func(s *schema.Segment) (bool, error) {
 		if len(items) == limit {
 			next = items[limit-1].File.Through
 			return false, nil
@@ -221,32 +197,20 @@ func (m *Machine) ListSegments(account string, after uint64, limit int) (items [
 	return items, next, err
 }
 
-// eachSegment calls f with the segments from the one with a line on, until f returns false.
-func eachSegment(r reader, account string, from uint64, f func(*Segment) (bool, error)) error {
-	_, upper := prefixRange(accountPrefix(tableSegment, account))
-	return r.scan(segmentKey(account, from), upper, false, func(_, value []byte) (bool, error) {
-		var s Segment
-		if err := DecodeValue(value, &s); err != nil {
-			return false, err
-		}
-		return f(&s)
-	})
-}
-
 // PruneSegments deletes the files of an account that the list does not have and can never have: those of
 // dropped lines, and those that lost to another segment of the same lines. It returns the list, without the
 // segments that are written off.
-func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
+func (m *Machine) PruneSegments(account string) (listed []schema.Segment, err error) {
 	var decided uint64
 	var files []segment.File
 	m.View(func(v *View) { // before the list is read, so that the list has every segment up to there
 		if tn := v.s.accounts[account]; tn != nil {
-			decided = tn.mark.unsealedAfter()
+			decided = tn.mark.UnsealedAfter()
 		} else if account == segment.Rows {
 			decided = v.s.sealedRows
 		}
 	})
-	err = eachSegment(machineRows{m}, account, 0, func(s *Segment) (bool, error) {
+	err = ledger.EachSegment(machineRows{m}, account, 0, func(s *schema.Segment) (bool, error) {
 		if files = append(files, s.File); !s.WrittenOff {
 			listed = append(listed, *s)
 		}
@@ -256,4 +220,24 @@ func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
 		return nil, err
 	}
 	return listed, m.segments.Prune(account, decided, files)
+}
+
+// OldestUnsealed returns when the account's first unsealed line was settled. ok is false if there is none.
+func (m *Machine) OldestUnsealed(x LedgerExtent) (settled int64, ok bool, err error) {
+	var l schema.Line
+	ok, err = m.get(schema.LedgerKey(x.Account, x.Sealed+1), &l)
+	return l.Settled, ok, err
+}
+
+// BuildSegment writes an account's next unsealed lines to a file on this node, and reads it back. It changes
+// nothing in the state: propose SealLines for that. It fails if the lines do not continue the hash chain.
+func (m *Machine) BuildSegment(ctx context.Context, account string) (s *schema.Segment, err error) {
+	err = m.readHistory(ctx, account, func(h *ledger.Reader) error {
+		s, err = h.BuildSegment()
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("seal lines of account %q: %w", account, err)
+	}
+	return s, nil
 }

@@ -5,20 +5,23 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // callModel settles one input token of a model, priced as a node would, and lets a minute pass.
 func (r *rig) callModel(id, model string, priceAs ...string) {
 	r.t.Helper()
-	r.callModelWith([]Quantity{{CapInputTokens, 1}}, id, model, priceAs...)
+	r.callModelWith([]schema.Quantity{{Capability: schema.CapInputTokens, Amount: 1}}, id, model, priceAs...)
 }
 
-func (r *rig) callModelWith(usage []Quantity, id, model string, priceAs ...string) {
+func (r *rig) callModelWith(usage []schema.Quantity, id, model string, priceAs ...string) {
 	r.t.Helper()
-	e := r.event(id, BudgetKey{}, 0, 0, 1)
+	e := r.event(id, lease.BudgetKey{}, 0, 0, 1)
 	e.Charges, e.Model, e.Usage = nil, model, usage
-	e.Billing = (&Billing{Conditions: Conditions{PriceAs: priceAs}}).orNil()
+	e.Billing = (&schema.Billing{Conditions: schema.Conditions{PriceAs: priceAs}}).OrNil()
 	pricer, err := r.m.pricerAt(e.At, 0)
 	if err != nil {
 		r.t.Fatal(err)
@@ -37,7 +40,7 @@ func (r *rig) importOf(model string, usd int) PutPrices {
 
 func (r *rig) standInPlans(job string) (plans []Body) {
 	r.t.Helper()
-	for group := (StandInGroup{}); ; {
+	for group := (ledger.StandInGroup{}); ; {
 		next, found, err := r.m.NextStandInGroup(group)
 		if err == nil && !found {
 			return plans
@@ -56,7 +59,7 @@ func (r *rig) wantDollars(want string) {
 	r.t.Helper()
 	got := map[string][]int64{}
 	for _, l := range r.ledgerOf("acme") {
-		got[l.Event.ID] = append(got[l.Event.ID], amountOf(l.Event.Usage, CapUSD)/1e9)
+		got[l.Event.ID] = append(got[l.Event.ID], schema.AmountOf(l.Event.Usage, schema.CapUSD)/1e9)
 	}
 	if fmt.Sprint(got) != "map["+want+"]" {
 		r.t.Errorf("the lines have %v, want %s", got, want)
@@ -81,9 +84,9 @@ func TestAStandInIsCorrectedOnceAndNeverAfterAPerson(t *testing.T) {
 	r.reopen()
 	ofTwoLeaders := append(r.standInPlans("one"), r.standInPlans("two")...)
 	r.must(Correct{Account: "acme", Items: []Correction{
-		{ID: "1", Event: "adjusted", Kind: KindAdjust, Usage: []Quantity{{CapUSD, 9e9}}},
-		{ID: "2", Event: "confirmed", Kind: KindAdjust, Usage: []Quantity{{CapUSD, 5e9}}},
-		{ID: "3", Event: "void", Kind: KindVoid},
+		{ID: "1", Event: "adjusted", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 9e9}}},
+		{ID: "2", Event: "confirmed", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 5e9}}},
+		{ID: "3", Event: "void", Kind: schema.KindVoid},
 	}})
 	for _, plan := range ofTwoLeaders {
 		r.must(plan)
@@ -100,7 +103,7 @@ func TestAStandInIsCorrectedOnceAndNeverAfterAPerson(t *testing.T) {
 			t.Errorf("repricing by version %d undoes the correction: %+v, %v", version, again, err)
 		}
 	}
-	var d Doubts
+	var d ledger.Doubts
 	if err := r.m.AddDoubts(context.Background(), &d, "acme", "acme", 0); err != nil || d.Events != 1 || d.Reasons()[0].Model != "newer" {
 		t.Errorf("%d events are still uncertain (%v), want the one that waits", d.Events, err)
 	}
@@ -127,12 +130,12 @@ func TestAModelsFirstPriceReachesItsEarlierCallsHoweverItArrives(t *testing.T) {
 }
 
 func TestImportsOfVersion7KeepTheirLinesAndStayTheOperators(t *testing.T) {
-	r := newRigAt(t, Version7)
+	r := newRigAt(t, schema.Version7)
 	r.must(PutPriceCatalog{Serial: 1, Text: "@azure in=6000000\n\tazure/gpt\n"})
 	r.must(r.importOf("gpt", 2))
 	before := r.editionAt(r.now)
 	r.callModel("1-cloud", "gpt", "azure/gpt")
-	r.must(Upgrade{To: Version8})
+	r.must(Upgrade{To: schema.Version8})
 	r.callModel("2-cloud", "gpt", "azure/gpt")
 	r.must(r.importOf("contract", 1))
 	refresh := func() {
@@ -150,7 +153,7 @@ func TestImportsOfVersion7KeepTheirLinesAndStayTheOperators(t *testing.T) {
 	r.callModel("5-contract", "contract")
 	r.wantDollars("1-cloud:[2] 2-cloud:[6] 3-maker:[2] 4-maker:[4] 5-contract:[1]")
 
-	book, err := (&storedBooks{get: r.m.get}).book(before.Version, before.Revision, r.now)
+	book, err := (&schema.StoredBooks{Get: r.m.get}).Book(before.Version, before.Revision, r.now)
 	if m, _ := price.Lookup(book, &price.Call[string]{Model: "gpt", PriceAs: []string{"azure/gpt"}}); err != nil || m.Name != "gpt" {
 		t.Errorf("the older line is verified by %v, %v", m, err)
 	}
@@ -159,8 +162,10 @@ func TestImportsOfVersion7KeepTheirLinesAndStayTheOperators(t *testing.T) {
 func TestAStandInWaitsForAPriceOfAllItsTokens(t *testing.T) {
 	r := newRig(t)
 	r.must(PutPriceCatalog{Serial: 1, Text: "@ in=5000000 out=5000000\n\tgpt\n"})
-	r.callModelWith([]Quantity{{CapInputTokens, 1}, {"output_images", 1}, {CapOutputTokens, 1}}, "drawn", "new", "~>gpt")
-	r.callModelWith([]Quantity{{CapInputTokens, 1}, {CapOutputTokens, 1}}, "e", "new", "~>gpt")
+	r.callModelWith([]schema.Quantity{
+		{Capability: schema.CapInputTokens, Amount: 1}, {Capability: "output_images", Amount: 1}, {Capability: schema.CapOutputTokens, Amount: 1},
+	}, "drawn", "new", "~>gpt")
+	r.callModelWith([]schema.Quantity{{Capability: schema.CapInputTokens, Amount: 1}, {Capability: schema.CapOutputTokens, Amount: 1}}, "e", "new", "~>gpt")
 	whole := PutPrices{Entries: r.prices(`{"new":{"input_cost_per_token":1,"output_cost_per_token":2}}`)}
 	for _, put := range []PutPrices{r.importOf("new", 1), whole} {
 		r.must(put)

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A line without a price waits for one as a stand-in's line does (ledger_stand_in.go), with its record in tableUnpriced.
+// A line without a price waits for one as a stand-in's line does (ledger_stand_in.go), with its record in TableUnpriced.
 //
 // The hazard: a model's first price reaches back for ever, and these calls were admitted as if they cost nothing. So
 // only their dollars are corrected, and no customer's credits. Three kinds of line are left to a person:
@@ -23,22 +26,24 @@ import (
 // UnpricedJudge is a module that knows policies.
 type UnpricedJudge interface {
 	// AllowsUnpriced reports whether an event's call is under a policy with allow_unpriced.
-	AllowsUnpriced(v ModuleView, e *Event) bool
+	AllowsUnpriced(v ModuleView, e *schema.Event) bool
 }
 
 // partsWithoutCost returns the parts of an event that were charged nothing for lack of a price.
-func partsWithoutCost(e *Event) []CallPart {
+func partsWithoutCost(e *schema.Event) []schema.CallPart {
 	parts := slices.Clone(e.Parts())
 	if len(parts) == 0 {
-		parts = []CallPart{e.whole()}
+		parts = []schema.CallPart{e.Whole()}
 	}
-	return slices.DeleteFunc(parts, func(p CallPart) bool { return p.Pricing == nil || !p.Pricing.Unpriced || has(p.Usage, CapUSD) })
+	return slices.DeleteFunc(parts, func(p schema.CallPart) bool {
+		return p.Pricing == nil || !p.Pricing.Unpriced || schema.HasCapability(p.Usage, schema.CapUSD)
+	})
 }
 
 // unpricedGroup returns the group of the lines that lack a price for the same usage under the same names.
-func unpricedGroup(l *Line) (_ StandInGroup, lacksPrice bool) {
-	if l.Kind != KindUsage || l.Event.Pricing == nil || !l.Event.Pricing.Unpriced {
-		return StandInGroup{}, false
+func unpricedGroup(l *schema.Line) (_ ledger.StandInGroup, lacksPrice bool) {
+	if l.Kind != schema.KindUsage || l.Event.Pricing == nil || !l.Event.Pricing.Unpriced {
+		return ledger.StandInGroup{}, false
 	}
 	var names []byte
 	for _, p := range partsWithoutCost(&l.Event) {
@@ -48,14 +53,16 @@ func unpricedGroup(l *Line) (_ StandInGroup, lacksPrice bool) {
 				texts = append(texts, q.Capability)
 			}
 		}
-		names = appendTexts(names, texts)
+		names = schema.AppendTexts(names, texts)
 	}
 	sum := sha256.Sum256(names)
-	return StandInGroup{Account: l.Event.Account, Names: binary.BigEndian.Uint64(sum[:]), Unpriced: true}, names != nil
+	return ledger.StandInGroup{
+		Account: l.Event.Account, Names: binary.BigEndian.Uint64(sum[:]), Unpriced: true,
+	}, names != nil
 }
 
 // awaitFirstPrice gives a new line without a price its record.
-func (t *txn) awaitFirstPrice(l *Line) {
+func (t *txn) awaitFirstPrice(l *schema.Line) {
 	g, lacksPrice := unpricedGroup(l)
 	if !lacksPrice || t.old(replay.UnpricedLinesAwaitNoPrice) || t.s.accounts[g.Account] == nil {
 		return
@@ -65,11 +72,11 @@ func (t *txn) awaitFirstPrice(l *Line) {
 			return
 		}
 	}
-	t.put(g.key(l.Seq), l.Event.ID)
+	t.put(g.Key(l.Seq), l.Event.ID)
 }
 
 // correctDollars is applyCorrect without credits and other derived amounts.
-func (t *txn) correctDollars(c Correct) *Error {
+func (t *txn) correctDollars(c Correct) *schema.Error {
 	todo, err := t.checkCorrections(&c, true)
 	for i := range todo {
 		t.correct(t.s.accounts[c.Account], &todo[i])
@@ -78,14 +85,14 @@ func (t *txn) correctDollars(c Correct) *Error {
 }
 
 // holdsCredits reports whether a budget is a balance of credits, which may be kept in dollars.
-func (s *state) holdsCredits(key BudgetKey) bool {
+func (s *state) holdsCredits(key lease.BudgetKey) bool {
 	r := s.records.get(key.Assignment)
 	return r != nil && r.credits() != nil
 }
 
 // planUnpriced adds the lines of a group to a plan. waits: it has stopped at one that still has no price.
 func (m *Machine) planUnpriced(plan *ReplaceStandIns, seqs []uint64, events []string, job string) (waits bool, err error) {
-	finalized, err := latestStatement(machineRows{m}, plan.Account)
+	finalized, err := schema.LatestStatement(machineRows{m}, plan.Account)
 	if err != nil {
 		return false, err
 	}
@@ -95,7 +102,7 @@ func (m *Machine) planUnpriced(plan *ReplaceStandIns, seqs []uint64, events []st
 	if err != nil {
 		return false, err
 	}
-	isOverridden := func(p CallPart) bool {
+	isOverridden := func(p schema.CallPart) bool {
 		return price.IsOverridden(present.Book, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.PriceAs})
 	}
 	repricer := m.Repricer()
@@ -106,7 +113,7 @@ func (m *Machine) planUnpriced(plan *ReplaceStandIns, seqs []uint64, events []st
 			r, err = repricer.Line(plan.Account, events[i], seq, 0)
 		}
 		switch {
-		case errors.Is(err, ErrNotFound), errors.Is(err, ErrConflict): // dropped, written off, or too costly for a line
+		case errors.Is(err, schema.ErrNotFound), errors.Is(err, schema.ErrConflict): // dropped, written off, or too costly for a line
 		case err != nil:
 			return false, err
 		case finalized != nil && was.line.Event.At < finalized.To:

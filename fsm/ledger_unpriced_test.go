@@ -1,12 +1,17 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // priceWaitingLines does what the leader does, and returns how many groups go on waiting.
 func (r *rig) priceWaitingLines(meanwhile ...Body) (waiting int) {
 	r.t.Helper()
 	plans := meanwhile
-	for group := (StandInGroup{Unpriced: true}); ; {
+	for group := (ledger.StandInGroup{Unpriced: true}); ; {
 		next, found, err := r.m.NextStandInGroup(group)
 		if err == nil && !found {
 			break
@@ -33,8 +38,8 @@ func TestAnUnpricedLineGetsItsDollarsOnceAndNeverAfterAPerson(t *testing.T) {
 	r := newRig(t)
 	r.must(catalogOf(1, 5))
 	r.must(r.importOf("other", 1))
-	r.callModelWith([]Quantity{{CapTokens, 1}}, "total", "new")
-	r.callModelWith([]Quantity{{"output_images", 1}}, "image", "new") // no price fits it, which must not hold up the others
+	r.callModelWith([]schema.Quantity{{Capability: schema.CapTokens, Amount: 1}}, "total", "new")
+	r.callModelWith([]schema.Quantity{{Capability: "output_images", Amount: 1}}, "image", "new") // no price fits it, which must not hold up the others
 	for _, id := range []string{"a", "adjusted", "b"} {
 		r.callModel(id, "new")
 	}
@@ -47,7 +52,11 @@ func TestAnUnpricedLineGetsItsDollarsOnceAndNeverAfterAPerson(t *testing.T) {
 	r.must(r.importOf("new", 3))
 	r.must(PutPriceOverride{Entry: r.prices(`{"alias":{"alias_of":"new"}}`)[0], First: true})
 	r.reopen()
-	byHand := Correct{Account: "acme", Items: []Correction{{ID: "1", Event: "adjusted", Kind: KindAdjust, Usage: []Quantity{{CapUSD, 9e9}}}}}
+	byHand := Correct{
+		Account: "acme", Items: []Correction{{
+			ID: "1", Event: "adjusted", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 9e9}},
+		}},
+	}
 	r.priceWaitingLines(byHand)
 	r.must(r.importOf("new", 4))
 	r.priceWaitingLines()
@@ -55,12 +64,12 @@ func TestAnUnpricedLineGetsItsDollarsOnceAndNeverAfterAPerson(t *testing.T) {
 }
 
 func TestLinesOfVersion12KeepTheirRulesAndDoNotWait(t *testing.T) {
-	r := newRigAt(t, Version12)
+	r := newRigAt(t, schema.Version12)
 	r.must(PutPriceCatalog{Serial: 1, Text: "@bedrock_mantle in=1\n\topenai.gpt-9\n"})
-	search := []Quantity{{"search_queries", 1000}}
+	search := []schema.Quantity{{Capability: "search_queries", Amount: 1000}}
 	r.callModelWith(search, "1-search", "openai.gpt-9")
 	r.callModel("2-unpriced", "new")
-	r.must(Upgrade{To: Version13})
+	r.must(Upgrade{To: schema.Version13})
 	r.callModelWith(search, "3-search", "openai.gpt-9")
 	r.must(r.importOf("new", 3))
 	r.priceWaitingLines()

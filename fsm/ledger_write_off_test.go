@@ -14,21 +14,25 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
+	"github.com/bursar-dev/bursar/fsm/verify"
 )
 
 // sealedDays returns twins with a segment of each size, two days apart. forget removes their IDs from the state.
-func sealedDays(t *testing.T, seed uint64, forget bool, sizes ...int) (*twins, []Segment) {
+func sealedDays(t *testing.T, seed uint64, forget bool, sizes ...int) (*twins, []schema.Segment) {
 	w := newTwins(t, seed)
 	for _, n := range sizes {
 		w.record(n, 0)
 		w.sealAll()
-		w.wait(2 * dayMS)
+		w.wait(2 * schema.DayMS)
 	}
 	if w.evictAll(); forget {
 		w.forgetAll()
 	}
-	list, _, err := w.sealed.m.ListSegments("acme", 0, MaxPage)
+	list, _, err := w.sealed.m.ListSegments("acme", 0, ledger.MaxPage)
 	if err != nil || len(list) != len(sizes) {
 		t.Fatalf("%d segments: %v", len(list), err)
 	}
@@ -36,7 +40,7 @@ func sealedDays(t *testing.T, seed uint64, forget bool, sizes ...int) (*twins, [
 }
 
 // lose deletes a segment with its index, and restarts, so that nothing of it is in memory.
-func (d *desk) lose(s *Segment) {
+func (d *desk) lose(s *schema.Segment) {
 	for _, f := range []*segment.File{&s.File, s.File.Index()} {
 		_ = d.fs.Remove("state/segments/" + f.Name())
 	}
@@ -45,10 +49,10 @@ func (d *desk) lose(s *Segment) {
 }
 
 // finalizeAll finalizes every month that has ended, and returns the statements.
-func (d *desk) finalizeAll(t *testing.T) (all []*Statement) {
+func (d *desk) finalizeAll(t *testing.T) (all []*schema.Statement) {
 	for {
 		s, err := DraftStatement(t.Context(), d.m, "acme", StatementQuery{FinalizeAt: d.now})
-		if errors.Is(err, ErrConflict) && len(all) > 0 {
+		if errors.Is(err, schema.ErrConflict) && len(all) > 0 {
 			return all
 		} else if err != nil {
 			t.Fatal(err)
@@ -79,7 +83,7 @@ func TestABackupGoesOnWithoutALostSegmentButNotThroughAnOutage(t *testing.T) {
 	if _, err := d.m.WriteBackup(t.Context(), &backup); err != nil {
 		t.Fatal(err)
 	}
-	if info, err := CheckBackup(bytes.NewReader(backup.Bytes())); err != nil || !slices.Equal(info.Lost, []segment.File{list[1].File}) {
+	if info, err := store.CheckBackup(bytes.NewReader(backup.Bytes())); err != nil || !slices.Equal(info.Lost, []segment.File{list[1].File}) {
 		t.Errorf("the backup lacks %v: %v", info.Lost, err)
 	}
 	restored := newAcme(t)
@@ -99,8 +103,8 @@ func TestABackupGoesOnWithoutALostSegmentButNotThroughAnOutage(t *testing.T) {
 func TestALostSegmentHoldsUpOnlyItsOwnOldEvents(t *testing.T) {
 	w, list := sealedDays(t, 1, true, 70, 70, 70)
 	w.sealed.lose(&list[1])
-	fresh := Event{Account: "acme", ID: "new", At: list[0].FirstAt}
-	found, unknown := w.sealed.m.Recall(t.Context(), "acme", []Event{w.sent[5], w.sent[75], fresh})
+	fresh := schema.Event{Account: "acme", ID: "new", At: list[0].FirstAt}
+	found, unknown := w.sealed.m.Recall(t.Context(), "acme", []schema.Event{w.sent[5], w.sent[75], fresh})
 	if found.Items[0].Seq != 6 || unknown[0] != nil || !errors.Is(unknown[1], segment.ErrLost) || found.Items[2].Seq != 0 || unknown[2] != nil {
 		t.Errorf("the search finds %+v, and cannot tell %v", found.Items, unknown)
 	}
@@ -113,23 +117,25 @@ func TestAWriteOffIsStatedAndChargesNothingTwice(t *testing.T) {
 		dice := rand.New(rand.NewPCG(seed, 1))
 		w, list := sealedDays(t, seed, seed%2 == 0, 65+dice.IntN(40), 65+dice.IntN(40), 65+dice.IntN(40))
 		d, lost := w.sealed, &list[seed%3]
-		if err := d.m.ConfirmLost(t.Context(), &lost.File); !errors.Is(err, ErrConflict) {
+		if err := d.m.ConfirmLost(t.Context(), &lost.File); !errors.Is(err, schema.ErrConflict) {
 			t.Errorf("a sound segment counts as lost: %v", err)
 		}
 		d.lose(lost)
-		d.refuse(CodeInvalid, WriteOffSegment{File: lost.File})
+		d.refuse(schema.CodeInvalid, WriteOffSegment{File: lost.File})
 		d.must(WriteOffSegment{lost.File, "the disk burned"})
 		d.idle(WriteOffSegment{lost.File, "again"})
-		if trail := d.trail(AuditFilter{Account: "acme"}); !slices.ContainsFunc(trail, func(e AuditEntry) bool { return bytes.Contains(e.To, []byte("the disk burned")) }) {
+		if trail := d.trail(AuditFilter{Account: "acme"}); !slices.ContainsFunc(trail,
+			func(e schema.AuditEntry) bool { return bytes.Contains(e.To, []byte("the disk burned")) }) {
 			t.Error("the audit trail lacks the write-off")
 		}
 		if listed, _ := d.m.PruneSegments("acme"); len(listed) != 2 {
 			t.Errorf("%d segments need copies, want 2", len(listed))
 		}
-		if _, err := allPages(d.m, LedgerFilter{}, MaxPage); !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "were permanently lost") {
+		if _, err := allPages(d.m, ledger.Filter{}, ledger.MaxPage); !errors.Is(err, schema.ErrConflict) ||
+			!strings.Contains(err.Error(), "were permanently lost") {
 			t.Errorf("a reader that does not state write-offs: %v", err)
 		}
-		if _, err := allPages(d.m, LedgerFilter{SkipWrittenOff: true}, 7); err != nil {
+		if _, err := allPages(d.m, ledger.Filter{SkipWrittenOff: true}, 7); err != nil {
 			t.Error(err)
 		}
 
@@ -144,18 +150,18 @@ func TestAWriteOffIsStatedAndChargesNothingTwice(t *testing.T) {
 			t.Errorf("seed %d: of %d events sent again, %d count twice and %d have an outcome: %v", seed, len(w.sent), w.extent().Last-last, len(d.seen.Events), err)
 		}
 
-		d.now += 70 * dayMS
+		d.now += 70 * schema.DayMS
 		d.must(Tick{})
 		var lines uint64
-		var stated []WriteOff
+		var stated []schema.WriteOff
 		for _, s := range d.finalizeAll(t) {
 			lines, stated = lines+s.Lines.Count, append(stated, s.WrittenOff...)
 		}
-		if diff := cmp.Diff([]WriteOff{writeOffOf(lost)}, slices.Compact(stated)); diff != "" || lines != last-lost.File.Lines() {
+		if diff := cmp.Diff([]schema.WriteOff{schema.WriteOffOf(lost)}, slices.Compact(stated)); diff != "" || lines != last-lost.File.Lines() {
 			t.Errorf("seed %d: the statements have %d of %d lines, and state (-want +got):\n%s", seed, lines, last, diff)
 		}
 		sound(t, d.m)
-		d.must(SetRetention{"acme", Retention{Days: 30}})
+		d.must(SetRetention{"acme", schema.Retention{Days: 30}})
 		if d.dropAll(t); w.extent().Dropped != last {
 			t.Errorf("seed %d: retention has dropped %d of %d lines", seed, w.extent().Dropped, last)
 		}
@@ -167,8 +173,8 @@ func TestRetentionDropsLostSegmentsAndTheTail(t *testing.T) {
 	for lost := range 4 { // the last round loses none
 		w, list := sealedDays(t, 1, lost%2 == 0, 100, 130, 45)
 		d := w.sealed
-		d.now += 70 * dayMS
-		d.must(SetRetention{"acme", Retention{Days: 30}})
+		d.now += 70 * schema.DayMS
+		d.must(SetRetention{"acme", schema.Retention{Days: 30}})
 		d.finalizeAll(t)
 		if lost < len(list) {
 			d.lose(&list[lost])
@@ -176,7 +182,7 @@ func TestRetentionDropsLostSegmentsAndTheTail(t *testing.T) {
 		d.dropAll(t)
 		left, _ := d.m.PruneSegments("acme")
 		for key := range d.dump() {
-			if key[0] == tableLedger || key[0] == tableEvent {
+			if key[0] == schema.TableLedger || key[0] == schema.TableEvent {
 				t.Fatalf("without segment %d, the state keeps %q", lost, key)
 			}
 		}
@@ -186,7 +192,9 @@ func TestRetentionDropsLostSegmentsAndTheTail(t *testing.T) {
 		// The chain goes on, in the middle of a block.
 		w.plain.now = d.now
 		for i := range 70 {
-			d.must(settle(1, Event{Account: "acme", ID: fmt.Sprint("later-", i), Node: 1, At: d.now, ReceivedAt: d.now, Chain: []string{"b", "p", "o", "acme"}}))
+			d.must(settle(1, schema.Event{
+				Account: "acme", ID: fmt.Sprint("later-", i), Node: 1, At: d.now, ReceivedAt: d.now, Chain: []string{"b", "p", "o", "acme"},
+			}))
 		}
 		sound(t, d.m)
 		if _, err := d.m.BuildSegment(t.Context(), "acme"); err != nil {
@@ -197,27 +205,29 @@ func TestRetentionDropsLostSegmentsAndTheTail(t *testing.T) {
 
 // Lines from before version 5 have index rows, which the dropped and the remaining lines of a block share.
 func TestADropWithinABlockKeepsTheRestOfItIndexed(t *testing.T) {
-	for _, version := range []Version{Version4, Version5} {
+	for _, version := range []schema.Version{schema.Version4, schema.Version5} {
 		d := &desk{t: t, fs: vfs.NewMem(), now: testNow}
 		d.open()
-		d.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: version})
+		d.must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: version})
 		d.must(PutAccount{ID: "acme"})
 		record := func(from, to int) {
 			for i := from; i < to; i++ {
-				d.must(settle(1, Event{Account: "acme", ID: fmt.Sprint("evt-", i), Node: 1, At: d.now, ReceivedAt: d.now, Chain: []string{"acme"}, Model: fmt.Sprint("m", i/4)}))
+				d.must(settle(1, schema.Event{
+					Account: "acme", ID: fmt.Sprint("evt-", i), Node: 1, At: d.now, ReceivedAt: d.now, Chain: []string{"acme"}, Model: fmt.Sprint("m", i/4),
+				}))
 			}
 		}
 		record(0, 20)
-		d.now += 70 * dayMS
-		d.must(SetRetention{"acme", Retention{Days: 30}})
+		d.now += 70 * schema.DayMS
+		d.must(SetRetention{"acme", schema.Retention{Days: 30}})
 		d.finalizeAll(t)
 		drop := DropLines{Account: "acme", Through: 10}
-		d.refuse(CodeConflict, drop)
-		d.must(Upgrade{To: Version6})
+		d.refuse(schema.CodeConflict, drop)
+		d.must(Upgrade{To: schema.Version6})
 		d.must(drop)
 		for _, last := range []int{20, 80} { // while the block is open, and once it is complete
 			record(20, last)
-			if lines, _, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{Model: "m2"}, 0, 10); err != nil || len(lines) != 2 {
+			if lines, _, err := d.m.ListLedger(context.Background(), "acme", ledger.Filter{Model: "m2"}, 0, 10); err != nil || len(lines) != 2 {
 				t.Errorf("from version %d: %d lines of a model are left, want 2: %v", version, len(lines), err)
 			}
 			sound(t, d.m)
@@ -229,27 +239,29 @@ func TestADropWithinABlockKeepsTheRestOfItIndexed(t *testing.T) {
 func TestAnIDThatWasUsedAgainIsNamedAndCorrectedByItsLine(t *testing.T) {
 	w, _ := sealedDays(t, 1, true, 130)
 	d := w.sealed
-	first := slices.IndexFunc(w.sent, func(e Event) bool { return !keepsID(&e) && e.Billing == nil })
+	first := slices.IndexFunc(w.sent, func(e schema.Event) bool { return !schema.KeepsID(&e) && e.Billing == nil })
 	again := w.sent[first]
-	again.At, again.ReceivedAt, again.Usage = d.now-1, d.now, []Quantity{{CapUSD, 7}}
+	again.At, again.ReceivedAt, again.Usage = d.now-1, d.now, []schema.Quantity{{Capability: schema.CapUSD, Amount: 7}}
 	d.must(settle(1, again))
-	correct := func(items ...Correction) *Error {
+	correct := func(items ...Correction) *schema.Error {
 		c, err := d.m.WithHistory(t.Context(), Correct{Account: "acme", Items: items})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return d.do(c)
 	}
-	out, err := d.m.VerifyLedger(t.Context(), "acme", VerifyOptions{})
-	if err != nil || out.FaultCount != 1 || out.Faults[0].Kind != FaultDouble || out.Faults[0].EventID != again.ID || out.Faults[0].Seq != 131 {
+	out, err := d.m.VerifyLedger(t.Context(), "acme", verify.Options{})
+	if err != nil || out.FaultCount != 1 || out.Faults[0].Kind != verify.FaultDouble || out.Faults[0].EventID != again.ID || out.Faults[0].Seq != 131 {
 		t.Errorf("verification finds %+v, %v", out, err)
 	}
-	early := Correction{ID: "c1", Event: again.ID, Seq: uint64(first) + 1, Kind: KindAdjust, Usage: []Quantity{{CapUSD, 1}}}
-	late := Correction{ID: "c2", Event: again.ID, Seq: 131, Kind: KindVoid}
-	if err := correct(early, Correction{ID: "c2", Event: again.ID, Kind: KindVoid}); err == nil {
+	early := Correction{
+		ID: "c1", Event: again.ID, Seq: uint64(first) + 1, Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 1}},
+	}
+	late := Correction{ID: "c2", Event: again.ID, Seq: 131, Kind: schema.KindVoid}
+	if err := correct(early, Correction{ID: "c2", Event: again.ID, Kind: schema.KindVoid}); err == nil {
 		t.Error("one command may correct a line twice")
 	}
-	if err := correct(Correction{ID: "c3", Event: again.ID, Seq: early.Seq + 1, Kind: KindVoid}); err == nil {
+	if err := correct(Correction{ID: "c3", Event: again.ID, Seq: early.Seq + 1, Kind: schema.KindVoid}); err == nil {
 		t.Error("the line of another event is corrected")
 	}
 	if err := correct(early, late); err != nil {
@@ -266,7 +278,7 @@ func TestAnIDThatWasUsedAgainIsNamedAndCorrectedByItsLine(t *testing.T) {
 func TestASmallAccountGetsFewFiles(t *testing.T) {
 	for perDay, want := range map[uint64]int64{1: 30, 10: 21, 100: 7, 1000: 3, 4096: 1, 100_000: 1} {
 		days := int64(1)
-		for days*dayMS < SegmentSpan(perDay*uint64(days)) {
+		for days*schema.DayMS < ledger.SegmentSpan(perDay*uint64(days)) {
 			days++
 		}
 		if days != want {
@@ -276,7 +288,7 @@ func TestASmallAccountGetsFewFiles(t *testing.T) {
 	w := newTwins(t, 1)
 	for range 20 {
 		w.record(5, 0)
-		w.wait(dayMS)
+		w.wait(schema.DayMS)
 	}
 	if s, err := w.sealed.m.BuildSegment(t.Context(), "acme"); err != nil || s.File.Lines() != 100 {
 		t.Errorf("100 lines of 20 days give %+v, %v", s, err)

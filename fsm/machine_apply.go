@@ -3,6 +3,10 @@ package fsm
 import (
 	"fmt"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // Entry is one committed log entry. An entry without Data has no command (it is a membership change
@@ -13,15 +17,11 @@ type Entry struct {
 	Data  []byte
 }
 
-// maxCommandTime is the latest time that a command may carry, in Unix milliseconds: the end of
-// the year 9999, as in RFC 3339. It keeps sums of times far from overflow.
-const maxCommandTime = int64(253402300799999)
-
 // Apply applies entries in order and returns one outcome for each. It skips entries at or below the
 // applied index, which are a replay after a crash, and returns a zero Outcome for them. An error
 // means that the store has failed, or that an entry has an unknown format, and the node must stop.
 func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
-	if err := m.fail.err(); err != nil {
+	if err := m.fail.Err(); err != nil {
 		return nil, err
 	}
 	if m.writeBufferSize() >= m.fullTailBytes() {
@@ -33,7 +33,7 @@ func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
 	changes, err := m.applyAll(entries, outcomes)
 	if err == nil {
 		// Pebble's background work may have failed in the meantime.
-		err = m.fail.err()
+		err = m.fail.Err()
 	}
 	if err != nil {
 		return nil, m.latched("apply", err)
@@ -105,10 +105,10 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) 
 	defer func() {
 		// The failure is recorded under the lock, so that no reader sees the state of a half-applied entry.
 		if err != nil {
-			m.fail.set(fmt.Errorf("apply entry %d: %w", m.Applying().Index, err))
+			m.fail.Set(fmt.Errorf("apply entry %d: %w", m.Applying().Index, err))
 		}
 	}()
-	defer guard(&err)
+	defer store.Guard(&err)
 	m.s.runs++
 	for bytes := 0; n < len(entries) && bytes < maxRunBytes; n++ {
 		entry := entries[n]
@@ -150,7 +150,7 @@ func (s *state) apply(entry Entry, tail *writeBuffer, batch *pending) (Outcome, 
 		s.term = entry.Term
 		return outcome, nil
 	}
-	s.scratch.command.reset()
+	s.scratch.command.Reset()
 	cmd, err := decodeCommand(entry.Data, &s.scratch.command)
 	if err != nil {
 		if err := unreadable(entry); err != nil {
@@ -164,7 +164,7 @@ func (s *state) apply(entry Entry, tail *writeBuffer, batch *pending) (Outcome, 
 	}
 	if err != nil {
 		// decodeCommand and check return no other type of error.
-		outcome.Err = err.(*Error)
+		outcome.Err = err.(*schema.Error)
 		return outcome, nil
 	}
 	before := s.now
@@ -182,7 +182,7 @@ func (s *state) apply(entry Entry, tail *writeBuffer, batch *pending) (Outcome, 
 	if IsLegacy(entry.Data) {
 		t.beginLegacy(entry.Data[1])
 	}
-	// Before the command, due raises end, and due credits renew or expire, in up to maxEndsPerEntry budgets.
+	// Before the command, due raises end, and due credits renew or expire, in up to MaxEndsPerEntry budgets.
 	// A Restore skips this, because it must first stop the former nodes from getting slices.
 	if _, restores := cmd.Body.(Restore); !restores {
 		t.endRaises()
@@ -206,9 +206,9 @@ func (s *state) apply(entry Entry, tail *writeBuffer, batch *pending) (Outcome, 
 // check refuses a command that no leader of this program would propose.
 func (c *Command) check() error {
 	switch {
-	case c.At < 0 || c.At > maxCommandTime:
+	case c.At < 0 || c.At > schema.MaxCommandTime:
 		return corrupt("its time %d is out of range", c.At)
-	case len(c.ID) > MaxIDBytes:
+	case len(c.ID) > schema.MaxIDBytes:
 		return corrupt("its id has %d bytes", len(c.ID))
 	}
 	return nil
@@ -216,7 +216,7 @@ func (c *Command) check() error {
 
 // proposerRoster returns the roster for an entry that the given leader has proposed. If that leader is not live, the
 // first live node takes its place, so that no budget gets a dead node as its holder.
-func (s *state) proposerRoster(leader NodeNum) Roster {
+func (s *state) proposerRoster(leader lease.NodeNum) lease.Roster {
 	roster := s.roster(leader)
 	if slices.Contains(roster.Live, leader) {
 		return roster
@@ -229,7 +229,7 @@ func (s *state) proposerRoster(leader NodeNum) Roster {
 }
 
 // dispatch applies the entry's command.
-func (t *txn) dispatch() ([][]Grant, *Error) {
+func (t *txn) dispatch() ([][]Grant, *schema.Error) {
 	if c, ok := t.cmd.Body.(Reconcile); ok {
 		return t.applyReconcile(c), nil
 	}
@@ -253,22 +253,23 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 
 // checkVersion refuses a command that the cluster's version cannot apply yet. A module's command states the version
 // that it needs only in the entry's format.
-func (t *txn) checkVersion() *Error {
+func (t *txn) checkVersion() *schema.Error {
 	switch t.cmd.Body.(type) {
 	case Init, Upgrade: // they set the version
 		return nil
 	}
-	return t.s.version().Require(max(t.cmd.Version, versionFor(t.cmd.Body)))
+	return t.s.version().Require(max(t.cmd.Version, schema.VersionFor(t.cmd.Body)))
 }
 
 // checkBasis refuses a command if the actor's rights have changed since the API checked them.
-func (t *txn) checkBasis() *Error {
+func (t *txn) checkBasis() *schema.Error {
 	a := &t.cmd.Actor
 	if a.Basis == 0 {
 		return nil
 	}
 	if a.Type == ActorToken && t.s.tokenIDs[a.ID] == nil {
-		return Refusal(CodeForbid, "The access token was revoked while the request was in progress. Use another token.")
+		return schema.Refusal(schema.CodeForbid,
+			"The access token was revoked while the request was in progress. Use another token.")
 	}
 	if a.Type != ActorMember && a.Type != ActorEmbed {
 		return nil
@@ -276,7 +277,7 @@ func (t *txn) checkBasis() *Error {
 	for _, m := range t.s.modules {
 		judge, ok := m.(interface{ ActorBasis(id string) int64 })
 		if ok && judge.ActorBasis(a.ID) != a.Basis {
-			return conflict("Your permissions changed while the request was in progress. Retry.")
+			return schema.Conflict("Your permissions changed while the request was in progress. Retry.")
 		}
 	}
 	return nil

@@ -9,7 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // stored returns what the store holds, by key.
@@ -24,28 +26,30 @@ func mixedLog(t *testing.T) []Entry {
 	r := newRig(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	keys := benchKeys(r, 5)
-	doomed := r.assign(1000, per(EveryDay))
+	doomed := r.assign(1000, per(schema.EveryDay))
 	for i := range 300 {
-		part := Part{Node: NodeNum(1 + i%3), Boot: 1}
+		part := schema.Part{Node: lease.NodeNum(1 + i%3), Boot: 1}
 		for j := range random.IntN(4) {
-			e := r.event(fmt.Sprint("evt-", i, "-", j/2), BudgetKey{}, 1, 1, part.Node)
+			e := r.event(fmt.Sprint("evt-", i, "-", j/2), lease.BudgetKey{}, 1, 1, part.Node)
 			e.Charges = nil
 			for _, every := range benchBudgets[:5] {
-				start, _ := period.Newest().Period(Cadence{Every: every, Timezone: "UTC"}, r.now)
+				start, _ := period.Newest().Period(schema.Cadence{Every: every, Timezone: "UTC"}, r.now)
 				k := keys[slices.Index(benchBudgets, every)]
-				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{Assignment: k.Assignment, Start: start}, Amount: 1 + random.Int64N(9), Drawn: 1, On: part.Node})
+				e.Charges = append(e.Charges, lease.Charge{
+					Budget: lease.BudgetKey{Assignment: k.Assignment, Start: start}, Amount: 1 + random.Int64N(9), Drawn: 1, On: part.Node,
+				})
 			}
 			if i < 200 {
-				e.Charges = append(e.Charges, Charge{Budget: r.period(doomed), Amount: 1})
+				e.Charges = append(e.Charges, lease.Charge{Budget: r.period(doomed), Amount: 1})
 			}
 			part.Events = append(part.Events, e)
 		}
-		part.Asks = []Ask{{Budget: keys[i%len(keys)], NeedMin: 1, Want: random.Int64N(1000)}}
-		r.apply(Reconcile{Parts: []Part{part}})
+		part.Asks = []schema.Ask{{Budget: keys[i%len(keys)], NeedMin: 1, Want: random.Int64N(1000)}}
+		r.apply(Reconcile{Parts: []schema.Part{part}})
 		if i == 200 {
 			r.must(DeleteAssignment{Account: "acme", ID: doomed.ID})
 		}
-		r.now += random.Int64N(2 * hourMS / 10)
+		r.now += random.Int64N(2 * schema.HourMS / 10)
 	}
 	return r.log
 }
@@ -85,7 +89,7 @@ func TestBudgetsThatWereToldStay(t *testing.T) {
 	k := r.period(r.assign(1000))
 	r.must(settle(1, r.event("e1", k, 10, 10, 1)))
 	told := r.last().Budgets[0]
-	var viewed Budget
+	var viewed lease.Budget
 	r.m.View(func(v *View) { viewed = v.Budget(v.AssignmentByNum(k.Assignment), k.Start) })
 	before := leases(told)
 	r.must(settle(1, r.event("e2", k, 10, 10, 1)))

@@ -8,10 +8,15 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // benchBudgets are budgets of one entity that an event of a benchmark charges.
-var benchBudgets = []Every{EveryHour, EveryDay, EveryWeek, EveryMonth, EveryQuarter, EveryYear, EveryNever, EveryMinute}
+var benchBudgets = []schema.Every{
+	schema.EveryHour, schema.EveryDay, schema.EveryWeek, schema.EveryMonth, schema.EveryQuarter, schema.EveryYear, schema.EveryNever, schema.EveryMinute,
+}
 
 // benchRig is a rig whose machine is on a real disk.
 func benchRig(b *testing.B) *rig {
@@ -32,14 +37,14 @@ func benchRig(b *testing.B) *rig {
 }
 
 // benchKeys gives alice n budgets.
-func benchKeys(r *rig, n int, edits ...func(*Assignment)) (keys []BudgetKey) {
-	edit := func(a *Assignment) {
+func benchKeys(r *rig, n int, edits ...func(*schema.Assignment)) (keys []lease.BudgetKey) {
+	edit := func(a *schema.Assignment) {
 		for _, f := range edits {
 			f(a)
 		}
 	}
 	for _, every := range benchBudgets[:n] {
-		keys = append(keys, r.period(r.assign(MaxAmount/2, per(every), edit)))
+		keys = append(keys, r.period(r.assign(schema.MaxAmount/2, per(every), edit)))
 	}
 	return keys
 }
@@ -80,18 +85,18 @@ func BenchmarkApply(b *testing.B) {
 }
 
 // busy is a reconcile of n events from three nodes, numbered from first.
-func busy(r *rig, keys []BudgetKey, first, n int) Reconcile {
-	c := Reconcile{Parts: make([]Part, 3)}
+func busy(r *rig, keys []lease.BudgetKey, first, n int) Reconcile {
+	c := Reconcile{Parts: make([]schema.Part, 3)}
 	for i := range n {
 		p := &c.Parts[i%3]
-		p.Node, p.Boot = NodeNum(i%3+1), 1
-		e := r.event(fmt.Sprint("evt-", first+i), BudgetKey{}, 1, 1, p.Node)
+		p.Node, p.Boot = lease.NodeNum(i%3+1), 1
+		e := r.event(fmt.Sprint("evt-", first+i), lease.BudgetKey{}, 1, 1, p.Node)
 		e.Charges = nil
 		for _, k := range keys {
-			e.Charges = append(e.Charges, Charge{Budget: k, Amount: 1, Drawn: 1, On: p.Node})
+			e.Charges = append(e.Charges, lease.Charge{Budget: k, Amount: 1, Drawn: 1, On: p.Node})
 		}
 		p.Events = append(p.Events, e)
-		p.Asks = []Ask{{Budget: keys[i%len(keys)], Want: 1000}}
+		p.Asks = []schema.Ask{{Budget: keys[i%len(keys)], Want: 1000}}
 	}
 	return c
 }
@@ -105,19 +110,21 @@ func BenchmarkApplyTree(b *testing.B) {
 	at := rand.New(rand.NewPCG(1, 2))
 	var entries []Entry
 	for n := 0; n < b.N; n += perEntry {
-		c := Reconcile{Parts: make([]Part, 3)}
+		c := Reconcile{Parts: make([]schema.Part, 3)}
 		for i := range perEntry {
 			p := &c.Parts[i%3]
-			p.Node, p.Boot = NodeNum(i%3+1), 1
+			p.Node, p.Boot = lease.NodeNum(i%3+1), 1
 			who := at.IntN(len(chains))
-			e := Event{
+			e := schema.Event{
 				Account: "acme", ID: fmt.Sprintf("%016x-%d", at.Uint64(), n+i), Entities: chains[who][:1], Chain: chains[who],
-				Usage: []Quantity{{CapRequests, 1}, {CapTokens, 900}}, Model: "gpt-4o", At: r.now, ReceivedAt: r.now, Node: p.Node,
+				Usage: []schema.Quantity{
+					{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapTokens, Amount: 900},
+				}, Model: "gpt-4o", At: r.now, ReceivedAt: r.now, Node: p.Node,
 			}
 			copy(e.Hash[:], e.ID)
 			for j, k := range lines[who] {
 				amount := e.Usage[j%2].Amount
-				e.Charges = append(e.Charges, Charge{Budget: k, Amount: amount, Drawn: amount, On: p.Node})
+				e.Charges = append(e.Charges, lease.Charge{Budget: k, Amount: amount, Drawn: amount, On: p.Node})
 			}
 			p.Events = append(p.Events, e)
 		}
@@ -138,26 +145,26 @@ func BenchmarkApplyTree(b *testing.B) {
 
 // benchTree gives acme a thousand callers below three levels of groups of ten, each of them and the account with a
 // budget of requests and one of tokens. It returns what an event of each caller names and charges.
-func benchTree(r *rig) (chains [][]string, lines [][]BudgetKey) {
+func benchTree(r *rig) (chains [][]string, lines [][]lease.BudgetKey) {
 	parent := map[string]string{}
 	all := []string{"acme"}
 	above := all
 	for level, size := range []int{1, 10, 100, 1000} {
 		var these []string
-		var items []Entity
+		var items []schema.Entity
 		for i := range size {
 			id := fmt.Sprintf("level-%d-%d", level, i)
 			parent[id] = above[i*len(above)/size]
-			these, items = append(these, id), append(items, Entity{ID: id, Type: "user", Parent: parent[id]})
+			these, items = append(these, id), append(items, schema.Entity{ID: id, Type: "user", Parent: parent[id]})
 		}
 		r.must(PutEntities{Account: "acme", Items: items})
 		above, all = these, append(all, these...)
 	}
-	keys := map[string][]BudgetKey{}
+	keys := map[string][]lease.BudgetKey{}
 	for _, id := range all {
-		for _, c := range []string{CapRequests, CapTokens} {
-			a := r.assign(MaxAmount/2, func(a *Assignment) {
-				a.Entity, a.Capability, a.Cadence.Every, a.Thresholds = id, c, EveryNever, []int{50, 80, 100}
+		for _, c := range []string{schema.CapRequests, schema.CapTokens} {
+			a := r.assign(schema.MaxAmount/2, func(a *schema.Assignment) {
+				a.Entity, a.Capability, a.Cadence.Every, a.Thresholds = id, c, schema.EveryNever, []int{50, 80, 100}
 			})
 			keys[id] = append(keys[id], r.period(a))
 		}
@@ -167,7 +174,7 @@ func benchTree(r *rig) (chains [][]string, lines [][]BudgetKey) {
 		for ; id != "acme"; id = parent[id] {
 			chain = append(chain, parent[id])
 		}
-		var line []BudgetKey
+		var line []lease.BudgetKey
 		for _, id := range chain {
 			line = append(line, keys[id]...)
 		}
@@ -182,13 +189,13 @@ func benchState(b *testing.B, entities int) *rig {
 	const bulk = 1000
 	for from := 0; from < entities; from += bulk {
 		n := min(bulk, entities-from)
-		people, limits := make([]Entity, n), make([]AssignmentPut, n)
+		people, limits := make([]schema.Entity, n), make([]AssignmentPut, n)
 		for i := range n {
 			id := fmt.Sprint("user-", from+i)
-			people[i] = Entity{ID: id, Type: "user"}
-			limits[i] = AssignmentPut{Assignment: Assignment{
-				ID: "asg_" + id, Entity: id, Capability: CapRequests, Cadence: Cadence{Every: EveryMonth, Timezone: "UTC"},
-				Limit: 1000, Enforcement: Hard, Mode: Cap,
+			people[i] = schema.Entity{ID: id, Type: "user"}
+			limits[i] = AssignmentPut{Assignment: schema.Assignment{
+				ID: "asg_" + id, Entity: id, Capability: schema.CapRequests, Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"},
+				Limit: 1000, Enforcement: schema.Hard, Mode: schema.Cap,
 			}}
 		}
 		r.must(PutEntities{Account: "acme", Items: people})

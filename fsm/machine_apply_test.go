@@ -9,13 +9,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 func TestReplayedEntriesAreSkipped(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(1000)
 	k := r.period(a)
-	r.must(ask(1, Ask{Budget: k, NeedMin: 50, NeedSum: 50}))
+	r.must(ask(1, schema.Ask{Budget: k, NeedMin: 50, NeedSum: 50}))
 	want := r.budget(k)
 	told := len(r.seen)
 	out, err := r.m.Apply(r.log)
@@ -67,11 +71,11 @@ func TestRepeatedCommandTakesEffectOnceAndAnswersAlike(t *testing.T) {
 	accepted := propose("c1", RemoveNode{Name: "n3"})
 	rejected := propose("c2", RemoveNode{Name: "n3"})
 	full := propose("c3", AdmitNode{Name: ""})
-	if accepted.Err != nil || !errors.Is(rejected.Err, ErrNotFound) || !errors.Is(full.Err, ErrInvalid) {
+	if accepted.Err != nil || !errors.Is(rejected.Err, schema.ErrNotFound) || !errors.Is(full.Err, schema.ErrInvalid) {
 		t.Fatalf("outcomes %v, %v, %v", accepted, rejected, full)
 	}
 	// A remembered refusal has no Text, which is never stored.
-	withoutText := cmp.Options{cmpopts.IgnoreFields(Error{}, "Text"), cmpopts.IgnoreFields(FieldError{}, "Text")}
+	withoutText := cmp.Options{cmpopts.IgnoreFields(schema.Error{}, "Text"), cmpopts.IgnoreFields(schema.FieldError{}, "Text")}
 	for _, when := range []string{"at once", "reopened"} {
 		for id, want := range map[string]Outcome{"c1": accepted, "c2": rejected, "c3": full} {
 			if diff := cmp.Diff(want, propose(id, RemoveNode{Name: "n1"}), cmpopts.EquateEmpty(), withoutText); diff != "" {
@@ -92,7 +96,9 @@ func TestRepeatedCommandTakesEffectOnceAndAnswersAlike(t *testing.T) {
 }
 
 func TestRejectedNumbersAreRememberedInFull(t *testing.T) {
-	e := &Error{Code: CodeConflict, Message: "m", Fields: []FieldError{{Field: "f", Message: "x"}}, Numbers: map[string]int64{"a": 1, "b": 2, "c": 3}}
+	e := &schema.Error{
+		Code: schema.CodeConflict, Message: "m", Fields: []schema.FieldError{{Field: "f", Message: "x"}}, Numbers: map[string]int64{"a": 1, "b": 2, "c": 3},
+	}
 	r := newRig(t)
 	r.m.writeBuffer.begin(true)
 	tx := &txn{s: r.m.s, cmd: &Command{ID: "c"}, writeBuffer: r.m.writeBuffer}
@@ -148,24 +154,30 @@ func TestObserverIsToldAfterCommitAndBeforeWaiters(t *testing.T) {
 
 func TestChangesNameWhatChangedOnce(t *testing.T) {
 	r := newRig(t)
-	a, gone := r.assign(1000), r.assign(500, per(EveryDay))
+	a, gone := r.assign(1000), r.assign(500, per(schema.EveryDay))
 	k := r.period(a)
 	r.apply(
 		settle(1, r.event("e1", k, 10, 10, 1), r.event("e2", r.period(gone), 10, 10, 1)),
-		release(2, Release{Seq: 1, Budget: k, Amount: 5}),
-		release(2, Release{Seq: 1, Budget: k, Amount: 5}),
-		PutEntities{Account: "acme", Items: []Entity{{ID: "bob", Type: "user"}}},
-		PutEntities{Account: "acme", Items: []Entity{{ID: "carol", Type: "user"}}},
+		release(2, schema.Release{Seq: 1, Budget: k, Amount: 5}),
+		release(2, schema.Release{Seq: 1, Budget: k, Amount: 5}),
+		PutEntities{Account: "acme", Items: []schema.Entity{{ID: "bob", Type: "user"}}},
+		PutEntities{Account: "acme", Items: []schema.Entity{{ID: "carol", Type: "user"}}},
 		DeleteAssignment{Account: "acme", ID: gone.ID},
 		DeadNode{Node: 3},
 	)
 	want := &Changes{
-		Index: r.index, Tree: []EntityID{{"acme", "alice"}, {"acme", "bob"}, {"acme", "carol"}}, Nodes: true,
-		Budgets: []Budget{r.budget(k)},
+		Index: r.index, Tree: []schema.EntityID{{Account: "acme", ID: "alice"}, {Account: "acme", ID: "bob"}, {Account: "acme", ID: "carol"}}, Nodes: true,
+		Budgets: []lease.Budget{r.budget(k)},
 		Deleted: []uint64{gone.Num},
 		Events: []EventApplied{
-			{Account: "acme", ID: "e1", Hash: [32]byte{'e', '1'}, Node: 1, Outcome: Settled, Charges: []Charge{{Budget: k, Amount: 10, Drawn: 10, On: 1}}},
-			{Account: "acme", ID: "e2", Hash: [32]byte{'e', '2'}, Node: 1, Outcome: Settled, Charges: []Charge{{Budget: r.period(gone), Amount: 10, Drawn: 10, On: 1}}},
+			{
+				Account: "acme", ID: "e1", Hash: [32]byte{'e', '1'}, Node: 1, Outcome: schema.Settled,
+				Charges: []lease.Charge{{Budget: k, Amount: 10, Drawn: 10, On: 1}},
+			},
+			{
+				Account: "acme", ID: "e2", Hash: [32]byte{'e', '2'}, Node: 1, Outcome: schema.Settled,
+				Charges: []lease.Charge{{Budget: r.period(gone), Amount: 10, Drawn: 10, On: 1}},
+			},
 		},
 		Seen:    []ReleaseResult{{2, 1, 1}, {2, 1, 1}},
 		Witness: witness(r.index),
@@ -200,11 +212,11 @@ func TestWaitAppliedEndsWithItsContextAndWithTheMachine(t *testing.T) {
 	if err := r.m.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-woken; !errors.Is(err, ErrClosed) {
-		t.Errorf("closed: %v, want %v", err, ErrClosed)
+	if err := <-woken; !errors.Is(err, store.ErrClosed) {
+		t.Errorf("closed: %v, want %v", err, store.ErrClosed)
 	}
-	if _, err := r.m.Apply(nil); !errors.Is(err, ErrClosed) {
-		t.Errorf("apply on a closed machine: %v, want %v", err, ErrClosed)
+	if _, err := r.m.Apply(nil); !errors.Is(err, store.ErrClosed) {
+		t.Errorf("apply on a closed machine: %v, want %v", err, store.ErrClosed)
 	}
 }
 
@@ -238,9 +250,9 @@ func TestLogClockOnlyAdvances(t *testing.T) {
 	if r.m.s.now != was {
 		t.Errorf("the clock went from %d to %d", was, r.m.s.now)
 	}
-	for _, at := range []int64{-1, maxCommandTime + 1} {
+	for _, at := range []int64{-1, schema.MaxCommandTime + 1} {
 		r.now = at
-		r.refused(CodeCorrupt, DeadNode{Node: 2})
+		r.refused(schema.CodeCorrupt, DeadNode{Node: 2})
 	}
 	if r.m.s.now != was {
 		t.Errorf("a refused command moved the clock to %d", r.m.s.now)

@@ -3,6 +3,9 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Observer is told what a batch of log entries changed. The apply goroutine calls it after the
@@ -14,28 +17,28 @@ type Observer interface {
 
 // Changes is what a batch of log entries changed.
 type Changes struct {
-	Index  uint64      // of the batch's last entry
-	Full   bool        // a snapshot has replaced everything: read all from a View again
-	Config []string    // accounts that are new or have changed themselves: name, time zone, freezing, defaults
-	Tree   []EntityID  // entities that are new, changed or moved, or whose assignments changed
-	Values []SpenderID // values of subjects whose assignments changed
-	Terms  []uint64    // assignments that are new or changed
-	Global bool        // entity types, capabilities or settings changed
-	Tokens bool        // tokens changed
-	Purged bool        // the purge of an account has ended
-	Prices bool        // the price book has a new version
-	Nodes  bool        // membership, deaths or boots changed
+	Index  uint64            // of the batch's last entry
+	Full   bool              // a snapshot has replaced everything: read all from a View again
+	Config []string          // accounts that are new or have changed themselves: name, time zone, freezing, defaults
+	Tree   []schema.EntityID // entities that are new, changed or moved, or whose assignments changed
+	Values []SpenderID       // values of subjects whose assignments changed
+	Terms  []uint64          // assignments that are new or changed
+	Global bool              // entity types, capabilities or settings changed
+	Tokens bool              // tokens changed
+	Purged bool              // the purge of an account has ended
+	Prices bool              // the price book has a new version
+	Nodes  bool              // membership, deaths or boots changed
 	// Budgets has every budget that was touched, as it is now. It lacks unused budgets of which a
 	// stopping node gave back its birth slice, if they stay unused; Nodes is set then.
-	Budgets []Budget
-	Deleted []uint64        // assignments deleted
-	Removed int             // number of entities removed; they are in Tree
-	Events  []EventApplied  // every event in the batch, with its outcome
-	Seen    []ReleaseResult // every release in the batch
-	Made    []Made          // every row that the batch has made, though it may have ended again
-	Changed []*Reservation  // rows as each later change has left them
-	Ended   []string        // reservations that have ended without an event
-	Erased  []Erased        // names that were erased
+	Budgets []lease.Budget
+	Deleted []uint64              // assignments deleted
+	Removed int                   // number of entities removed; they are in Tree
+	Events  []EventApplied        // every event in the batch, with its outcome
+	Seen    []ReleaseResult       // every release in the batch
+	Made    []Made                // every row that the batch has made, though it may have ended again
+	Changed []*schema.Reservation // rows as each later change has left them
+	Ended   []string              // reservations that have ended without an event
+	Erased  []Erased              // names that were erased
 
 	// Subjects has those whose defaults at an entity have changed. Each has a name without a value.
 	Subjects []SpenderID
@@ -58,17 +61,14 @@ func (witness) sealed()         {}
 
 // Made is a new row, with the amounts of the Hold that has made it.
 type Made struct {
-	Row     *Reservation
-	Amounts []HoldAmount
+	Row     *schema.Reservation
+	Amounts []schema.HoldAmount
 }
-
-// EntityID identifies an entity.
-type EntityID struct{ Account, ID string }
 
 // SpenderID identifies a spender.
 type SpenderID struct {
 	Account string
-	Spender
+	schema.Spender
 }
 
 // EventApplied is one event of the batch.
@@ -76,16 +76,16 @@ type EventApplied struct {
 	Account     string
 	ID          string
 	Hash        [32]byte
-	Node        NodeNum // the node whose part had it
-	Reservation string  // that the event names
-	Ends        bool    // the event has ended that reservation
-	Outcome     EventOutcome
-	Charges     []Charge // as applied; empty unless Settled
+	Node        lease.NodeNum // the node whose part had it
+	Reservation string        // that the event names
+	Ends        bool          // the event has ended that reservation
+	Outcome     schema.EventOutcome
+	Charges     []lease.Charge // as applied; empty unless Settled
 }
 
 // ReleaseResult is one release in the batch, applied now or earlier.
 type ReleaseResult struct {
-	Node NodeNum
+	Node lease.NodeNum
 	Boot uint64
 	Seq  uint64
 }
@@ -97,7 +97,7 @@ type pending struct {
 	budgets []*cachedBudget // in the order of their first change
 	// reloaded says that a budget may have left memory and come back during the call, so that it is listed twice.
 	reloaded bool
-	lines    slab[Charge] // memory for the charges of events
+	lines    schema.Slab[lease.Charge] // memory for the charges of events
 }
 
 // account notes that an account changed.
@@ -105,11 +105,11 @@ func (p *pending) account(id string) { p.c.Config = append(p.c.Config, id) }
 
 // tree notes that an entity or its assignments changed.
 func (p *pending) tree(account, entity string) {
-	p.c.Tree = append(p.c.Tree, EntityID{account, entity})
+	p.c.Tree = append(p.c.Tree, schema.EntityID{Account: account, ID: entity})
 }
 
 // spender notes that a spender's assignments may have changed.
-func (p *pending) spender(account string, sp Spender) {
+func (p *pending) spender(account string, sp schema.Spender) {
 	if sp.Subject == "" {
 		p.tree(account, sp.Entity)
 		return
@@ -132,7 +132,7 @@ func (p *pending) deleted(num uint64) {
 
 // dropOutdated keeps the latest copy of each budget, in the place of the first.
 func (p *pending) dropOutdated() {
-	places, kept := make(map[BudgetKey]int, len(p.budgets)), p.budgets[:0]
+	places, kept := make(map[lease.BudgetKey]int, len(p.budgets)), p.budgets[:0]
 	for _, b := range p.budgets {
 		if i, twice := places[b.Key]; twice {
 			kept[i] = b
@@ -149,12 +149,14 @@ func (p *pending) finish(index uint64) *Changes {
 	c.Index = index
 	slices.Sort(c.Config)
 	c.Config = slices.Compact(c.Config)
-	slices.SortFunc(c.Tree, func(a, b EntityID) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(c.Tree, func(a, b schema.EntityID) int {
+		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID))
+	})
 	c.Tree = slices.Compact(c.Tree)
 	if p.reloaded {
 		p.dropOutdated()
 	}
-	c.Budgets = make([]Budget, len(p.budgets))
+	c.Budgets = make([]lease.Budget, len(p.budgets))
 	for i, b := range p.budgets {
 		c.Budgets[i] = b.Budget
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Random commands on one small account, so that they often meet: none may break
@@ -17,7 +19,7 @@ func TestNoCommandBreaksTheTree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := newDesk(t)
 		defer func() { d.close() }()
-		d.must(PutEntityTypes{Items: []EntityType{{ID: "t0"}, {ID: "t1", Parents: []string{TypeAccount, "t0", "t1"}}}})
+		d.must(PutEntityTypes{Items: []schema.EntityType{{ID: "t0"}, {ID: "t1", Parents: []string{schema.TypeAccount, "t0", "t1"}}}})
 		d.must(PutAccount{ID: "acme"})
 		for i := range 8 {
 			parent := "acme"
@@ -52,9 +54,9 @@ func drawID(t *rapid.T, label string) string {
 func drawCommand(t *rapid.T, d *desk) Body {
 	switch rapid.SampledFrom([]string{"put", "put", "move", "move", "archive", "unarchive", "assign", "assign", "assign", "unassign", "type"}).Draw(t, "command") {
 	case "put":
-		var items []Entity
+		var items []schema.Entity
 		for range rapid.IntRange(1, 2).Draw(t, "items") {
-			items = append(items, Entity{
+			items = append(items, schema.Entity{
 				ID:     drawID(t, "id"),
 				Type:   rapid.SampledFrom([]string{"t0", "t0", "t1"}).Draw(t, "type"),
 				Parent: rapid.SampledFrom([]string{"", drawID(t, "parent")}).Draw(t, "under"),
@@ -71,16 +73,18 @@ func drawCommand(t *rapid.T, d *desk) Body {
 	case "unassign":
 		return DeleteAssignment{Account: "acme", ID: "asg_" + rapid.SampledFrom(sortedKeys(d.assignmentIDs())).Draw(t, "assignment")}
 	case "type":
-		return PutEntityTypes{Items: []EntityType{{ID: "t1", Parents: rapid.SampledFrom([][]string{nil, {"t0"}, {TypeAccount, "t0", "t1"}}).Draw(t, "parents")}}}
+		return PutEntityTypes{Items: []schema.EntityType{{
+			ID: "t1", Parents: rapid.SampledFrom([][]string{nil, {"t0"}, {schema.TypeAccount, "t0", "t1"}}).Draw(t, "parents"),
+		}}}
 	}
 	var all PutAssignments
 	for range rapid.IntRange(1, 3).Draw(t, "items") {
 		entity := rapid.SampledFrom([]string{"acme", drawID(t, "entity")}).Draw(t, "to")
 		one := assign(entity, "tokens", rapid.Int64Range(0, 60).Draw(t, "limit"), func(a *AssignmentPut) {
 			a.Assignment.ID = fmt.Sprintf("asg_%d_%d", d.index, len(all.Items))
-			a.Assignment.Mode = rapid.SampledFrom([]Mode{Cap, Allocated, Allocated}).Draw(t, "mode")
+			a.Assignment.Mode = rapid.SampledFrom([]schema.Mode{schema.Cap, schema.Allocated, schema.Allocated}).Draw(t, "mode")
 			a.Assignment.Unlimited = rapid.IntRange(0, 9).Draw(t, "unlimited") == 1
-			a.Assignment.Enforcement = rapid.SampledFrom([]Enforcement{Hard, Soft}).Draw(t, "enforcement")
+			a.Assignment.Enforcement = rapid.SampledFrom([]schema.Enforcement{schema.Hard, schema.Soft}).Draw(t, "enforcement")
 		})
 		all.Account = "acme"
 		all.Items = append(all.Items, one.Items...)
@@ -121,8 +125,8 @@ func (d *desk) checkTree() {
 		level, taker := 1, false
 		for up := e; up.ID != "acme"; up = tn.entities[up.Parent] {
 			taker = taker || up.ID == e.ArchivedBy && up.ArchivedBy == up.ID
-			if level++; level > MaxDepth {
-				d.t.Fatalf("%q is below level %d, or in a cycle", id, MaxDepth)
+			if level++; level > schema.MaxDepth {
+				d.t.Fatalf("%q is below level %d, or in a cycle", id, schema.MaxDepth)
 			}
 		}
 		if e.Archived && !taker {
@@ -141,20 +145,20 @@ func (d *desk) checkCarved() {
 	given := map[uint64]int64{}
 	indexed := 0
 	for _, a := range d.m.s.list() {
-		if a.Mode != Allocated {
+		if a.Mode != schema.Allocated {
 			continue
 		}
-		if !cmp.Equal(tn.carved[a.meter()][a.Num], a) {
+		if !cmp.Equal(tn.carved[a.Meter()][a.Num], a) {
 			d.t.Fatalf("%+v is not in the index", a)
 		}
 		indexed++
 		if tn.entities[a.Entity].Archived {
 			continue
 		}
-		var parent *Assignment
+		var parent *schema.Assignment
 		for id := tn.entities[a.Entity].Parent; id != "" && parent == nil; id = tn.entities[id].Parent {
 			above := d.m.s.assignmentsOf(tn.entities[id])
-			if i := slices.IndexFunc(above, a.measuresSame); i >= 0 {
+			if i := slices.IndexFunc(above, a.MeasuresSame); i >= 0 {
 				parent = above[i]
 			}
 		}
@@ -187,7 +191,7 @@ func (d *desk) checkReopened() {
 	d.close()
 	d.open()
 	after := d.m.s
-	unexported := cmp.AllowUnexported(meter{})
+	unexported := cmp.AllowUnexported(schema.Meter{})
 	for what, pair := range map[string][2]any{
 		"accounts":    {before.plain(), after.plain()},
 		"types":       {before.types, after.types},

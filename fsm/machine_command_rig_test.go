@@ -12,7 +12,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // testNow is the time of a desk's first command: 2026-11-22T10:00:00Z.
@@ -37,7 +40,7 @@ func newDesk(t fataler) *desk {
 	t.Helper()
 	d := &desk{t: t, fs: vfs.NewMem(), now: testNow}
 	d.open()
-	d.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: LatestVersion})
+	d.must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: schema.LatestVersion})
 	for _, name := range []string{"n1", "n2", "n3"} {
 		d.must(AdmitNode{Name: name, Addr: name + ":1"})
 	}
@@ -49,14 +52,14 @@ func newDesk(t fataler) *desk {
 func newAcme(t fataler) *desk {
 	t.Helper()
 	d := newDesk(t)
-	d.must(PutEntityTypes{Items: []EntityType{
-		{ID: "org", Parents: []string{TypeAccount}},
+	d.must(PutEntityTypes{Items: []schema.EntityType{
+		{ID: "org", Parents: []string{schema.TypeAccount}},
 		{ID: "project", Parents: []string{"org"}},
 		{ID: "team", Parents: []string{"project", "team"}},
 		{ID: "user"},
 	}})
 	d.must(PutAccount{ID: "acme", Name: "Acme"})
-	d.must(PutEntities{Account: "acme", Items: []Entity{
+	d.must(PutEntities{Account: "acme", Items: []schema.Entity{
 		{ID: "alice", Type: "user", Parent: "a"},
 		{ID: "a", Type: "team", Parent: "p"},
 		{ID: "b", Type: "team", Parent: "p"},
@@ -86,12 +89,12 @@ func (d *desk) close() {
 func (d *desk) Applied(c *Changes) { d.seen = c }
 
 // do applies one command, a second after the one before.
-func (d *desk) do(body Body) *Error {
+func (d *desk) do(body Body) *schema.Error {
 	d.t.Helper()
 	d.now += 1000
 	d.index++
 	body = withSums(d.t, d.m, body)
-	data, err := Encode(&Command{At: d.now, Leader: 1, Actor: Actor{Type: "token", ID: "tok_1", Name: "root", IP: "203.0.113.7"}, Body: body})
+	data, err := Encode(&Command{At: d.now, Leader: 1, Actor: schema.Actor{Type: "token", ID: "tok_1", Name: "root", IP: "203.0.113.7"}, Body: body})
 	if err != nil {
 		d.t.Fatalf("encode %+v: %v", body, err)
 	}
@@ -110,7 +113,7 @@ func (d *desk) must(body Body) {
 }
 
 // refuse applies a command that must be rejected with the code and change nothing.
-func (d *desk) refuse(code Code, body Body) *Error {
+func (d *desk) refuse(code schema.Code, body Body) *schema.Error {
 	d.t.Helper()
 	before := d.dump()
 	err := d.do(body)
@@ -143,14 +146,14 @@ func (d *desk) unchanged(before map[string]string, what string) {
 func (d *desk) dump() map[string]string {
 	d.t.Helper()
 	out := dump(d.t, d.m)
-	delete(out, string(keyApplied))
+	delete(out, string(schema.KeyApplied))
 	return out
 }
 
 // assign returns a PutAssignments of one monthly hard assignment in UTC.
 func assign(entity, capability string, limit int64, edit ...func(*AssignmentPut)) PutAssignments {
-	a := AssignmentPut{Assignment: Assignment{
-		ID: "asg_" + entity + "_" + capability, Entity: entity, Capability: capability, Limit: limit, Cadence: Cadence{Every: EveryMonth},
+	a := AssignmentPut{Assignment: schema.Assignment{
+		ID: "asg_" + entity + "_" + capability, Entity: entity, Capability: capability, Limit: limit, Cadence: schema.Cadence{Every: schema.EveryMonth},
 	}}
 	for _, f := range edit {
 		f(&a)
@@ -158,13 +161,13 @@ func assign(entity, capability string, limit int64, edit ...func(*AssignmentPut)
 	return PutAssignments{Account: "acme", Items: []AssignmentPut{a}}
 }
 
-func allocated(a *AssignmentPut) { a.Assignment.Mode = Allocated }
-func soft(a *AssignmentPut)      { a.Assignment.Enforcement = Soft }
+func allocated(a *AssignmentPut) { a.Assignment.Mode = schema.Allocated }
+func soft(a *AssignmentPut)      { a.Assignment.Enforcement = schema.Soft }
 func backfilled(a *AssignmentPut) {
 	a.Backfill = true
 }
 func unlimited(a *AssignmentPut) { a.Assignment.Unlimited = true }
-func every(e Every) func(*AssignmentPut) {
+func every(e schema.Every) func(*AssignmentPut) {
 	return func(a *AssignmentPut) { a.Assignment.Cadence.Every = e }
 }
 func scoped(ids ...string) func(*AssignmentPut) {
@@ -172,7 +175,7 @@ func scoped(ids ...string) func(*AssignmentPut) {
 }
 
 // assignment returns the only assignment of an entity.
-func (d *desk) assignment(entity string) (a Assignment) {
+func (d *desk) assignment(entity string) (a schema.Assignment) {
 	d.t.Helper()
 	d.m.View(func(v *View) {
 		list := v.Assignments("acme", entity)
@@ -185,7 +188,7 @@ func (d *desk) assignment(entity string) (a Assignment) {
 }
 
 // budget returns the present budget of the only assignment of an entity.
-func (d *desk) budget(entity string) (b Budget) {
+func (d *desk) budget(entity string) (b lease.Budget) {
 	d.t.Helper()
 	a := d.assignment(entity)
 	d.m.View(func(v *View) {
@@ -195,7 +198,7 @@ func (d *desk) budget(entity string) (b Budget) {
 	return b
 }
 
-func (d *desk) entity(id string) (e Entity) {
+func (d *desk) entity(id string) (e schema.Entity) {
 	d.t.Helper()
 	d.m.View(func(v *View) {
 		if p := v.Entity("acme", id); p != nil {
@@ -207,9 +210,9 @@ func (d *desk) entity(id string) (e Entity) {
 	return e
 }
 
-func (d *desk) trail(f AuditFilter) []AuditEntry {
+func (d *desk) trail(f AuditFilter) []schema.AuditEntry {
 	d.t.Helper()
-	items, _, err := d.m.ListAudit(f, 0, MaxPage)
+	items, _, err := d.m.ListAudit(f, 0, ledger.MaxPage)
 	if err != nil {
 		d.t.Fatalf("audit: %v", err)
 	}
@@ -217,7 +220,7 @@ func (d *desk) trail(f AuditFilter) []AuditEntry {
 }
 
 // fieldsOf returns the fields that a rejection names.
-func fieldsOf(err *Error) []string {
+func fieldsOf(err *schema.Error) []string {
 	var out []string
 	for _, f := range err.Fields {
 		out = append(out, f.Field)
@@ -226,7 +229,7 @@ func fieldsOf(err *Error) []string {
 }
 
 // checkMessage fails unless every field's message tells the fix: it has two parts.
-func checkMessage(t *testing.T, err *Error) {
+func checkMessage(t *testing.T, err *schema.Error) {
 	t.Helper()
 	for _, f := range err.Fields {
 		hasSecondSentence := strings.Contains(f.Message, ". ")
@@ -237,7 +240,7 @@ func checkMessage(t *testing.T, err *Error) {
 	}
 }
 
-func wantNumbers(t *testing.T, err *Error, want map[string]int64) {
+func wantNumbers(t *testing.T, err *schema.Error, want map[string]int64) {
 	t.Helper()
 	if diff := cmp.Diff(want, err.Numbers); diff != "" {
 		t.Errorf("%v: numbers (-want +got):\n%s", err, diff)

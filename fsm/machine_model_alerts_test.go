@@ -6,7 +6,10 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file is the specification of the alerts about budgets, and holds a Machine to it.
@@ -14,11 +17,11 @@ import (
 // modelThresholds are the thresholds of every assignment of the property tests.
 var modelThresholds = []int{20, 50, 80, 100, 250}
 
-func warned(a *Assignment) { a.Thresholds = modelThresholds }
+func warned(a *schema.Assignment) { a.Thresholds = modelThresholds }
 
 // modelAlert is what people hear at most once.
 type modelAlert struct {
-	budget    BudgetKey
+	budget    lease.BudgetKey
 	event     string
 	limit     int64
 	threshold int // of EventThreshold
@@ -34,12 +37,12 @@ func (m *model) tell() (all []modelAlert) {
 		for _, percent := range modelThresholds {
 			reached := func(used int64) bool { return used > 0 && used*100 >= b.limit*int64(percent) }
 			if reached(b.used) && !reached(b.highest) {
-				all = append(all, modelAlert{k, EventThreshold, b.limit, percent})
+				all = append(all, modelAlert{k, schema.EventThreshold, b.limit, percent})
 			}
 		}
-		full, event := b.used >= b.limit, EventExhausted
+		full, event := b.used >= b.limit, schema.EventExhausted
 		if !b.hard {
-			full, event = b.used > b.limit, EventSoftExceeded
+			full, event = b.used > b.limit, schema.EventSoftExceeded
 		}
 		if b.told == nil {
 			b.told = map[int64]bool{}
@@ -50,10 +53,10 @@ func (m *model) tell() (all []modelAlert) {
 		}
 		_, end := period.Newest().Period(a.cadence, k.Start)
 		length, passed := end-k.Start, m.now-k.Start
-		counts := end != Forever && m.now < end && 10*passed >= length
+		counts := end != schema.Forever && m.now < end && 10*passed >= length
 		if !b.paced && counts && b.used > b.highest && b.used < b.limit && b.limit*passed < b.used*length {
 			b.paced = true
-			all = append(all, modelAlert{k, EventPace, b.limit, 0})
+			all = append(all, modelAlert{k, schema.EventPace, b.limit, 0})
 		}
 		b.highest = max(b.highest, b.used)
 	}
@@ -76,7 +79,7 @@ func (d *driver) checkAlerts() {
 	}
 	var got []modelAlert
 	for _, a := range d.newAlerts() {
-		of := modelAlert{BudgetKey{Assignment: nums[a.Budget.Assignment], Start: a.Budget.Start}, a.Event, a.Budget.Limit, a.Budget.Threshold}
+		of := modelAlert{lease.BudgetKey{Assignment: nums[a.Budget.Assignment], Start: a.Budget.Start}, a.Event, a.Budget.Limit, a.Budget.Threshold}
 		got = append(got, of)
 		for _, also := range a.Budget.Also {
 			of.threshold = also
@@ -96,10 +99,10 @@ func (d *driver) checkAlerts() {
 }
 
 // newAlerts returns the alerts since the last call.
-func (d *driver) newAlerts() (all []Alert) {
+func (d *driver) newAlerts() (all []schema.Alert) {
 	last := d.alerts
 	for after := uint64(0); ; {
-		page, next, err := d.m.ListAlerts("acme", AlertFilter{}, after, MaxPage)
+		page, next, err := d.m.ListAlerts("acme", AlertFilter{}, after, ledger.MaxPage)
 		if err != nil {
 			d.t.Fatal(err)
 		}

@@ -1,6 +1,11 @@
 package fsm
 
-import "context"
+import (
+	"context"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+)
 
 // This file says what the rules of machine_model_test.go must never break, whatever the
 // order of commands. The driver compares a Machine's budgets before and after every
@@ -18,14 +23,14 @@ import "context"
 
 // deed is what the command under way does to a budget, told by the rules as they act.
 type deed struct {
-	charged   int64             // added to used
-	overdrawn int64             // of that, what came out of no lease
-	gone      map[NodeNum]int64 // rightly taken out of leases
+	charged   int64                   // added to used
+	overdrawn int64                   // of that, what came out of no lease
+	gone      map[lease.NodeNum]int64 // rightly taken out of leases
 }
 
-func (m *model) deed(k BudgetKey) *deed {
+func (m *model) deed(k lease.BudgetKey) *deed {
 	if m.did[k] == nil {
-		m.did[k] = &deed{gone: map[NodeNum]int64{}}
+		m.did[k] = &deed{gone: map[lease.NodeNum]int64{}}
 	}
 	return m.did[k]
 }
@@ -70,8 +75,8 @@ func (d *driver) checkPromises() {
 }
 
 // budgets returns the Machine's budgets that the model knows of, and each present one.
-func (d *driver) budgets() map[BudgetKey]Budget {
-	all := map[BudgetKey]Budget{}
+func (d *driver) budgets() map[lease.BudgetKey]lease.Budget {
+	all := map[lease.BudgetKey]lease.Budget{}
 	for k := range d.keys() {
 		all[k] = d.budget(k)
 	}
@@ -80,10 +85,10 @@ func (d *driver) budgets() map[BudgetKey]Budget {
 
 // checkLedger adds up every line of the ledger and compares the sums with the budgets.
 func (d *driver) checkLedger() {
-	sums := map[BudgetKey]int64{}
+	sums := map[lease.BudgetKey]int64{}
 	var after uint64
 	for {
-		lines, next, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{}, after, MaxPage)
+		lines, next, err := d.m.ListLedger(context.Background(), "acme", ledger.Filter{}, after, ledger.MaxPage)
 		if err != nil {
 			d.t.Fatal(err)
 		}

@@ -7,33 +7,36 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file is the specification of rows, draws the commands for them, and holds a Machine to it.
 
 // modelRow is a reservation that the log knows.
 type modelRow struct {
-	node    NodeNum
+	node    lease.NodeNum
 	expires int64
-	holds   map[BudgetKey]int64
+	holds   map[lease.BudgetKey]int64
 }
 
 // hold raises a row to what is asked for, if every hard budget has that. What the node holds already
 // moves from its lease into a new row, and is never refused.
-func (m *model) hold(n NodeNum, boot uint64, h Hold) Grant {
+func (m *model) hold(n lease.NodeNum, boot uint64, h schema.Hold) Grant {
 	row := m.rows[h.Reservation]
 	if node := m.nodes[n]; !m.version4 || boot != node.boot || node.removed != 0 || row != nil && row.node != n {
 		return Grant{}
 	}
 	isNew := row == nil
 	if isNew {
-		if at, ok := m.ended[h.Reservation]; ok && m.now/hourMS-at/hourMS < endedHours {
+		if at, ok := m.ended[h.Reservation]; ok && m.now/schema.HourMS-at/schema.HourMS < endedHours {
 			return Grant{Hold: HoldOver}
 		}
-		row = &modelRow{node: n, holds: map[BudgetKey]int64{}}
+		row = &modelRow{node: n, holds: map[lease.BudgetKey]int64{}}
 	}
 	answer := Grant{Hold: HoldDone}
-	var rising []HoldAmount
+	var rising []schema.HoldAmount
 	for _, a := range h.Amounts {
 		more := a.Total - row.holds[a.Budget]
 		if more <= 0 || m.assignments[a.Budget.Assignment] == nil {
@@ -112,7 +115,7 @@ func (m *model) forfeitRows(name string, charge bool) {
 }
 
 // reservation draws an id: one of n's rows, a new one, or any that was used.
-func (d *driver) reservation(n NodeNum) string {
+func (d *driver) reservation(n lease.NodeNum) string {
 	own := slices.DeleteFunc(sortedKeys(d.model.rows), func(id string) bool { return d.model.rows[id].node != n })
 	switch which := rapid.SampledFrom([]string{"row", "new", "new", "any"}).Draw(d.rt, "reservation"); {
 	case which == "row" && len(own) > 0:
@@ -125,17 +128,17 @@ func (d *driver) reservation(n NodeNum) string {
 }
 
 // drawHolds adds holds to a part, and returns the model's answers.
-func (d *driver) drawHolds(p *Part) (answers []Grant) {
+func (d *driver) drawHolds(p *schema.Part) (answers []Grant) {
 	for range rapid.IntRange(0, 3).Draw(d.rt, "holds") {
-		keys := map[BudgetKey]bool{}
+		keys := map[lease.BudgetKey]bool{}
 		for range rapid.IntRange(1, 3).Draw(d.rt, "levels") {
 			keys[d.key()] = true
 		}
 		h := d.hold(d.reservation(p.Node))
-		h.Expires = d.now + rapid.SampledFrom([]int64{1000, minute, 2 * hourMS}).Draw(d.rt, "lasts")
-		for _, k := range slices.SortedFunc(maps.Keys(keys), BudgetKey.Compare) {
+		h.Expires = d.now + rapid.SampledFrom([]int64{1000, minute, 2 * schema.HourMS}).Draw(d.rt, "lasts")
+		for _, k := range slices.SortedFunc(maps.Keys(keys), lease.BudgetKey.Compare) {
 			total := d.amount()
-			h.Amounts = append(h.Amounts, HoldAmount{k, total, min(total, d.amount())})
+			h.Amounts = append(h.Amounts, schema.HoldAmount{Budget: k, Total: total, Own: min(total, d.amount())})
 		}
 		p.Holds = append(p.Holds, h)
 		answers = append(answers, d.model.hold(p.Node, p.Boot, h))
@@ -147,7 +150,7 @@ func (d *driver) drawHolds(p *Part) (answers []Grant) {
 func (d *driver) checkRows() {
 	got := map[string]*modelRow{}
 	for id, row := range d.m.s.reservations {
-		got[id] = &modelRow{node: row.Node, expires: row.Expires, holds: map[BudgetKey]int64{}}
+		got[id] = &modelRow{node: row.Node, expires: row.Expires, holds: map[lease.BudgetKey]int64{}}
 		for _, h := range row.Holds {
 			got[id].holds[h.Budget] = h.Amount
 		}

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file is the specification of the lease and settlement rules, to be read from
@@ -24,15 +26,15 @@ type model struct {
 	shares      int64 // S: a birth slice is limit/2S
 	staleness   int64 // how long a node may act on what it knew before
 	slack       int64 // how far clocks may differ; 0: nobody reckons with it, nor with a lease that outlives its assignment's being hard
-	nodes       map[NodeNum]*modelNode
+	nodes       map[lease.NodeNum]*modelNode
 	assignments map[uint64]*modelAssignment
-	budgets     map[BudgetKey]*modelBudget // those that a command has touched
-	events      map[string]bool            // ids that were settled
-	released    map[modelRelease]bool      // releases that were applied
-	version4    bool                       // reservations may be rows, and a budget that runs low is tight instead of having a holder
-	rows        map[string]*modelRow       // see machine_model_rows_test.go
-	ended       map[string]int64           // when a reservation last ended
-	did         map[BudgetKey]*deed        // by the command under way; see machine_model_invariants_test.go
+	budgets     map[lease.BudgetKey]*modelBudget // those that a command has touched
+	events      map[string]bool                  // ids that were settled
+	released    map[modelRelease]bool            // releases that were applied
+	version4    bool                             // reservations may be rows, and a budget that runs low is tight instead of having a holder
+	rows        map[string]*modelRow             // see machine_model_rows_test.go
+	ended       map[string]int64                 // when a reservation last ended
+	did         map[lease.BudgetKey]*deed        // by the command under way; see machine_model_invariants_test.go
 }
 
 // modelNode is a member, or was one until removed (0: it is one).
@@ -49,7 +51,7 @@ func (n *modelNode) live() bool { return n.removed == 0 && !n.dead && !n.drained
 
 // modelAssignment gives out a limit in every period of its cadence.
 type modelAssignment struct {
-	cadence   Cadence
+	cadence   schema.Cadence
 	limit     int64
 	hard      bool  // handed out as leases; soft ones only count
 	birthFrom int64 // periods that start after it are born with slices
@@ -68,7 +70,7 @@ func (m *model) carried(num uint64, start int64, back int) int64 {
 	}
 	before, _ := period.Newest().Period(a.cadence, start-1)
 	var left int64
-	b := m.budgets[BudgetKey{Assignment: num, Start: before}]
+	b := m.budgets[lease.BudgetKey{Assignment: num, Start: before}]
 	switch {
 	case b == nil:
 		left = a.limit + m.carried(num, before, back-1)
@@ -87,7 +89,7 @@ func (m *model) carried(num uint64, start int64, back int) int64 {
 
 // fix decides what is carried into a budget, once its period has begun by the log. Before that, it
 // gives out what it has for sure.
-func (m *model) fix(k BudgetKey, b *modelBudget) {
+func (m *model) fix(k lease.BudgetKey, b *modelBudget) {
 	if a := m.assignments[k.Assignment]; b.open && k.Start <= m.now {
 		b.open, b.carried = false, m.carried(k.Assignment, k.Start, maxCarryBack)
 		b.limit = max(0, a.limit+b.raised+b.carried)
@@ -115,7 +117,7 @@ func (a *modelAssignment) raised(start int64) (sum int64) {
 
 // modelRelease names a release for ever.
 type modelRelease struct {
-	node      NodeNum
+	node      lease.NodeNum
 	boot, seq uint64
 }
 
@@ -127,14 +129,14 @@ type modelBudget struct {
 	allowed int64 // used within the limit before a raise began or ended
 	open    bool  // what is carried into it is still to be decided
 	hard    bool
-	used    int64             // what was settled
-	avg     int64             // running mean of line sizes
-	lease   map[NodeNum]int64 // what each node may give out
-	held    int64             // by rows
-	tightAt int64             // when it was last short of room; 0: it is not tight
-	holder  NodeNum           // before Version4, the one node that has the rest and can prove a refusal; 0: nobody
-	gen     uint32            // counts changes of holder
-	acks    map[NodeNum]bool  // nodes that gave up what they had in this gen
+	used    int64                   // what was settled
+	avg     int64                   // running mean of line sizes
+	lease   map[lease.NodeNum]int64 // what each node may give out
+	held    int64                   // by rows
+	tightAt int64                   // when it was last short of room; 0: it is not tight
+	holder  lease.NodeNum           // before Version4, the one node that has the rest and can prove a refusal; 0: nobody
+	gen     uint32                  // counts changes of holder
+	acks    map[lease.NodeNum]bool  // nodes that gave up what they had in this gen
 
 	highest int64          // used has been this high; see machine_model_alerts_test.go
 	told    map[int64]bool // limits at which people heard that it is exhausted
@@ -143,10 +145,10 @@ type modelBudget struct {
 
 func newModel(now int64) *model {
 	return &model{
-		now: now, shares: DefaultShares, staleness: DefaultMaxStaleness.Milliseconds(), slack: clockSlack,
-		nodes: map[NodeNum]*modelNode{}, assignments: map[uint64]*modelAssignment{},
-		budgets: map[BudgetKey]*modelBudget{}, events: map[string]bool{}, released: map[modelRelease]bool{},
-		did: map[BudgetKey]*deed{}, rows: map[string]*modelRow{}, ended: map[string]int64{},
+		now: now, shares: schema.DefaultShares, staleness: schema.DefaultMaxStaleness.Milliseconds(), slack: schema.ClockSlack,
+		nodes: map[lease.NodeNum]*modelNode{}, assignments: map[uint64]*modelAssignment{},
+		budgets: map[lease.BudgetKey]*modelBudget{}, events: map[string]bool{}, released: map[modelRelease]bool{},
+		did: map[lease.BudgetKey]*deed{}, rows: map[string]*modelRow{}, ended: map[string]int64{},
 	}
 }
 
@@ -162,7 +164,7 @@ func (b *modelBudget) free() int64 {
 func (b *modelBudget) tight() bool { return b.tightAt != 0 || b.holder != 0 }
 
 // leader is the proposer, or the first live node if the proposer is not live.
-func (m *model) leader(proposer NodeNum) NodeNum {
+func (m *model) leader(proposer lease.NodeNum) lease.NodeNum {
 	if n := m.nodes[proposer]; n != nil && n.live() {
 		return proposer
 	}
@@ -177,13 +179,13 @@ func (m *model) leader(proposer NodeNum) NodeNum {
 // look returns a budget: as a command left it, or as it is born. Every node that was
 // a member before the period began has a slice without asking; a node that was removed
 // may not know yet, so its slices of periods about to begin stay its own.
-func (m *model) look(k BudgetKey) *modelBudget {
+func (m *model) look(k lease.BudgetKey) *modelBudget {
 	if b := m.budgets[k]; b != nil {
 		return b
 	}
 	a := m.assignments[k.Assignment]
 	raised := a.raised(k.Start)
-	b := &modelBudget{limit: max(0, a.limit+raised), raised: raised, hard: a.hard, lease: map[NodeNum]int64{}, acks: map[NodeNum]bool{}}
+	b := &modelBudget{limit: max(0, a.limit+raised), raised: raised, hard: a.hard, lease: map[lease.NodeNum]int64{}, acks: map[lease.NodeNum]bool{}}
 	if b.open = (a.most > 0 || a.debt) && k.Start > a.created; b.open && a.debt {
 		b.limit = 0
 	}
@@ -197,7 +199,7 @@ func (m *model) look(k BudgetKey) *modelBudget {
 }
 
 // touch makes a budget what it is born as, for good; nil if its assignment is gone.
-func (m *model) touch(k BudgetKey) *modelBudget {
+func (m *model) touch(k lease.BudgetKey) *modelBudget {
 	if m.assignments[k.Assignment] == nil {
 		return nil
 	}
@@ -208,7 +210,7 @@ func (m *model) touch(k BudgetKey) *modelBudget {
 }
 
 // leased is touch for what concerns leases only: nil where none are handed out.
-func (m *model) leased(k BudgetKey) *modelBudget {
+func (m *model) leased(k lease.BudgetKey) *modelBudget {
 	if a := m.assignments[k.Assignment]; a == nil || !a.hard && (m.slack == 0 || m.budgets[k] == nil) {
 		return nil
 	}
@@ -222,7 +224,7 @@ func (m *model) leased(k BudgetKey) *modelBudget {
 // the lease it was set aside on; what was not is an overdraft, and while used and
 // leases exceed the limit everybody holds the excess back, so the budget becomes tight.
 // A row takes the place of the lease.
-func (m *model) settle(id, reservation string, l Charge, leader NodeNum) {
+func (m *model) settle(id, reservation string, l lease.Charge, leader lease.NodeNum) {
 	var row *modelRow
 	if reservation != "" && (m.version4 || !m.events[id]) {
 		row = m.end(reservation)
@@ -263,7 +265,7 @@ func (m *model) settle(id, reservation string, l Charge, leader NodeNum) {
 // release takes back what node n gives, once for a sequence number and only in its
 // present boot: one from before a crash would take what the new boot gives out.
 // "Final" says that n has nothing left to give up in this generation.
-func (m *model) release(n NodeNum, boot uint64, r Release) {
+func (m *model) release(n lease.NodeNum, boot uint64, r schema.Release) {
 	id := modelRelease{n, boot, r.Seq}
 	if boot != m.nodes[n].boot || m.released[id] {
 		return
@@ -287,7 +289,7 @@ func (m *model) release(n NodeNum, boot uint64, r Release) {
 // ask grants from what is free, and never more. A budget that cannot meet an ask, or has
 // little left, becomes tight and grants nothing, until it has rested and twice the
 // threshold is free. Before Version4 its holder gets generously.
-func (m *model) ask(n NodeNum, boot uint64, a Ask, leader NodeNum) Grant {
+func (m *model) ask(n lease.NodeNum, boot uint64, a schema.Ask, leader lease.NodeNum) Grant {
 	refused := Grant{Budget: a.Budget}
 	if node := m.nodes[n]; boot != node.boot || !node.live() {
 		return refused
@@ -299,7 +301,7 @@ func (m *model) ask(n NodeNum, boot uint64, a Ask, leader NodeNum) Grant {
 	free := b.free()
 	var g int64
 	if m.version4 && b.tight() && free >= max(1, a.NeedMin, 2*m.threshold(b)) && m.now >= b.tightAt+500 {
-		b.tightAt, b.holder, b.gen, b.acks = 0, 0, 0, map[NodeNum]bool{}
+		b.tightAt, b.holder, b.gen, b.acks = 0, 0, 0, map[lease.NodeNum]bool{}
 	}
 	switch {
 	case b.holder == n && !m.version4:
@@ -322,9 +324,9 @@ func (m *model) ask(n NodeNum, boot uint64, a Ask, leader NodeNum) Grant {
 // consolidate makes a budget tight. Before Version4, h becomes its holder, and
 // nodes that cannot have anything to give up count as
 // having said so: the dead, whose leases are in doubt anyway, and those without a lease.
-func (m *model) consolidate(b *modelBudget, h NodeNum) {
+func (m *model) consolidate(b *modelBudget, h lease.NodeNum) {
 	if m.version4 {
-		b.tightAt, b.holder, b.gen, b.acks = m.now, 0, 0, map[NodeNum]bool{}
+		b.tightAt, b.holder, b.gen, b.acks = m.now, 0, 0, map[lease.NodeNum]bool{}
 		return
 	}
 	if h == 0 {
@@ -332,7 +334,7 @@ func (m *model) consolidate(b *modelBudget, h NodeNum) {
 	}
 	b.holder = h
 	b.gen++
-	b.acks = map[NodeNum]bool{h: true}
+	b.acks = map[lease.NodeNum]bool{h: true}
 	for num, n := range m.nodes {
 		if n.removed == 0 && (n.dead || !n.drained && b.lease[num] == 0) {
 			b.acks[num] = true
@@ -346,23 +348,23 @@ func (m *model) threshold(b *modelBudget) int64 { return max(b.limit/128, 2*m.sh
 
 // exit ends a consolidation: asked by the holder, with twice the threshold left, so
 // that entering and leaving cannot alternate.
-func (m *model) exit(n NodeNum, boot uint64, x Exit) {
+func (m *model) exit(n lease.NodeNum, boot uint64, x schema.Exit) {
 	if boot != m.nodes[n].boot {
 		return
 	}
 	b := m.leased(x.Budget)
 	if b != nil && b.holder == n && b.gen == x.Gen && b.limit-b.used >= 2*m.threshold(b) {
-		b.holder, b.acks = 0, map[NodeNum]bool{}
+		b.holder, b.acks = 0, map[lease.NodeNum]bool{}
 		b.gen++
 	}
 }
 
 // create makes an assignment. Its present period has begun already, so what live nodes
 // are born with is given to them here.
-func (m *model) create(num uint64, c Cadence, limit int64) {
+func (m *model) create(num uint64, c schema.Cadence, limit int64) {
 	m.assignments[num] = &modelAssignment{cadence: c, limit: limit, hard: true, birthFrom: m.now, created: m.now}
 	start, _ := period.Newest().Period(c, m.now)
-	b := m.touch(BudgetKey{Assignment: num, Start: start})
+	b := m.touch(lease.BudgetKey{Assignment: num, Start: start})
 	for n, node := range m.nodes {
 		if node.live() {
 			b.lease[n] = limit / (2 * m.shares)
@@ -373,7 +375,7 @@ func (m *model) create(num uint64, c Cadence, limit int64) {
 // setTerms changes limit and enforcement. Nodes may already give out what they were
 // born with in the periods that begin soon, so those are made durable first. A soft
 // budget has no leases; one that becomes hard starts without any.
-func (m *model) setTerms(num uint64, limit int64, hard bool, leader NodeNum) {
+func (m *model) setTerms(num uint64, limit int64, hard bool, leader lease.NodeNum) {
 	a := m.assignments[num]
 	if a.limit == limit && a.hard == hard {
 		return
@@ -391,14 +393,14 @@ func (m *model) touchAhead(num uint64) {
 	a := m.assignments[num]
 	for at := max(0, m.now-m.slack); at <= m.now+m.staleness; {
 		start, end := period.Newest().Period(a.cadence, at)
-		m.touch(BudgetKey{Assignment: num, Start: start})
+		m.touch(lease.BudgetKey{Assignment: num, Start: start})
 		at = end
 	}
 }
 
 // raise adds a raise, or ends one that is there: both are changes of the limit. The end leaves the
 // periods alone that have ended by then.
-func (m *model) raise(num uint64, g modelRaise, leader NodeNum) {
+func (m *model) raise(num uint64, g modelRaise, leader lease.NodeNum) {
 	m.touchAhead(num)
 	a := m.assignments[num]
 	a.raises = append(a.raises, g)
@@ -406,7 +408,7 @@ func (m *model) raise(num uint64, g modelRaise, leader NodeNum) {
 	m.adopt(num, m.now-m.slack, leader)
 }
 
-func (m *model) endRaise(num uint64, id string, at int64, leader NodeNum) {
+func (m *model) endRaise(num uint64, id string, at int64, leader lease.NodeNum) {
 	m.touchAhead(num)
 	a, over := m.assignments[num], max(at, m.now-m.slack)
 	a.raises = slices.DeleteFunc(a.raises, func(g modelRaise) bool {
@@ -432,7 +434,7 @@ func (m *model) raiseBy(num uint64, g modelRaise, amount, over int64) {
 }
 
 // elapse is the log's time: raises whose end has come are over, the earliest first.
-func (m *model) elapse(now int64, leader NodeNum) {
+func (m *model) elapse(now int64, leader lease.NodeNum) {
 	m.now = now
 	for num, a := range m.assignments {
 		due := slices.DeleteFunc(slices.Clone(a.raises), func(g modelRaise) bool { return g.until > now })
@@ -444,7 +446,7 @@ func (m *model) elapse(now int64, leader NodeNum) {
 }
 
 // adopt gives the present terms to every budget of an assignment whose period ends after over.
-func (m *model) adopt(num uint64, over int64, leader NodeNum) {
+func (m *model) adopt(num uint64, over int64, leader lease.NodeNum) {
 	a := m.assignments[num]
 	for k, b := range m.budgets {
 		if _, end := period.Newest().Period(a.cadence, k.Start); k.Assignment != num || end <= over {
@@ -468,7 +470,7 @@ func (m *model) disband(b *modelBudget) {
 	if b.holder != 0 {
 		b.gen++
 	}
-	b.lease, b.tightAt, b.holder, b.acks = map[NodeNum]int64{}, 0, 0, map[NodeNum]bool{}
+	b.lease, b.tightAt, b.holder, b.acks = map[lease.NodeNum]int64{}, 0, 0, map[lease.NodeNum]bool{}
 }
 
 // removeAssignment takes an assignment away with all its budgets.
@@ -485,7 +487,7 @@ func (m *model) removeAssignment(num uint64) {
 // charges, as its node found them when it was accepted. There is nothing to write here.
 
 // passOn makes the leader the holder of what n was the holder of. Nobody takes n's lease.
-func (m *model) passOn(n, proposer NodeNum) {
+func (m *model) passOn(n, proposer lease.NodeNum) {
 	for k, b := range m.budgets {
 		if b.holder == n && m.matters(k) && m.leader(proposer) != 0 {
 			m.consolidate(b, m.leader(proposer))
@@ -494,25 +496,25 @@ func (m *model) passOn(n, proposer NodeNum) {
 }
 
 // matters reports whether node commands still look at the budget.
-func (m *model) matters(k BudgetKey) bool {
+func (m *model) matters(k lease.BudgetKey) bool {
 	_, end := period.Newest().Period(m.assignments[k.Assignment].cadence, k.Start)
 	return end > m.now-budgetKeep
 }
 
 // dead: the leader has not heard n for a second.
-func (m *model) dead(n, proposer NodeNum) {
+func (m *model) dead(n, proposer lease.NodeNum) {
 	m.nodes[n].dead = true
 	m.passOn(n, proposer)
 }
 
 // remove ends a membership. What the node has stays in doubt until it is forfeited.
-func (m *model) remove(n, proposer NodeNum) {
+func (m *model) remove(n, proposer lease.NodeNum) {
 	m.nodes[n].removed = m.now
 	m.passOn(n, proposer)
 }
 
 // boot begins a boot: what earlier ones released, asked or ended is void.
-func (m *model) boot(n NodeNum, boot uint64) {
+func (m *model) boot(n lease.NodeNum, boot uint64) {
 	node := m.nodes[n]
 	if boot <= node.boot {
 		return
@@ -525,7 +527,7 @@ func (m *model) boot(n NodeNum, boot uint64) {
 
 // recover brings a dead node back with its leases. Where it has one, it counts as not
 // having given it up.
-func (m *model) recover(n NodeNum, boot uint64) {
+func (m *model) recover(n lease.NodeNum, boot uint64) {
 	node := m.nodes[n]
 	if boot != node.boot || !node.dead {
 		return
@@ -540,7 +542,7 @@ func (m *model) recover(n NodeNum, boot uint64) {
 
 // drain is an orderly stop: n keeps what its live reservations hold, and is born with
 // nothing until it boots again.
-func (m *model) drain(n NodeNum, boot uint64, keep map[BudgetKey]int64, proposer NodeNum) {
+func (m *model) drain(n lease.NodeNum, boot uint64, keep map[lease.BudgetKey]int64, proposer lease.NodeNum) {
 	if boot != m.nodes[n].boot {
 		return
 	}
@@ -567,7 +569,7 @@ func (m *model) forfeit(name string, charge bool) {
 		}
 		for a, as := range m.assignments {
 			start, _ := period.Newest().Period(as.cadence, m.now)
-			if k := (BudgetKey{Assignment: a, Start: start}); m.budgets[k] == nil && m.look(k).lease[num] > 0 { // a stored one stays open
+			if k := (lease.BudgetKey{Assignment: a, Start: start}); m.budgets[k] == nil && m.look(k).lease[num] > 0 { // a stored one stays open
 				m.touch(k)
 			}
 		}
@@ -586,11 +588,14 @@ func (m *model) forfeit(name string, charge bool) {
 }
 
 // budget returns b in the state machine's form.
-func (b *modelBudget) budget(k BudgetKey) Budget {
-	out := Budget{Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Allowed: b.allowed, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Held: b.held, TightAt: b.tightAt, Holder: b.holder, Gen: b.gen}
+func (b *modelBudget) budget(k lease.BudgetKey) lease.Budget {
+	out := lease.Budget{
+		Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Allowed: b.allowed, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Held: b.held,
+		TightAt: b.tightAt, Holder: b.holder, Gen: b.gen,
+	}
 	for _, n := range slices.Sorted(maps.Keys(b.lease)) {
 		if b.lease[n] != 0 {
-			out.Leases = append(out.Leases, Lease{Node: n, Amount: b.lease[n]})
+			out.Leases = append(out.Leases, lease.Lease{Node: n, Amount: b.lease[n]})
 		}
 	}
 	for _, n := range slices.Sorted(maps.Keys(b.acks)) {

@@ -87,6 +87,6 @@ func (m *Machine) endEntry(holdsLock bool) {
 	if m.onPanic != nil {
 		m.onPanic(p)
 	}
-	m.fail.set(p)
+	m.fail.Set(p)
 	panic(p)
 }

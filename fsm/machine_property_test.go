@@ -11,7 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
@@ -22,43 +25,43 @@ type driver struct {
 	rt           *rapid.T
 	events       int
 	reservations int
-	early        map[BudgetKey]map[NodeNum]int64 // births as first seen, at most the staleness bound ahead
-	drained      map[NodeNum]bool                // ever: such a node has given births up
+	early        map[lease.BudgetKey]map[lease.NodeNum]int64 // births as first seen, at most the staleness bound ahead
+	drained      map[lease.NodeNum]bool                      // ever: such a node has given births up
 
-	cadences  map[uint64]Cadence   // of every assignment there ever was
-	was       map[BudgetKey]Budget // the Machine's, before the command under way
-	forfeited map[BudgetKey]int64  // charged without a line
-	archived  bool                 // alice is
+	cadences  map[uint64]schema.Cadence        // of every assignment there ever was
+	was       map[lease.BudgetKey]lease.Budget // the Machine's, before the command under way
+	forfeited map[lease.BudgetKey]int64        // charged without a line
+	archived  bool                             // alice is
 
 	alerts    uint64              // number of the last alert that was compared
 	announced map[modelAlert]bool // every alert so far
 }
 
 func newDriver(t testing.TB, rt *rapid.T) *driver {
-	version := rapid.SampledFrom([]Version{Version4, Version3}).Draw(rt, "cluster version")
-	d := &driver{rig: newRigAt(t, version), rt: rt, early: map[BudgetKey]map[NodeNum]int64{}, drained: map[NodeNum]bool{},
-		cadences: map[uint64]Cadence{}, forfeited: map[BudgetKey]int64{}, announced: map[modelAlert]bool{}}
+	version := rapid.SampledFrom([]schema.Version{schema.Version4, schema.Version3}).Draw(rt, "cluster version")
+	d := &driver{rig: newRigAt(t, version), rt: rt, early: map[lease.BudgetKey]map[lease.NodeNum]int64{}, drained: map[lease.NodeNum]bool{},
+		cadences: map[uint64]schema.Cadence{}, forfeited: map[lease.BudgetKey]int64{}, announced: map[modelAlert]bool{}}
 	d.t = rapidTB{t, rt}
-	d.now += 5 * hourMS // so that there are periods older than the assignments and younger than the nodes
+	d.now += 5 * schema.HourMS // so that there are periods older than the assignments and younger than the nodes
 	d.model = newModel(d.now)
-	d.model.version4 = version == Version4
+	d.model.version4 = version == schema.Version4
 	for i := range 3 {
-		d.model.nodes[NodeNum(i+1)] = &modelNode{name: fmt.Sprintf("n%d", i+1), admitted: testStart, boot: 1}
+		d.model.nodes[lease.NodeNum(i+1)] = &modelNode{name: fmt.Sprintf("n%d", i+1), admitted: testStart, boot: 1}
 	}
-	for i, every := range []Every{EveryMonth, EveryHour, EveryMinute, EveryNever} {
+	for i, every := range []schema.Every{schema.EveryMonth, schema.EveryHour, schema.EveryMinute, schema.EveryNever} {
 		limit := rapid.SampledFrom([]int64{0, 10, 128, 1000, 100_000}).Draw(rt, "limit")
 		var most int64
 		var debt bool
-		if every == EveryHour || every == EveryMinute {
+		if every == schema.EveryHour || every == schema.EveryMinute {
 			most = rapid.SampledFrom([]int64{0, 5, 700}).Draw(rt, "carried over at most")
 			debt = rapid.Bool().Draw(rt, "debt")
 		}
-		a := d.assign(limit, per(every), warned, func(a *Assignment) { a.CarryMax, a.CarryDebt = most, debt })
+		a := d.assign(limit, per(every), warned, func(a *schema.Assignment) { a.CarryMax, a.CarryDebt = most, debt })
 		d.cadences[uint64(i+1)] = a.Cadence
 		d.model.create(uint64(i+1), a.Cadence, limit)
 		d.model.assignments[uint64(i+1)].most, d.model.assignments[uint64(i+1)].debt = most, debt
 	}
-	d.must(PutEntities{Account: "acme", Items: []Entity{{ID: "home", Type: "user"}, {ID: "away", Type: "user"}}})
+	d.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: "home", Type: "user"}, {ID: "away", Type: "user"}}})
 	d.was = d.budgets()
 	return d
 }
@@ -73,24 +76,24 @@ func (t rapidTB) Helper()                           {}
 func (t rapidTB) Fatal(args ...any)                 { t.rt.Fatal(args...) }
 func (t rapidTB) Fatalf(format string, args ...any) { t.rt.Fatalf(format, args...) }
 
-func (d *driver) node() NodeNum {
-	return NodeNum(rapid.IntRange(1, len(d.model.nodes)).Draw(d.rt, "node"))
+func (d *driver) node() lease.NodeNum {
+	return lease.NodeNum(rapid.IntRange(1, len(d.model.nodes)).Draw(d.rt, "node"))
 }
 
 // boot draws a boot of n: mostly the present one.
-func (d *driver) boot(n NodeNum) uint64 {
+func (d *driver) boot(n lease.NodeNum) uint64 {
 	return uint64(max(0, int(d.model.nodes[n].boot)-rapid.SampledFrom([]int{0, 0, 0, 0, 1, -1}).Draw(d.rt, "stale")))
 }
 
 // key draws a budget: of the present period, the next, or one before. Its assignment
 // may have been deleted.
-func (d *driver) key() BudgetKey {
+func (d *driver) key() lease.BudgetKey {
 	num := uint64(rapid.IntRange(1, len(d.cadences)).Draw(d.rt, "assignment"))
 	at := d.now
 	start, end := period.Newest().Period(d.cadences[num], at)
 	switch rapid.SampledFrom([]string{"now", "now", "now", "now", "next", "before"}).Draw(d.rt, "period") {
 	case "next":
-		if end-at < MaxFuture.Milliseconds() {
+		if end-at < schema.MaxFuture.Milliseconds() {
 			start = end
 		}
 	case "before":
@@ -98,13 +101,13 @@ func (d *driver) key() BudgetKey {
 			start, _ = period.Newest().Period(d.cadences[num], start-1)
 		}
 	}
-	return BudgetKey{Assignment: num, Start: start}
+	return lease.BudgetKey{Assignment: num, Start: start}
 }
 
 func (d *driver) amount() int64 { return rapid.Int64Range(0, 40).Draw(d.rt, "amount") }
 
 // gen draws a generation of a budget: mostly the present one.
-func (d *driver) gen(k BudgetKey) uint32 {
+func (d *driver) gen(k lease.BudgetKey) uint32 {
 	stale := rapid.SampledFrom([]uint32{0, 0, 0, 1}).Draw(d.rt, "stale generation")
 	if d.model.assignments[k.Assignment] == nil {
 		return stale
@@ -113,27 +116,27 @@ func (d *driver) gen(k BudgetKey) uint32 {
 	return gen - min(gen, stale)
 }
 
-func (d *driver) leader() NodeNum { return d.model.leader(1) }
+func (d *driver) leader() lease.NodeNum { return d.model.leader(1) }
 
 func (d *driver) drawReconcile() {
 	var c Reconcile
 	var want [][]Grant
 	for range rapid.IntRange(1, 3).Draw(d.rt, "parts") {
 		n := d.node()
-		p := Part{Node: n, Boot: d.boot(n)}
+		p := schema.Part{Node: n, Boot: d.boot(n)}
 		d.drawEvents(&p)
 		d.drawReleases(&p)
 		held := d.drawHolds(&p)
 		var grants []Grant
 		for range rapid.IntRange(0, 2).Draw(d.rt, "asks") {
 			need := d.amount()
-			a := Ask{Budget: d.key(), NeedMin: min(need, d.amount()), NeedSum: need, Want: 4 * d.amount()}
+			a := schema.Ask{Budget: d.key(), NeedMin: min(need, d.amount()), NeedSum: need, Want: 4 * d.amount()}
 			p.Asks = append(p.Asks, a)
 			grants = append(grants, d.model.ask(n, p.Boot, a, d.leader()))
 		}
 		for range rapid.IntRange(0, 1).Draw(d.rt, "exits") {
 			k := d.key()
-			x := Exit{Budget: k, Gen: d.gen(k)}
+			x := schema.Exit{Budget: k, Gen: d.gen(k)}
 			p.Exits = append(p.Exits, x)
 			d.model.exit(n, p.Boot, x)
 		}
@@ -145,7 +148,7 @@ func (d *driver) drawReconcile() {
 	}
 }
 
-func (d *driver) drawEvents(p *Part) {
+func (d *driver) drawEvents(p *schema.Part) {
 	for range rapid.IntRange(0, 3).Draw(d.rt, "events") {
 		if d.events == 0 || rapid.IntRange(0, 4).Draw(d.rt, "repeat") > 0 {
 			d.events++
@@ -160,10 +163,10 @@ func (d *driver) drawEvents(p *Part) {
 	}
 }
 
-func (d *driver) drawReleases(p *Part) {
+func (d *driver) drawReleases(p *schema.Part) {
 	for range rapid.IntRange(0, 2).Draw(d.rt, "releases") {
 		k := d.key()
-		r := Release{
+		r := schema.Release{
 			Seq: rapid.Uint64Range(1, 40).Draw(d.rt, "seq"), Budget: k, Amount: d.amount(),
 			Final: rapid.Bool().Draw(d.rt, "final"), Gen: d.gen(k),
 		}
@@ -180,7 +183,7 @@ func (d *driver) drawNodeCommand() {
 	node := d.model.nodes[n]
 	kind := rapid.SampledFrom([]string{"dead", "recover", "boot", "drain", "remove", "admit", "forfeit"}).Draw(d.rt, "command")
 	if node.removed != 0 && kind != "admit" && kind != "forfeit" {
-		d.refused(CodeNotFound, DeadNode{Node: n})
+		d.refused(schema.CodeNotFound, DeadNode{Node: n})
 		return
 	}
 	switch kind {
@@ -192,7 +195,7 @@ func (d *driver) drawNodeCommand() {
 	case "recover":
 		boot := d.boot(n)
 		if boot != node.boot {
-			d.refused(CodeConflict, RecoverNode{Node: n, Boot: boot})
+			d.refused(schema.CodeConflict, RecoverNode{Node: n, Boot: boot})
 			return
 		}
 		d.must(RecoverNode{Node: n, Boot: boot})
@@ -225,13 +228,13 @@ func (d *driver) drawNodeCommand() {
 	}
 }
 
-func (d *driver) drawDrain(n NodeNum) {
+func (d *driver) drawDrain(n lease.NodeNum) {
 	boot := d.model.nodes[n].boot
-	keep := map[BudgetKey]int64{}
+	keep := map[lease.BudgetKey]int64{}
 	c := DrainNode{Node: n, Boot: boot}
 	for range rapid.IntRange(0, 2).Draw(d.rt, "keeps") {
 		k, a := d.key(), d.amount()
-		c.Keep = append(c.Keep, Keep{k, a})
+		c.Keep = append(c.Keep, schema.Keep{Budget: k, Amount: a})
 		keep[k] += a
 	}
 	d.must(c)
@@ -240,7 +243,7 @@ func (d *driver) drawDrain(n NodeNum) {
 }
 
 func (d *driver) drawAdmit() {
-	num := NodeNum(len(d.model.nodes) + 1)
+	num := lease.NodeNum(len(d.model.nodes) + 1)
 	name := fmt.Sprintf("n%d", num)
 	d.must(AdmitNode{Name: name, Addr: "x"})
 	d.model.nodes[num] = &modelNode{name: name, admitted: d.now}
@@ -255,13 +258,13 @@ func (d *driver) drawTerms() {
 	case "limit":
 		a.Limit = limit
 	case "enforcement":
-		a.Enforcement = map[Enforcement]Enforcement{Hard: Soft, Soft: Hard}[a.Enforcement]
+		a.Enforcement = map[schema.Enforcement]schema.Enforcement{schema.Hard: schema.Soft, schema.Soft: schema.Hard}[a.Enforcement]
 	case "replace":
 		d.replace(a, limit)
 		return
 	}
 	d.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a}}})
-	hard := a.Enforcement == Hard
+	hard := a.Enforcement == schema.Hard
 	if !hard && d.model.assignments[num].hard { // what nodes had of it is nobody's
 		d.forgetLeases(num)
 	}
@@ -269,7 +272,7 @@ func (d *driver) drawTerms() {
 }
 
 // replace deletes an assignment and makes another in its place.
-func (d *driver) replace(a Assignment, limit int64) {
+func (d *driver) replace(a schema.Assignment, limit int64) {
 	if d.archived || len(d.cadences) == 12 {
 		return
 	}
@@ -316,24 +319,24 @@ func (d *driver) drawRaise() {
 	g := modelRaise{
 		id:     fmt.Sprint("rse_", d.index),
 		amount: rapid.SampledFrom([]int64{1, 30, 700, 100_000, -5, -300}).Draw(d.rt, "amount"),
-		until:  d.now + rapid.SampledFrom([]int64{1, 4_000, 30_000, 2 * hourMS}).Draw(d.rt, "lasts"),
+		until:  d.now + rapid.SampledFrom([]int64{1, 4_000, 30_000, 2 * schema.HourMS}).Draw(d.rt, "lasts"),
 	}
-	if _, end := period.Newest().Period(a.Cadence, d.now); end-d.now < hourMS && rapid.Bool().Draw(d.rt, "to the end of the period") {
+	if _, end := period.Newest().Period(a.Cadence, d.now); end-d.now < schema.HourMS && rapid.Bool().Draw(d.rt, "to the end of the period") {
 		g.until = end
 	}
-	c := RaiseLimit{Account: "acme", Assignment: a.ID, Raise: Raise{ID: g.id, Amount: g.amount, Until: g.until}}
+	c := RaiseLimit{Account: "acme", Assignment: a.ID, Raise: schema.Raise{ID: g.id, Amount: g.amount, Until: g.until}}
 	switch sum := m.limit + m.raised(d.now) + g.amount; {
-	case len(m.raises) == MaxRaises:
-		d.refused(CodeConflict, c)
+	case len(m.raises) == schema.MaxRaises:
+		d.refused(schema.CodeConflict, c)
 	case sum < 0:
-		d.refused(CodeInvalid, c)
+		d.refused(schema.CodeInvalid, c)
 	default:
 		d.must(c)
 		d.model.raise(num, g, d.leader())
 	}
 }
 
-func (d *driver) assignment(num uint64) (a *Assignment) {
+func (d *driver) assignment(num uint64) (a *schema.Assignment) {
 	d.m.View(func(v *View) { a = v.AssignmentByNum(num) })
 	return a
 }
@@ -347,7 +350,7 @@ func (d *driver) drawTime() {
 // drawUpkeep is what a leader proposes by itself.
 func (d *driver) drawUpkeep() {
 	if rapid.IntRange(0, 5).Draw(d.rt, "upgrade") == 5 {
-		d.must(Upgrade{To: Version4})
+		d.must(Upgrade{To: schema.Version4})
 		d.model.version4 = true
 		return
 	}
@@ -356,16 +359,16 @@ func (d *driver) drawUpkeep() {
 }
 
 // keys returns the budgets that the model knows, and those of the present and the next periods.
-func (d *driver) keys() map[BudgetKey]bool {
-	keys := map[BudgetKey]bool{}
+func (d *driver) keys() map[lease.BudgetKey]bool {
+	keys := map[lease.BudgetKey]bool{}
 	for k := range d.model.budgets {
 		keys[k] = true
 	}
 	for num, a := range d.model.assignments {
 		start, end := period.Newest().Period(a.cadence, d.now)
-		keys[BudgetKey{Assignment: num, Start: start}] = true
+		keys[lease.BudgetKey{Assignment: num, Start: start}] = true
 		if end-d.now <= d.model.staleness {
-			keys[BudgetKey{Assignment: num, Start: end}] = true
+			keys[lease.BudgetKey{Assignment: num, Start: end}] = true
 		}
 	}
 	return keys
@@ -381,7 +384,7 @@ func (d *driver) check(*rapid.T) {
 			want.Limit = max(0, d.model.assignments[k.Assignment].limit+want.Raised+want.Carried)
 		}
 		want.Forfeited = d.forfeited[k]
-		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Budget{}, "Alerts")); diff != "" {
+		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(lease.Budget{}, "Alerts")); diff != "" {
 			d.t.Fatalf("budget %+v (-model +machine):\n%s", k, diff)
 		}
 		d.checkBirths(k, got)
@@ -392,12 +395,12 @@ func (d *driver) check(*rapid.T) {
 
 // checkBirths holds an untouched budget to what anyone saw of it before, at most the
 // staleness bound ahead of its period: a node may already be giving that out.
-func (d *driver) checkBirths(k BudgetKey, b Budget) {
+func (d *driver) checkBirths(k lease.BudgetKey, b lease.Budget) {
 	if d.model.budgets[k] != nil {
 		return
 	}
 	if d.early[k] == nil {
-		d.early[k] = map[NodeNum]int64{}
+		d.early[k] = map[lease.NodeNum]int64{}
 		for _, l := range b.Leases {
 			d.early[k][l.Node] = l.Amount
 		}
@@ -438,7 +441,7 @@ func TestMachineFollowsTheLeaseRules(t *testing.T) {
 func dump(t fataler, m *Machine) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	err := m.readSums(nil, func(snap *sumSnapshot) error {
+	err := m.readSums(nil, func(snap *ledger.Snapshot) error {
 		return snap.EachReplicatedRow(func(k, v []byte) error {
 			out[string(k)] = string(v)
 			return nil

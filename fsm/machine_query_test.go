@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // pages reads every page of a listing and returns what it found, in order, and how many pages it took.
@@ -42,10 +45,10 @@ func TestListingsPageInOrder(t *testing.T) {
 		accounts = append(accounts, id)
 		d.must(PutAccount{ID: id})
 		d.must(put(ok2(fmt.Sprintf("e%d", i), "user", "")))
-		d.must(PutEntities{Account: id, Items: []Entity{{ID: "other", Type: "user"}}})
-		d.must(PutCapabilities{Items: []Capability{{ID: fmt.Sprintf("cap%d", i), Unit: "x"}}})
+		d.must(PutEntities{Account: id, Items: []schema.Entity{{ID: "other", Type: "user"}}})
+		d.must(PutCapabilities{Items: []schema.Capability{{ID: fmt.Sprintf("cap%d", i), Unit: "x"}}})
 		d.must(assign(fmt.Sprintf("e%d", i), "tokens", 1, func(a *AssignmentPut) { a.Assignment.ID = fmt.Sprintf("asg_%d", i) }))
-		d.must(token(fmt.Sprintf("tok_%d", i), byte(i+1), func(k *Token) { k.Account = accounts[i%2] }))
+		d.must(token(fmt.Sprintf("tok_%d", i), byte(i+1), func(k *schema.Token) { k.Account = accounts[i%2] }))
 		entities = append(entities, fmt.Sprintf("e%d", i))
 		caps = append(caps, fmt.Sprintf("cap%d", i))
 		assignments = append(assignments, fmt.Sprintf("asg_%d", i))
@@ -53,7 +56,7 @@ func TestListingsPageInOrder(t *testing.T) {
 	}
 	entities = append(entities, "acme", "o", "p", "a", "b", "alice")
 	types = []string{"org", "project", "team", "user"}
-	for _, c := range Builtins() {
+	for _, c := range schema.Builtins() {
 		caps = append(caps, c.ID)
 	}
 	for _, limit := range []int{1, 3, 10, 100} {
@@ -67,24 +70,28 @@ func TestListingsPageInOrder(t *testing.T) {
 				t.Errorf("%s by %d: %d pages for %d items", what, limit, n, len(want))
 			}
 		}
-		got, n := pages(t, limit, d.m.ListAccounts, func(a Account) string { return a.ID })
+		got, n := pages(t, limit, d.m.ListAccounts, func(a schema.Account) string { return a.ID })
 		check("accounts", accounts, got, n)
-		got, n = pages(t, limit, d.m.ListEntityTypes, func(e EntityType) string { return e.ID })
+		got, n = pages(t, limit, d.m.ListEntityTypes, func(e schema.EntityType) string { return e.ID })
 		check("types", types, got, n)
-		got, n = pages(t, limit, d.m.ListCapabilities, func(c Capability) string { return c.ID })
+		got, n = pages(t, limit, d.m.ListCapabilities, func(c schema.Capability) string { return c.ID })
 		check("capabilities", caps, got, n)
-		got, n = pages(t, limit, func(after string, limit int) ([]Entity, string, error) { return d.m.ListEntities("acme", after, limit) },
-			func(e Entity) string { return e.ID })
+		got, n = pages(t, limit, func(after string, limit int) ([]schema.Entity, string, error) {
+			return d.m.ListEntities("acme", after, limit)
+		},
+			func(e schema.Entity) string { return e.ID })
 		check("entities", entities, got, n)
-		got, n = pages(t, limit, func(after string, limit int) ([]Assignment, string, error) {
+		got, n = pages(t, limit, func(after string, limit int) ([]schema.Assignment, string, error) {
 			return d.m.ListAssignments("acme", AssignmentFilter{}, after, limit)
-		}, func(a Assignment) string { return a.ID })
+		}, func(a schema.Assignment) string { return a.ID })
 		check("assignments", assignments, got, n)
-		got, n = pages(t, limit, func(after string, limit int) ([]Token, string, error) { return d.m.ListTokens("", after, limit) },
-			func(k Token) string { return k.ID })
+		got, n = pages(t, limit, func(after string, limit int) ([]schema.Token, string, error) { return d.m.ListTokens("", after, limit) },
+			func(k schema.Token) string { return k.ID })
 		check("tokens", tokens, got, n)
-		got, _ = pages(t, limit, func(after string, limit int) ([]Token, string, error) { return d.m.ListTokens("acme0", after, limit) },
-			func(k Token) string { return k.ID })
+		got, _ = pages(t, limit, func(after string, limit int) ([]schema.Token, string, error) {
+			return d.m.ListTokens("acme0", after, limit)
+		},
+			func(k schema.Token) string { return k.ID })
 		if want := []string{"tok_1", "tok_3", "tok_5", "tok_7", "tok_9"}; !slices.Equal(got, want) {
 			t.Errorf("tokens of one account: %v", got)
 		}
@@ -106,7 +113,7 @@ func TestAssignmentsAreFoundByIDAndFilter(t *testing.T) {
 		t.Errorf("%+v, %v", a, err)
 	}
 	for _, id := range []string{"asg_x", ""} {
-		if _, err := d.m.Assignment("acme", id); !errors.Is(err, ErrNotFound) {
+		if _, err := d.m.Assignment("acme", id); !errors.Is(err, schema.ErrNotFound) {
 			t.Errorf("%q: %v", id, err)
 		}
 	}
@@ -119,9 +126,9 @@ func TestAssignmentsAreFoundByIDAndFilter(t *testing.T) {
 		{AssignmentFilter{Entity: "a", Capability: "tokens"}, "asg_a_tokens"},
 		{AssignmentFilter{Entity: "alice"}, ""},
 	} {
-		ids, _ := pages(t, 1, func(after string, limit int) ([]Assignment, string, error) {
+		ids, _ := pages(t, 1, func(after string, limit int) ([]schema.Assignment, string, error) {
 			return d.m.ListAssignments("acme", c.f, after, limit)
-		}, func(a Assignment) string { return a.ID })
+		}, func(a schema.Assignment) string { return a.ID })
 		if got := strings.Join(ids, " "); got != c.want {
 			t.Errorf("%+v: %s, want %s", c.f, got, c.want)
 		}
@@ -176,16 +183,16 @@ func TestTheLedgerIsListedBothWaysAndFiltered(t *testing.T) {
 	d := newAcme(t)
 	at := d.now
 	var ids []string
-	for i, e := range []Event{
-		{Chain: []string{"alice", "a", "acme"}, Model: "gpt-4o", Usage: []Quantity{{"requests", 1}}},
-		{Chain: []string{"b", "acme"}, Model: "claude", Usage: []Quantity{{"requests", 1}, {"usd", 7}}},
-		{Chain: []string{"acme"}, Unattributed: true, Usage: []Quantity{{"requests", 1}}},
-		{Chain: []string{"alice", "a", "acme"}, Key: "key_1", Model: "claude", Usage: []Quantity{{"tokens", 9}}},
+	for i, e := range []schema.Event{
+		{Chain: []string{"alice", "a", "acme"}, Model: "gpt-4o", Usage: []schema.Quantity{{Capability: "requests", Amount: 1}}},
+		{Chain: []string{"b", "acme"}, Model: "claude", Usage: []schema.Quantity{{Capability: "requests", Amount: 1}, {Capability: "usd", Amount: 7}}},
+		{Chain: []string{"acme"}, Unattributed: true, Usage: []schema.Quantity{{Capability: "requests", Amount: 1}}},
+		{Chain: []string{"alice", "a", "acme"}, Key: "key_1", Model: "claude", Usage: []schema.Quantity{{Capability: "tokens", Amount: 9}}},
 	} {
-		e.At = at + int64(i)*hourMS
+		e.At = at + int64(i)*schema.HourMS
 		ids = append(ids, d.event(e))
 	}
-	list := func(f LedgerFilter) (out string) {
+	list := func(f ledger.Filter) (out string) {
 		var after uint64
 		for {
 			items, next, err := d.m.ListLedger(context.Background(), "acme", f, after, 1)
@@ -205,34 +212,34 @@ func TestTheLedgerIsListedBothWaysAndFiltered(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		f    LedgerFilter
+		f    ledger.Filter
 		want string
 	}{
-		{LedgerFilter{}, "4321"},
-		{LedgerFilter{OldestFirst: true}, "1234"},
-		{LedgerFilter{Entity: "a"}, "41"},
-		{LedgerFilter{Entity: "acme", OldestFirst: true, Model: "claude"}, "24"},
-		{LedgerFilter{Capability: "usd"}, "2"},
-		{LedgerFilter{Key: "key_1"}, "4"},
-		{LedgerFilter{Unattributed: true}, "3"},
-		{LedgerFilter{From: at + hourMS, To: at + 3*hourMS}, "32"},
-		{LedgerFilter{EventID: ids[1]}, "2"},
-		{LedgerFilter{EventID: ids[1], OldestFirst: true}, "2"},
-		{LedgerFilter{EventID: ids[1], Model: "gpt-4o"}, ""},
-		{LedgerFilter{EventID: "never"}, ""},
+		{ledger.Filter{}, "4321"},
+		{ledger.Filter{OldestFirst: true}, "1234"},
+		{ledger.Filter{Entity: "a"}, "41"},
+		{ledger.Filter{Entity: "acme", OldestFirst: true, Model: "claude"}, "24"},
+		{ledger.Filter{Capability: "usd"}, "2"},
+		{ledger.Filter{Key: "key_1"}, "4"},
+		{ledger.Filter{Unattributed: true}, "3"},
+		{ledger.Filter{From: at + schema.HourMS, To: at + 3*schema.HourMS}, "32"},
+		{ledger.Filter{EventID: ids[1]}, "2"},
+		{ledger.Filter{EventID: ids[1], OldestFirst: true}, "2"},
+		{ledger.Filter{EventID: ids[1], Model: "gpt-4o"}, ""},
+		{ledger.Filter{EventID: "never"}, ""},
 	} {
 		if got := list(c.f); got != c.want {
 			t.Errorf("%+v: %s, want %s", c.f, got, c.want)
 		}
 	}
 	for after, want := range map[uint64]int{1: 0, 2: 0, 3: 1} {
-		items, _, _ := d.m.ListLedger(context.Background(), "acme", LedgerFilter{EventID: ids[1]}, after, 1)
+		items, _, _ := d.m.ListLedger(context.Background(), "acme", ledger.Filter{EventID: ids[1]}, after, 1)
 		if len(items) != want {
 			t.Errorf("the line of an event, newest first after %d: %d lines, want %d", after, len(items), want)
 		}
 	}
 	for after, want := range map[uint64]int{1: 1, 2: 0, 3: 0} {
-		items, _, _ := d.m.ListLedger(context.Background(), "acme", LedgerFilter{EventID: ids[1], OldestFirst: true}, after, 1)
+		items, _, _ := d.m.ListLedger(context.Background(), "acme", ledger.Filter{EventID: ids[1], OldestFirst: true}, after, 1)
 		if len(items) != want {
 			t.Errorf("the line of an event, oldest first after %d: %d lines, want %d", after, len(items), want)
 		}
@@ -242,22 +249,22 @@ func TestTheLedgerIsListedBothWaysAndFiltered(t *testing.T) {
 // Every block of lines has both values, and no line has: the index cannot help.
 func TestAFilteredQueryReadsABoundedNumberOfValues(t *testing.T) {
 	d := newAcme(t)
-	const lines = maxScan + 500
+	const lines = ledger.MaxScan + 500
 	for i := 0; i < lines; {
-		part := Part{Node: 1}
+		part := schema.Part{Node: 1}
 		for range 1500 {
 			i++
-			e := Event{Account: "acme", ID: fmt.Sprint(i), Node: 1, Chain: []string{"acme"}, At: d.now}
+			e := schema.Event{Account: "acme", ID: fmt.Sprint(i), Node: 1, Chain: []string{"acme"}, At: d.now}
 			if e.Model = "m"; i%2 == 0 {
 				e.Model, e.Key = "", "k"
 			}
 			part.Events = append(part.Events, e)
 		}
-		d.must(Reconcile{Parts: []Part{part}})
+		d.must(Reconcile{Parts: []schema.Part{part}})
 	}
-	both := LedgerFilter{Model: "m", Key: "k"}
+	both := ledger.Filter{Model: "m", Key: "k"}
 	items, next, err := d.m.ListLedger(context.Background(), "acme", both, 0, 10)
-	if err != nil || len(items) != 0 || next == 0 || next > lines-maxScan+1 || next < lines-maxScan-2*blockLines {
+	if err != nil || len(items) != 0 || next == 0 || next > lines-ledger.MaxScan+1 || next < lines-ledger.MaxScan-2*schema.BlockLines {
 		t.Fatalf("%d items, next %d, %v", len(items), next, err)
 	}
 	items, next, err = d.m.ListLedger(context.Background(), "acme", both, next, 10)
@@ -269,24 +276,24 @@ func TestAFilteredQueryReadsABoundedNumberOfValues(t *testing.T) {
 func TestAFilteredListingReadsABoundedNumberOfValues(t *testing.T) {
 	notShort(t)
 	d := newAcme(t)
-	const bulks = maxScan/MaxBulk + 1
+	const bulks = ledger.MaxScan/schema.MaxBulk + 1
 	users := put()
-	for j := range MaxBulk {
+	for j := range schema.MaxBulk {
 		users.Items = append(users.Items, ok2(fmt.Sprintf("u%d", j), "user", "a"))
 	}
 	d.must(users)
 	for i := range bulks {
 		all := PutAssignments{Account: "acme"}
-		for j := range MaxBulk {
+		for j := range schema.MaxBulk {
 			all.Items = append(all.Items, assign(fmt.Sprintf("u%d", j), "tokens", 1, soft, scoped(fmt.Sprintf("s%d", i)), func(a *AssignmentPut) {
-				a.Assignment.ID = fmt.Sprintf("asg_%05d", i*MaxBulk+j)
+				a.Assignment.ID = fmt.Sprintf("asg_%05d", i*schema.MaxBulk+j)
 			}).Items...)
 		}
 		d.must(all)
 	}
-	f := AssignmentFilter{Capability: CapUSD}
+	f := AssignmentFilter{Capability: schema.CapUSD}
 	items, next, err := d.m.ListAssignments("acme", f, "", 10)
-	if want := fmt.Sprintf("asg_%05d", maxScan-1); err != nil || len(items) != 0 || next != want {
+	if want := fmt.Sprintf("asg_%05d", ledger.MaxScan-1); err != nil || len(items) != 0 || next != want {
 		t.Fatalf("%d items, next %q, want %q: %v", len(items), next, want, err)
 	}
 	items, next, err = d.m.ListAssignments("acme", f, next, 10)

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const twoDays = 48 * 60 * minute
@@ -19,7 +21,7 @@ func (r *rig) runAhead() {
 func TestAResetOfTheTimeKeepsWhatWasSpentAndAppliesWhatWasMissed(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		r := newRig(t)
-		a := r.assign(100, per(EveryDay))
+		a := r.assign(100, per(schema.EveryDay))
 		today := r.period(a)
 		r.must(settle(1, r.event("e1", today, 7, 7, 1)))
 		before := r.budget(today)
@@ -27,7 +29,7 @@ func TestAResetOfTheTimeKeepsWhatWasSpentAndAppliesWhatWasMissed(t *testing.T) {
 		if restarts {
 			r.reopen()
 		}
-		r.assign(10, per(EveryDay))
+		r.assign(10, per(schema.EveryDay))
 		r.must(DeadNode{Node: 2})
 		r.wantLimit(today, 100, 0) // the fault
 
@@ -38,9 +40,9 @@ func TestAResetOfTheTimeKeepsWhatWasSpentAndAppliesWhatWasMissed(t *testing.T) {
 			}
 			r.reopen()
 		}
-		r.assign(0, per(EveryDay))
+		r.assign(0, per(schema.EveryDay))
 		r.wantLimit(today, 0, 0)
-		r.refused(CodeConflict, ResetTime{})
+		r.refused(schema.CodeConflict, ResetTime{})
 	}
 }
 
@@ -50,13 +52,13 @@ func TestAResetOfTheTimeTakesBackWhatWasCarriedOverTooEarly(t *testing.T) {
 	first := r.period(a)
 	r.now += minute
 	next := r.period(a)
-	r.must(ask(1, Ask{Budget: next, NeedMin: 1, NeedSum: 1}))
+	r.must(ask(1, schema.Ask{Budget: next, NeedMin: 1, NeedSum: 1}))
 	r.wantLimit(next, 200, 0)
 	r.now -= minute
 	r.must(ResetTime{})
 	r.must(settle(1, r.event("e1", first, 100, 0, 1)))
 	r.now += minute
-	r.must(ask(1, Ask{Budget: next, NeedMin: 1, NeedSum: 1}))
+	r.must(ask(1, schema.Ask{Budget: next, NeedMin: 1, NeedSum: 1}))
 	r.wantLimit(next, 100, 0)
 }
 
@@ -64,8 +66,8 @@ func TestReplicasAgreeOnAResetOfTheTimeWhateverTheyHaveInMemory(t *testing.T) {
 	var sums []uint64
 	for _, restarts := range []bool{false, true} {
 		r := newRig(t)
-		a := r.assign(100, per(EveryDay))
-		r.assign(1000, per(EveryHour)) // unused
+		a := r.assign(100, per(schema.EveryDay))
+		r.assign(1000, per(schema.EveryHour)) // unused
 		r.must(settle(1, r.event("e1", r.period(a), 7, 7, 1)))
 		r.runAhead()
 		if restarts {
@@ -91,10 +93,10 @@ func TestWhatWasLoggedAheadIsStillFoundAfterAReset(t *testing.T) {
 	if ok, err := r.m.ReservationEnded("acme", "rsv_1"); !ok || err != nil {
 		t.Errorf("the reservation is settled: %v, %v", ok, err)
 	}
-	if found, _, err := r.m.ListAudit(AuditFilter{From: r.now + minute}, 0, 10); err != nil || len(found) != 1 || found[0].Action != actionNodeAdmit {
+	if found, _, err := r.m.ListAudit(AuditFilter{From: r.now + minute}, 0, 10); err != nil || len(found) != 1 || found[0].Action != schema.ActionNodeAdmit {
 		t.Errorf("entries from ahead: %+v, %v", found, err)
 	}
-	if found, _, err := r.m.ListAudit(AuditFilter{Action: actionClusterResetTime}, 0, 10); err != nil || len(found) != 1 || found[0].At != r.now {
+	if found, _, err := r.m.ListAudit(AuditFilter{Action: schema.ActionClusterResetTime}, 0, 10); err != nil || len(found) != 1 || found[0].At != r.now {
 		t.Errorf("the reset's own entry: %+v, %v", found, err)
 	}
 	if n := r.m.s.nodeNamed("n4"); !n.BornWith(r.now+minute, r.m.s.maxStaleness()) || n.BornWith(r.now, r.m.s.maxStaleness()) {
@@ -105,13 +107,13 @@ func TestWhatWasLoggedAheadIsStillFoundAfterAReset(t *testing.T) {
 func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
 	r := newRig(t)
 	k, present := r.period(r.assign(100_000)), r.now
-	var backfilled []*Assignment
+	var backfilled []*schema.Assignment
 	line := func() {
 		e := r.event(fmt.Sprint("e", r.index), k, 3, 0, 1)
 		e.At, e.Chain = present, []string{"t0", "t1", "t2", "t3", "alice", "acme"}
 		for _, a := range backfilled {
 			start, _ := period.Newest().Period(a.Cadence, e.At)
-			e.Charges = append(e.Charges, Charge{Budget: BudgetKey{Assignment: a.Num, Start: start}, Amount: 3})
+			e.Charges = append(e.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: 3})
 		}
 		r.must(settle(1, e))
 		r.now++
@@ -119,11 +121,12 @@ func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
 	team := func() {
 		id := fmt.Sprint("t", len(backfilled))
 		line()
-		r.must(PutEntityTypes{Items: []EntityType{{ID: id, Name: id}}}) // a line counts once for a type
-		r.must(PutEntities{Account: "acme", Items: []Entity{{ID: id, Type: id}}})
+		r.must(PutEntityTypes{Items: []schema.EntityType{{ID: id, Name: id}}}) // a line counts once for a type
+		r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: id, Type: id}}})
 		line()
-		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Backfill: true, Assignment: Assignment{
-			ID: "asg_" + id, Entity: id, Capability: CapRequests, Cadence: Cadence{Every: EveryMonth}, Limit: 1000, Enforcement: Soft, Mode: Cap}}}})
+		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Backfill: true, Assignment: schema.Assignment{
+			ID: "asg_" + id, Entity: id, Capability: schema.CapRequests, Cadence: schema.Cadence{Every: schema.EveryMonth}, Limit: 1000,
+			Enforcement: schema.Soft, Mode: schema.Cap}}}})
 		r.m.View(func(v *View) { backfilled = append(backfilled, v.Assignments("acme", id)[0]) })
 		line()
 	}

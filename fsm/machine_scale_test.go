@@ -11,6 +11,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // scaleEntities is how many entities TestAMillionEntities makes, with three
@@ -84,17 +87,17 @@ func loadAtScale(r *rig, entities int) (longest time.Duration) {
 		r.log, r.seen = nil, nil
 		r.now += 20
 	}
-	must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: LatestVersion})
+	must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: schema.LatestVersion})
 	for i := range 3 {
 		must(AdmitNode{Name: fmt.Sprintf("n%d", i+1), Addr: "x"})
-		must(BootNode{Node: NodeNum(i + 1), Boot: 1})
+		must(BootNode{Node: lease.NodeNum(i + 1), Boot: 1})
 	}
 	must(PutAccount{ID: "big", Name: "Big"})
-	must(PutEntityTypes{Items: []EntityType{{ID: "team"}, {ID: "user"}}})
-	for at := 0; at < entities; at += MaxBulk {
+	must(PutEntityTypes{Items: []schema.EntityType{{ID: "team"}, {ID: "user"}}})
+	for at := 0; at < entities; at += schema.MaxBulk {
 		put := PutEntities{Account: "big"}
-		for i := at; i < min(at+MaxBulk, entities); i++ {
-			e := Entity{ID: scaleID(i), Type: "user", Parent: "big", Name: "User " + strconv.Itoa(i)}
+		for i := at; i < min(at+schema.MaxBulk, entities); i++ {
+			e := schema.Entity{ID: scaleID(i), Type: "user", Parent: "big", Name: "User " + strconv.Itoa(i)}
 			if i > 0 {
 				e.Parent = scaleID((i - 1) / 10)
 			}
@@ -102,13 +105,14 @@ func loadAtScale(r *rig, entities int) (longest time.Duration) {
 		}
 		must(put)
 	}
-	caps := []string{CapRequests, CapTokens, CapUSD}
-	cadences := []Every{EveryDay, EveryMonth, EveryMonth}
-	for at := 0; at < 3*entities; at += MaxBulk {
+	caps := []string{schema.CapRequests, schema.CapTokens, schema.CapUSD}
+	cadences := []schema.Every{schema.EveryDay, schema.EveryMonth, schema.EveryMonth}
+	for at := 0; at < 3*entities; at += schema.MaxBulk {
 		put := PutAssignments{Account: "big"}
-		for i := at; i < min(at+MaxBulk, 3*entities); i++ {
-			put.Items = append(put.Items, AssignmentPut{Assignment: Assignment{
-				ID: "asg_" + ulid.Make().String(), Entity: scaleID(i / 3), Capability: caps[i%3], Limit: int64(1000 + i%1000), Cadence: Cadence{Every: cadences[i%3]},
+		for i := at; i < min(at+schema.MaxBulk, 3*entities); i++ {
+			put.Items = append(put.Items, AssignmentPut{Assignment: schema.Assignment{
+				ID: "asg_" + ulid.Make().String(), Entity: scaleID(i / 3), Capability: caps[i%3], Limit: int64(1000 + i%1000),
+				Cadence: schema.Cadence{Every: cadences[i%3]},
 			}})
 		}
 		must(put)

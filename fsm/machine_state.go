@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
+
 // state is the hot part of the replicated state. A read-write lock of Machine guards it: the apply
 // goroutine writes, and views read.
 type state struct {
@@ -7,31 +12,31 @@ type state struct {
 	sum         uint64 // running checksum of all writes up to index
 	now         int64  // logical clock: the largest Command.At seen
 
-	settings *Settings
-	nodes    []*Node    // nodes[i].Num == i+1
-	seen     []releases // seen[i] belongs to nodes[i]
+	settings *schema.Settings
+	nodes    []*schema.Node // nodes[i].Num == i+1
+	seen     []releases     // seen[i] belongs to nodes[i]
 	scrubs   Scrubs
 
-	types    map[string]*EntityType
-	caps     map[string]*Capability   // built-in ones included
-	accounts map[string]*accountState // also those that are being purged; see liveAccount
+	types    map[string]*schema.EntityType
+	caps     map[string]*schema.Capability // built-in ones included
+	accounts map[string]*accountState      // also those that are being purged; see liveAccount
 
-	deletions map[string]*Deletion // by account
+	deletions map[string]*schema.Deletion // by account
 
 	nextAssignment uint64 // the number of the next assignment
 	// records has the assignments. Each has all its stored budgets whose period ended less than
 	// budgetKeep ago, and perhaps some older ones.
 	records assignmentRecords
-	terms   map[termsKey]*Terms    // shared by records
-	oddIDs  map[uint64]string      // assignment ids that are not ULIDs
-	seeds   seeds                  // shared by records
-	tight   map[BudgetKey]struct{} // budgets that are tight
-	expiry  expiryQueue            // says when to drop which budget from memory
+	terms   map[termsKey]*Terms          // shared by records
+	oddIDs  map[uint64]string            // assignment ids that are not ULIDs
+	seeds   seeds                        // shared by records
+	tight   map[lease.BudgetKey]struct{} // budgets that are tight
+	expiry  expiryQueue                  // says when to drop which budget from memory
 
-	reservations map[string]*Reservation // the rows, by id
+	reservations map[string]*schema.Reservation // the rows, by id
 
-	successions map[uint64]*succession  // by the number of the successor; see budget_successor.go
-	successors  map[BudgetKey]BudgetKey // the same, by replaced period
+	successions map[uint64]*schema.Succession       // by the number of the successor; see budget_successor.go
+	successors  map[lease.BudgetKey]lease.BudgetKey // the same, by replaced period
 
 	raiseEnds  raiseEnds  // says when which raise ends
 	creditEnds creditEnds // says when which budget has a grant to renew or expire
@@ -40,17 +45,17 @@ type state struct {
 	uncounted  map[uint64]struct{} // by assignment; see budget_count.go
 	closing    map[uint64]struct{} // the assignments with periods that wait; see plan_close.go
 
-	tokens   map[[32]byte]*Token // by digest
-	tokenIDs map[string]*Token
+	tokens   map[[32]byte]*schema.Token // by digest
+	tokenIDs map[string]*schema.Token
 
 	prices    priceList
-	revisions revisionList // of the price book
+	revisions schema.RevisionList // of the price book
 
 	modules map[uint8]Module
 
 	auditSeq  uint64
 	auditHash [32]byte
-	trails    map[string]trailEnd // by account; one that is missing is read from the store
+	trails    map[string]schema.TrailEnd // by account; one that is missing is read from the store
 
 	sealedRows uint64 // how many rows have left the store; see ledger_seal_rows.go
 
@@ -58,7 +63,7 @@ type state struct {
 
 	rollups  rollups
 	retained map[string]struct{} // accounts with retention
-	chain    chainScratch
+	chain    schema.ChainScratch
 	scratch  scratch
 	calls    uint64 // number of Apply calls in this process
 	runs     uint64 // how often they have taken the lock; see applyRun
@@ -71,22 +76,22 @@ type state struct {
 
 	settledFrom uint32 // an hour; markers of reservations that ended before it are deleted
 
-	awaitingRecall map[eventName]Event // old events that applying has passed over; not replicated, see event_ids.go
+	awaitingRecall map[eventName]schema.Event // old events that applying has passed over; not replicated, see event_ids.go
 }
 
 // scratch is memory that the apply goroutine reuses for every entry.
 type scratch struct {
-	command    unpackMemory // of the entry under way
-	key, value []byte       // of the write under way
-	known      dedup
-	line       Line
-	born       Budget
-	packer     eventPacker
+	command    schema.UnpackMemory // of the entry under way
+	key, value []byte              // of the write under way
+	known      schema.EventRow
+	line       schema.Line
+	born       lease.Budget
+	packer     schema.EventPacker
 }
 
 // accountState is an account with its tree.
 type accountState struct {
-	Account
+	schema.Account
 	purging   bool // see account_delete.go
 	hasSwitch bool // some entity has had a Switch
 	entities  map[string]*treeNode
@@ -106,7 +111,7 @@ type accountState struct {
 
 	divisions  map[uint64][]*division          // by the number of their pool; see budget_allocation_sum.go
 	filedIn    map[*assignmentRecord]*division // by allocation
-	restMeters map[meter]int                   // how many rests each meter has
+	restMeters map[schema.Meter]int            // how many rests each meter has
 
 	alerts alertIndex
 	// unawareUntil is at least the record.unawareUntil of each budget with a count. It only saves work, and is not replicated.
@@ -114,9 +119,9 @@ type accountState struct {
 
 	ledgerSeq uint64
 	alertSeq  uint64
-	mark      ledgerMark
-	chain     *ledgerChain // end of the ledger's chain; nil: read it from the store
-	index     *ledgerIndex // state of the ledger's present block; nil: read it from the store
+	mark      schema.LedgerMark
+	chain     *schema.LedgerChain // end of the ledger's chain; nil: read it from the store
+	index     *schema.LedgerIndex // state of the ledger's present block; nil: read it from the store
 
 	lastPseudonym uint64              // 0: read it from the store
 	closedCredits map[string][]string // by entity: the ids of its deleted assignments that have had credits
@@ -125,27 +130,27 @@ type accountState struct {
 // newState returns the state before the first entry.
 func newState() *state {
 	s := &state{
-		types:          map[string]*EntityType{},
-		caps:           map[string]*Capability{},
+		types:          map[string]*schema.EntityType{},
+		caps:           map[string]*schema.Capability{},
 		accounts:       map[string]*accountState{},
-		deletions:      map[string]*Deletion{},
+		deletions:      map[string]*schema.Deletion{},
 		nextAssignment: 1,
 		terms:          map[termsKey]*Terms{},
 		oddIDs:         map[uint64]string{},
 		seeds:          seeds{},
-		tight:          map[BudgetKey]struct{}{},
+		tight:          map[lease.BudgetKey]struct{}{},
 		uncounted:      map[uint64]struct{}{},
 		plansAhead:     map[uint64]struct{}{},
 		closing:        map[uint64]struct{}{},
-		reservations:   map[string]*Reservation{},
-		successions:    map[uint64]*succession{},
-		successors:     map[BudgetKey]BudgetKey{},
-		tokens:         map[[32]byte]*Token{},
-		tokenIDs:       map[string]*Token{},
+		reservations:   map[string]*schema.Reservation{},
+		successions:    map[uint64]*schema.Succession{},
+		successors:     map[lease.BudgetKey]lease.BudgetKey{},
+		tokens:         map[[32]byte]*schema.Token{},
+		tokenIDs:       map[string]*schema.Token{},
 		retained:       map[string]struct{}{},
-		trails:         map[string]trailEnd{},
+		trails:         map[string]schema.TrailEnd{},
 		memory:         newMemory(),
-		rollups:        rollups{latest: map[string]*[len(buckets)]stretch{}},
+		rollups:        rollups{latest: map[string]*[len(schema.Buckets)]schema.Interval{}},
 	}
 	s.addBuiltins()
 	return s
@@ -154,7 +159,7 @@ func newState() *state {
 // addBuiltins adds the built-in capabilities of the cluster's version. One that a user has defined
 // before it was built in stays as it is.
 func (s *state) addBuiltins() {
-	for _, c := range builtinsAt(s.version()) {
+	for _, c := range schema.BuiltinsAt(s.version()) {
 		if s.caps[c.ID] == nil {
 			s.caps[c.ID] = &c
 		}
@@ -162,7 +167,7 @@ func (s *state) addBuiltins() {
 }
 
 // newAccountState returns an account without entities.
-func newAccountState(a Account) *accountState {
+func newAccountState(a schema.Account) *accountState {
 	return &accountState{
 		Account: a, entities: map[string]*treeNode{}, carved: carved{},
 		divisions: map[uint64][]*division{}, filedIn: map[*assignmentRecord]*division{},
@@ -171,8 +176,8 @@ func newAccountState(a Account) *accountState {
 }
 
 // roster returns membership for the lease decisions of an entry that leader proposed.
-func (s *state) roster(leader NodeNum) Roster {
-	r := Roster{Leader: leader, Shares: DefaultShares, Version: uint8(s.version()), Now: s.now}
+func (s *state) roster(leader lease.NodeNum) lease.Roster {
+	r := lease.Roster{Leader: leader, Shares: schema.DefaultShares, Version: uint8(s.version()), Now: s.now}
 	if s.settings != nil {
 		r.Shares = s.settings.Shares
 	}
@@ -194,13 +199,13 @@ func (s *state) roster(leader NodeNum) Roster {
 // maxStaleness returns the staleness bound in milliseconds.
 func (s *state) maxStaleness() int64 {
 	if s.settings == nil {
-		return DefaultMaxStaleness.Milliseconds()
+		return schema.DefaultMaxStaleness.Milliseconds()
 	}
 	return s.settings.MaxStalenessMS
 }
 
 // node returns the node with the number, or nil.
-func (s *state) node(n NodeNum) *Node {
+func (s *state) node(n lease.NodeNum) *schema.Node {
 	if n == 0 || int(n) > len(s.nodes) {
 		return nil
 	}
@@ -208,7 +213,7 @@ func (s *state) node(n NodeNum) *Node {
 }
 
 // nodeNamed returns the node with a name, or nil if there is none or it was removed.
-func (s *state) nodeNamed(name string) *Node {
+func (s *state) nodeNamed(name string) *schema.Node {
 	for _, n := range s.nodes {
 		if n.Name == name && n.RemovedAt == 0 {
 			return n

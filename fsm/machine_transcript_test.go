@@ -8,7 +8,9 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // TestTranscripts replays the conversations in testdata/transcripts: what was
@@ -34,17 +36,17 @@ import (
 // program of that version computed, and must never be rewritten.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
-		version := LatestVersion
+		version := schema.LatestVersion
 		if strings.Contains(path, "version3") {
-			version = Version3
+			version = schema.Version3
 		}
 		if strings.Contains(path, "version4") {
-			version = Version4
+			version = schema.Version4
 		}
 		s := &transcript{rig: newRigAt(t, version)}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			s.t = t
-			s.leader = NodeNum(s.number(d, "leader", 1))
+			s.leader = lease.NodeNum(s.number(d, "leader", 1))
 			return s.run(d)
 		})
 	})
@@ -53,19 +55,19 @@ func TestTranscripts(t *testing.T) {
 // transcript is a rig that is told what to do by a file.
 type transcript struct {
 	*rig
-	leader     NodeNum
-	assignment *Assignment
-	shown      BudgetKey // the period that show and the answers are about
+	leader     lease.NodeNum
+	assignment *schema.Assignment
+	shown      lease.BudgetKey // the period that show and the answers are about
 }
 
 func (s *transcript) run(d *datadriven.TestData) string {
-	node := NodeNum(s.number(d, "node", 1))
+	node := lease.NodeNum(s.number(d, "node", 1))
 	boot := uint64(s.number(d, "boot", 1))
-	part := Part{Node: node, Boot: boot}
+	part := schema.Part{Node: node, Boot: boot}
 	name := fmt.Sprintf("n%d", node)
 	switch d.Cmd {
 	case "assign":
-		s.assignment = s.assign(s.number(d, "limit", 0), per(Every(s.word(d, "every", "month"))))
+		s.assignment = s.assign(s.number(d, "limit", 0), per(schema.Every(s.word(d, "every", "month"))))
 		s.shown = s.period(s.assignment)
 		return s.show("")
 	case "limit":
@@ -84,19 +86,23 @@ func (s *transcript) run(d *datadriven.TestData) string {
 	case "tick":
 		return s.propose(Tick{})
 	case "upgrade":
-		return s.propose(Upgrade{To: Version4})
+		return s.propose(Upgrade{To: schema.Version4})
 	case "hold":
-		part.Holds = []Hold{s.hold(s.word(d, "rsv", ""), HoldAmount{s.shown, s.number(d, "total", 0), s.number(d, "own", 0)})}
+		part.Holds = []schema.Hold{s.hold(s.word(d, "rsv", ""), schema.HoldAmount{Budget: s.shown, Total: s.number(d, "total", 0), Own: s.number(d, "own", 0)})}
 	case "end":
-		part.Releases = []Release{{Seq: uint64(s.number(d, "seq", 1)), Ends: s.word(d, "rsv", ""), Account: "acme"}}
+		part.Releases = []schema.Release{{Seq: uint64(s.number(d, "seq", 1)), Ends: s.word(d, "rsv", ""), Account: "acme"}}
 	case "ask":
-		part.Asks = []Ask{{Budget: s.shown, NeedMin: s.number(d, "need", 0), NeedSum: s.number(d, "sum", s.number(d, "need", 0)), Want: s.number(d, "want", 0)}}
+		part.Asks = []schema.Ask{{
+			Budget: s.shown, NeedMin: s.number(d, "need", 0), NeedSum: s.number(d, "sum", s.number(d, "need", 0)), Want: s.number(d, "want", 0),
+		}}
 	case "release":
-		part.Releases = []Release{{Seq: uint64(s.number(d, "seq", 1)), Budget: s.shown, Amount: s.number(d, "amount", 0), Final: d.HasArg("final"), Gen: uint32(s.number(d, "gen", 0))}}
+		part.Releases = []schema.Release{{
+			Seq: uint64(s.number(d, "seq", 1)), Budget: s.shown, Amount: s.number(d, "amount", 0), Final: d.HasArg("final"), Gen: uint32(s.number(d, "gen", 0)),
+		}}
 	case "exit":
-		part.Exits = []Exit{{Budget: s.shown, Gen: uint32(s.number(d, "gen", 0))}}
+		part.Exits = []schema.Exit{{Budget: s.shown, Gen: uint32(s.number(d, "gen", 0))}}
 	case "settle":
-		part.Events = []Event{s.spending(d, node)}
+		part.Events = []schema.Event{s.spending(d, node)}
 	case "boot":
 		return s.propose(BootNode{Node: node, Boot: boot})
 	case "dead":
@@ -104,7 +110,7 @@ func (s *transcript) run(d *datadriven.TestData) string {
 	case "recover":
 		return s.propose(RecoverNode{Node: node, Boot: boot})
 	case "drain":
-		return s.propose(DrainNode{Node: node, Boot: boot, Keep: []Keep{{Budget: s.shown, Amount: s.number(d, "keep", 0)}}})
+		return s.propose(DrainNode{Node: node, Boot: boot, Keep: []schema.Keep{{Budget: s.shown, Amount: s.number(d, "keep", 0)}}})
 	case "remove":
 		return s.propose(RemoveNode{Name: name})
 	case "forfeit":
@@ -112,18 +118,18 @@ func (s *transcript) run(d *datadriven.TestData) string {
 	default:
 		d.Fatalf(s.t, "no such command")
 	}
-	return s.propose(Reconcile{Parts: []Part{part}})
+	return s.propose(Reconcile{Parts: []schema.Part{part}})
 }
 
 // spending is an event of alice. What is not said to be drawn is an overdraft.
-func (s *transcript) spending(d *datadriven.TestData, node NodeNum) Event {
+func (s *transcript) spending(d *datadriven.TestData, node lease.NodeNum) schema.Event {
 	amount, budget := s.number(d, "amount", 0), s.shown
 	at := s.now
 	if d.HasArg("ago") {
 		at -= s.length(d, "ago").Milliseconds()
 		budget.Start, _ = period.Newest().Period(s.assignment.Cadence, at)
 	}
-	e := s.event(s.word(d, "id", ""), budget, amount, s.number(d, "drawn", 0), NodeNum(s.number(d, "on", int64(node))))
+	e := s.event(s.word(d, "id", ""), budget, amount, s.number(d, "drawn", 0), lease.NodeNum(s.number(d, "on", int64(node))))
 	e.At, e.Node, e.Reservation = at, node, s.word(d, "rsv", "")
 	copy(e.Hash[:], s.word(d, "body", e.ID))
 	return e
@@ -131,7 +137,7 @@ func (s *transcript) spending(d *datadriven.TestData, node NodeNum) Event {
 
 // propose applies one entry and says what came of it.
 func (s *transcript) propose(body Body) string {
-	data, err := Encode(&Command{At: s.now, Leader: s.leader, Actor: Actor{Type: "token", ID: "tok_test"}, Body: body})
+	data, err := Encode(&Command{At: s.now, Leader: s.leader, Actor: schema.Actor{Type: "token", ID: "tok_test"}, Body: body})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -157,7 +163,9 @@ func (s *transcript) propose(body Body) string {
 		}
 	}
 	for _, e := range s.last().Events {
-		said = append(said, [...]string{Settled: "settled", Duplicate: "duplicate", IDConflict: "id conflict", Dropped: "dropped"}[e.Outcome])
+		said = append(said, [...]string{
+			schema.Settled: "settled", schema.Duplicate: "duplicate", schema.IDConflict: "id conflict", schema.Dropped: "dropped",
+		}[e.Outcome])
 	}
 	return s.show(strings.Join(said, ", "))
 }

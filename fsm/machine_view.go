@@ -1,15 +1,21 @@
 package fsm
 
 import (
+	"fmt"
 	"iter"
 	"maps"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // View is a consistent read of the hot state. It is valid only inside Machine.View. Its results are
 // shared: change nothing, and copy what has to outlive the call.
 type View struct {
 	s  *state
-	st *store
+	st *store.Store
 }
 
 // View calls f while the state cannot change. Keep f short, because applying waits for it.
@@ -23,24 +29,24 @@ func (m *Machine) View(f func(v *View)) {
 func (v *View) Index() uint64 { return v.s.index }
 
 // Settings returns the cluster's settings; ok is false before Init.
-func (v *View) Settings() (s Settings, ok bool) {
+func (v *View) Settings() (s schema.Settings, ok bool) {
 	if v.s.settings == nil {
-		return Settings{}, false
+		return schema.Settings{}, false
 	}
 	return *v.s.settings, true
 }
 
 // Nodes returns every node, ascending by number, removed ones included.
-func (v *View) Nodes() []*Node { return v.s.nodes }
+func (v *View) Nodes() []*schema.Node { return v.s.nodes }
 
 // Node returns the node with the number, or nil.
-func (v *View) Node(n NodeNum) *Node { return v.s.node(n) }
+func (v *View) Node(n lease.NodeNum) *schema.Node { return v.s.node(n) }
 
 // Roster returns membership for lease decisions. Its Leader is zero.
-func (v *View) Roster() Roster { return v.s.roster(0) }
+func (v *View) Roster() lease.Roster { return v.s.roster(0) }
 
 // Account returns an account, or nil.
-func (v *View) Account(id string) *Account {
+func (v *View) Account(id string) *schema.Account {
 	if t := v.s.liveAccount(id); t != nil {
 		return &t.Account
 	}
@@ -62,16 +68,16 @@ func (v *View) OnlyAccount() (only string) {
 }
 
 // EntityType returns an entity type, or nil.
-func (v *View) EntityType(id string) *EntityType { return v.s.types[id] }
+func (v *View) EntityType(id string) *schema.EntityType { return v.s.types[id] }
 
 // Capability returns a capability, or nil.
-func (v *View) Capability(id string) *Capability { return v.s.caps[id] }
+func (v *View) Capability(id string) *schema.Capability { return v.s.caps[id] }
 
 // CapabilityIDs returns the ids of all capabilities, in no order.
 func (v *View) CapabilityIDs() iter.Seq[string] { return maps.Keys(v.s.caps) }
 
 // Entity returns an entity of an account, or nil.
-func (v *View) Entity(account, id string) *Entity {
+func (v *View) Entity(account, id string) *schema.Entity {
 	if t := v.s.liveAccount(account); t != nil {
 		if m := t.entities[id]; m != nil {
 			return &m.Entity
@@ -87,7 +93,7 @@ func (v *View) Within(account, id, root string) bool {
 
 // within is View.Within. tn may be nil.
 func (tn *accountState) within(id, root string) bool {
-	for range MaxDepth {
+	for range schema.MaxDepth {
 		if root == "" || id == root {
 			return true
 		}
@@ -100,7 +106,7 @@ func (tn *accountState) within(id, root string) bool {
 }
 
 // Assignments returns the assignments of an entity, ascending by Num.
-func (v *View) Assignments(account, entity string) []*Assignment {
+func (v *View) Assignments(account, entity string) []*schema.Assignment {
 	if t := v.s.accounts[account]; t != nil {
 		return v.s.assignmentsOf(t.entities[entity])
 	}
@@ -109,7 +115,7 @@ func (v *View) Assignments(account, entity string) []*Assignment {
 
 // EachAssignment calls f for each assignment of a spender, ascending by number, and for the rest of a pool
 // right after the pool. Unlike Assignments it allocates nothing.
-func (v *View) EachAssignment(account string, sp Spender, f func(num uint64, t *Terms)) {
+func (v *View) EachAssignment(account string, sp schema.Spender, f func(num uint64, t *Terms)) {
 	if t := v.s.accounts[account]; t != nil {
 		for r := range t.records(sp) {
 			f(r.num, r.terms)
@@ -121,7 +127,7 @@ func (v *View) EachAssignment(account string, sp Spender, f func(num uint64, t *
 }
 
 // AssignmentByNum returns an assignment by its number, or nil.
-func (v *View) AssignmentByNum(num uint64) *Assignment {
+func (v *View) AssignmentByNum(num uint64) *schema.Assignment {
 	if r := v.s.records.get(num); r != nil {
 		return v.s.assignment(r)
 	}
@@ -130,7 +136,7 @@ func (v *View) AssignmentByNum(num uint64) *Assignment {
 
 // Tight calls f for every budget that is tight, in no particular order. That may be a budget
 // whose period is still to begin. It leaves out periods that ended more than an hour ago.
-func (v *View) Tight(f func(*Budget)) {
+func (v *View) Tight(f func(*lease.Budget)) {
 	for k := range v.s.tight {
 		if b, ok := v.s.peek(k); ok {
 			f(&b)
@@ -140,7 +146,7 @@ func (v *View) Tight(f func(*Budget)) {
 
 // Budget returns the budget of a's period that starts at start. If it is not stored, Budget returns
 // what a first touch would make, births included. Its slices are never changed in place.
-func (v *View) Budget(a *Assignment, start int64) Budget {
+func (v *View) Budget(a *schema.Assignment, start int64) lease.Budget {
 	r := v.s.records.get(a.Num)
 	if r == nil { // the assignment was deleted meanwhile
 		r = newRecord(a)
@@ -148,16 +154,16 @@ func (v *View) Budget(a *Assignment, start int64) Budget {
 	return v.budgetOf(r, start)
 }
 
-func (v *View) budgetOf(r *assignmentRecord, start int64) Budget {
-	k := BudgetKey{Assignment: r.num, Start: start}
+func (v *View) budgetOf(r *assignmentRecord, start int64) lease.Budget {
+	k := lease.BudgetKey{Assignment: r.num, Start: start}
 	if b, ok := v.s.peek(k); ok {
 		v.preview(r, &b)
 		return b
 	}
 	b := v.s.derive(r, start)
 	if !v.s.recent(b.end) {
-		var old Budget
-		if ok, _ := getFrom(v.st.db, budgetKey(k), &old); ok { // if the read fails, so does the machine at its next entry
+		var old lease.Budget
+		if ok, _ := store.Get(v.st.Db, schema.BudgetKey(k), &old); ok { // if the read fails, so does the machine at its next entry
 			v.preview(r, &old)
 			return old
 		}
@@ -167,29 +173,29 @@ func (v *View) budgetOf(r *assignmentRecord, start int64) Budget {
 }
 
 // TokenByDigest returns the token with the digest, or nil.
-func (v *View) TokenByDigest(digest [32]byte) *Token { return v.s.tokens[digest] }
+func (v *View) TokenByDigest(digest [32]byte) *schema.Token { return v.s.tokens[digest] }
 
 // Token returns the token with the id, or nil.
-func (v *View) Token(id string) *Token { return v.s.tokenIDs[id] }
+func (v *View) Token(id string) *schema.Token { return v.s.tokenIDs[id] }
 
 // Event reports whether an event is in the ledger, with its body hash and the line's sequence
 // number. It reads the store, and may be called outside View. It is called for each event, so
 // unlike other readers of the store it does not commit the write buffer.
 func (m *Machine) Event(account, id string) (hash [32]byte, seq uint64, ok bool, err error) {
-	key := eventKey(account, id)
+	key := schema.EventKey(account, id)
 	m.mu.RLock()
 	d, ok := m.writeBuffer.events[eventName{account, id}]
-	sound := !m.writeBuffer.indexed && m.fail.err() == nil
+	sound := !m.writeBuffer.indexed && m.fail.Err() == nil
 	isNew := sound && m.writeBuffer.filter.lacks(key)
 	pinned := sound && !ok && !isNew
 	st := m.store
 	if pinned {
-		st.users.Add(1)
+		st.Users.Add(1)
 	}
 	m.mu.RUnlock()
 	switch {
 	case pinned:
-		ok, err = st.get(key, &d)
+		ok, err = st.GetAndUnpin(key, &d)
 	case !ok && !isNew:
 		ok, err = m.get(key, &d)
 	}
@@ -202,4 +208,17 @@ type ClusterCounts struct{ EntityTypes, Capabilities, PriceVersions, PriceRevisi
 // ClusterCounts returns the present counts.
 func (v *View) ClusterCounts() ClusterCounts {
 	return ClusterCounts{len(v.s.types), len(v.s.caps), len(v.s.prices), len(v.s.revisions)}
+}
+
+func (s *state) amounts(capability string) schema.AmountWriter {
+	w := schema.AmountWriter{Capability: capability, AsStored: s.old(replay.RefusalWordsAreSummed)}
+	if c := s.caps[capability]; c != nil {
+		w.Decimals = int(c.Decimals)
+	}
+	return w
+}
+
+// Amount returns an amount as a message's argument: $1,250.50.
+func (v *View) Amount(capability string, n int64) fmt.Stringer {
+	return v.s.amounts(capability).Text(n, "")
 }

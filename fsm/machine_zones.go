@@ -1,9 +1,9 @@
 package fsm
 
 import (
-	"github.com/bursar-dev/bursar/fsm/internal/kv"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // zoneReleases has the releases of the time zone database, oldest first, each with the old rule that it has ended.
@@ -17,7 +17,7 @@ var zoneReleases = []struct {
 const zoneNoticeMS = period.HourMS
 
 // adoptZones gives new settings the time zones of each cluster version after from.
-func (t *txn) adoptZones(s *Settings, from Version) {
+func (t *txn) adoptZones(s *schema.Settings, from schema.Version) {
 	at := t.s.now + zoneNoticeMS
 	if len(t.s.accounts) == 0 {
 		at = 0 // no period is stored
@@ -36,13 +36,15 @@ func (s *state) zoneRules() period.Rules {
 	return s.settings.ZoneRules
 }
 
-func (s *state) period(c Cadence, at int64) (start, end int64) { return s.zoneRules().Period(c, at) }
+func (s *state) period(c schema.Cadence, at int64) (start, end int64) {
+	return s.zoneRules().Period(c, at)
+}
 
 // ZoneRules returns the cluster's rules of time zones.
 func (v *View) ZoneRules() period.Rules { return v.s.zoneRules() }
 
 // Period returns the period of a cadence that contains at, as [start, end).
-func (v *View) Period(c Cadence, at int64) (start, end int64) { return v.s.period(c, at) }
+func (v *View) Period(c schema.Cadence, at int64) (start, end int64) { return v.s.period(c, at) }
 
 // Zone returns the time zone in which an account's usage is summed. An unknown account has UTC.
 func (v *View) Zone(account string) period.Zone { return v.s.zone(account) }
@@ -57,20 +59,3 @@ func (s *state) zone(account string) period.Zone {
 
 // ZoneRules is View.ZoneRules without a lock, so it may be called anywhere.
 func (m *Machine) ZoneRules() period.Rules { return m.published.Load().zoneRules }
-
-// storedZoneRules reads the rules from a store, for readers that have no state.
-func storedZoneRules(r kv.Reader) (period.Rules, error) {
-	var s Settings
-	_, err := getFrom(r, keySettings, &s)
-	return s.ZoneRules, err
-}
-
-// storedZone reads an account's time zone from a store. known says that the account exists.
-func storedZone(r kv.Reader, account string) (zone period.Zone, known bool, err error) {
-	var a Account
-	if known, err = getFrom(r, accountKey(account), &a); err != nil {
-		return zone, false, err
-	}
-	rules, err := storedZoneRules(r)
-	return rules.Zone(a.Timezone), known, err
-}

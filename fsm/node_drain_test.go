@@ -5,21 +5,24 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // drains makes a machine with unused and used budgets of several cadences, and drains nodes between other entries. by is called before each drain.
 func drains(t *testing.T, seed uint64, by func(r *rig)) *rig {
 	r := newRig(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
-	var made []*Assignment
+	var made []*schema.Assignment
 	for i := range 40 {
 		user := fmt.Sprint("u", i)
-		r.must(PutEntities{Account: "acme", Items: []Entity{{ID: user, Type: "user"}}})
-		every := []Every{EveryNever, EveryMonth, EveryHour, EveryMinute}[i%4]
-		made = append(made, r.assign(int64(rng.IntN(1000)), per(every), func(a *Assignment) {
+		r.must(PutEntities{Account: "acme", Items: []schema.Entity{{ID: user, Type: "user"}}})
+		every := []schema.Every{schema.EveryNever, schema.EveryMonth, schema.EveryHour, schema.EveryMinute}[i%4]
+		made = append(made, r.assign(int64(rng.IntN(1000)), per(every), func(a *schema.Assignment) {
 			a.Entity = user
 			if i%10 == 9 {
-				a.Enforcement = Soft
+				a.Enforcement = schema.Soft
 			}
 		}))
 	}
@@ -28,14 +31,16 @@ func drains(t *testing.T, seed uint64, by func(r *rig)) *rig {
 		if err := r.m.Commit(); err != nil { // what is as it was born becomes a seed
 			t.Fatal(err)
 		}
-		n := NodeNum(1 + rng.IntN(3))
+		n := lease.NodeNum(1 + rng.IntN(3))
 		a := made[rng.IntN(len(made))]
 		k := r.period(a)
 		by(r)
-		batch := []Body{DrainNode{Node: n, Boot: boots[n], Keep: []Keep{{Budget: k, Amount: int64(rng.IntN(50))}}}}
+		batch := []Body{DrainNode{Node: n, Boot: boots[n], Keep: []schema.Keep{{Budget: k, Amount: int64(rng.IntN(50))}}}}
 		switch round % 4 {
 		case 1:
-			batch = append(batch, BootNode{Node: n, Boot: boots[n] + 1}, ask(n, Ask{Budget: r.period(made[rng.IntN(len(made))]), NeedMin: 1, NeedSum: 1}))
+			batch = append(batch, BootNode{Node: n, Boot: boots[n] + 1}, ask(n, schema.Ask{
+				Budget: r.period(made[rng.IntN(len(made))]), NeedMin: 1, NeedSum: 1,
+			}))
 			boots[n]++
 		case 2:
 			gone := rng.IntN(len(made))

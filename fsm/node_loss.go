@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 const (
@@ -16,11 +18,11 @@ const (
 // Loss describes a node that was removed without having handed its events over. The ledger may lack the calls that began at
 // it between From and To.
 type Loss struct {
-	Num       NodeNum   `json:"-"`
-	Node      string    `json:"node"`
-	From      time.Time `json:"from"`
-	To        time.Time `json:"to"`
-	RemovedAt time.Time `json:"removed_at"`
+	Num       lease.NodeNum `json:"-"`
+	Node      string        `json:"node"`
+	From      time.Time     `json:"from"`
+	To        time.Time     `json:"to"`
+	RemovedAt time.Time     `json:"removed_at"`
 }
 
 // Gap words what the ledger may lack.

@@ -3,6 +3,8 @@ package fsm
 import (
 	"time"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -35,35 +37,37 @@ func (d InDoubt) String() string {
 
 // applyBackup records a backup. Restore counts from the time of this entry, so the copy must be
 // taken after the entry was applied.
-func (t *txn) applyBackup(Backup) *Error {
+func (t *txn) applyBackup(Backup) *schema.Error {
 	if t.s.settings == nil {
-		return conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
+		return schema.Conflict("The cluster is not initialized yet. Wait until its first node has started, then retry.")
 	}
-	t.audit(actionClusterBackup, "", t.s.settings.ClusterID, nil, nil)
+	t.audit(schema.ActionClusterBackup, "", t.s.settings.ClusterID, nil, nil)
 	return nil
 }
 
 // applyRestore turns the state into that of a new cluster with one node.
-func (t *txn) applyRestore(c Restore) *Error {
+func (t *txn) applyRestore(c Restore) *schema.Error {
 	switch {
 	case t.s.settings == nil:
-		return conflict("The backup is of a cluster that was never initialized, so it has nothing to restore. Use another backup.")
-	case c.ClusterID == "" || len(c.ClusterID) > MaxIDBytes:
-		return Invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", MaxIDBytes)
+		return schema.Conflict("The backup is of a cluster that was never initialized, so it has nothing to restore. Use another backup.")
+	case c.ClusterID == "" || len(c.ClusterID) > schema.MaxIDBytes:
+		return schema.Invalid("cluster_id", "The cluster's ID must have 1 to %d bytes.", schema.MaxIDBytes)
 	case c.ClusterID == t.s.settings.ClusterID:
-		return conflict("The restored cluster cannot have the ID of the cluster that was backed up. Give it a new ID.")
-	case c.Node == "" || len(c.Node) > MaxIDBytes:
-		return Invalid("node", "The node's name must have 1 to %d bytes.", MaxIDBytes)
+		return schema.Conflict("The restored cluster cannot have the ID of the cluster that was backed up. Give it a new ID.")
+	case c.Node == "" || len(c.Node) > schema.MaxIDBytes:
+		return schema.Invalid("node", "The node's name must have 1 to %d bytes.", schema.MaxIDBytes)
 	case c.InDoubt > DoubtCharged:
-		return Invalid("in_doubt", "The old nodes may have spent their reserved budget after the backup was taken. Choose what to do with that budget: \"wait\" releases it later, \"free\" releases it now, and \"charge\" counts it as spent.")
+		return schema.Invalid("in_doubt", "The old nodes may have spent their reserved budget after the backup was taken. Choose what to do with that budget: \"wait\" releases it later, \"free\" releases it now, and \"charge\" counts it as spent.")
 	case len(t.s.nodes) >= 1<<16-1:
-		return conflict("This backup cannot be restored. A restore adds one node, and the backed-up cluster had already reached its lifetime limit of 65,535 nodes. Use an earlier backup.")
+		return schema.Conflict("This backup cannot be restored. A restore adds one node, and the backed-up cluster had already reached its lifetime limit of 65,535 nodes. Use an earlier backup.")
 	}
-	from := restoreDocument{ID: t.s.settings.ClusterID, At: timestamp(t.clockBefore), Nodes: len(t.s.nodes)}
+	from := schema.RestoreDocument{
+		ID: t.s.settings.ClusterID, At: schema.Timestamp(t.clockBefore), Nodes: len(t.s.nodes),
+	}
 	t.holdPeriods() // before anything renews
-	old := t.nodesBelow(NodeNum(len(t.s.nodes) + 1))
+	old := t.nodesBelow(lease.NodeNum(len(t.s.nodes) + 1))
 	t.materializeBirths(old, t.clockBefore)
-	n := &Node{Num: NodeNum(len(t.s.nodes) + 1), Name: c.Node, AdmittedAt: t.s.now}
+	n := &schema.Node{Num: lease.NodeNum(len(t.s.nodes) + 1), Name: c.Node, AdmittedAt: t.s.now}
 	t.s.nodes = append(t.s.nodes, n)
 	t.s.seen = append(t.s.seen, releases{})
 	t.putNode(n)
@@ -73,30 +77,30 @@ func (t *txn) applyRestore(c Restore) *Error {
 	s := *t.s.settings
 	s.ClusterID, s.FirstNode, s.DoubtUntil = c.ClusterID, n.Num, t.doubtUntil()
 	if c.InDoubt != DoubtWaits {
-		t.endRows(func(*Reservation) bool { return true }, c.InDoubt == DoubtCharged)
+		t.endRows(func(*schema.Reservation) bool { return true }, c.InDoubt == DoubtCharged)
 	}
 	if c.InDoubt != DoubtWaits || s.DoubtUntil <= t.s.now {
 		s.DoubtUntil = 0
 		t.giveUp(old, anyBudget, func(b *cachedBudget) bool { return c.InDoubt == DoubtCharged && b.Credits == nil })
 	}
 	t.putSettings(&s)
-	to := restoreDocument{ID: s.ClusterID, At: timestamp(t.s.now), Nodes: 1, InDoubt: c.InDoubt.String()}
+	to := schema.RestoreDocument{ID: s.ClusterID, At: schema.Timestamp(t.s.now), Nodes: 1, InDoubt: c.InDoubt.String()}
 	if s.DoubtUntil != 0 {
-		to.DoubtUntil = timestamp(s.DoubtUntil)
+		to.DoubtUntil = schema.Timestamp(s.DoubtUntil)
 	}
-	t.audit(actionClusterRestore, "", s.ClusterID, from, to)
+	t.audit(schema.ActionClusterRestore, "", s.ClusterID, from, to)
 	return nil
 }
 
 // doubtUntil returns when the last reservation on a lease from before this entry has expired. Rows are not
 // in doubt: each ends at its own time, as those of any removed node do.
 func (t *txn) doubtUntil() int64 {
-	return t.clockBefore + (MaxLeasedTTL + doubtMargin).Milliseconds()
+	return t.clockBefore + (schema.MaxLeasedTTL + doubtMargin).Milliseconds()
 }
 
 // retire marks a node of the former cluster as removed, and ends its births in periods that no
 // entry has touched.
-func (t *txn) retire(num NodeNum) {
+func (t *txn) retire(num lease.NodeNum) {
 	n := t.change(t.s.node(num))
 	n.Drained, n.Dead = true, false
 	if n.RemovedAt == 0 {
@@ -107,24 +111,24 @@ func (t *txn) retire(num NodeNum) {
 }
 
 // applyEndDoubt frees what the nodes of the former cluster have leased.
-func (t *txn) applyEndDoubt(EndDoubt) *Error {
+func (t *txn) applyEndDoubt(EndDoubt) *schema.Error {
 	switch {
 	case t.s.settings == nil || t.s.settings.DoubtUntil == 0:
 		return nil
 	case t.s.now < t.s.settings.DoubtUntil:
-		return conflict("Calls that were allowed before the restore may still be in progress until %[2]s. Retry after that time.", timestamp(t.s.settings.DoubtUntil), message.Time(t.s.settings.DoubtUntil))
+		return schema.Conflict("Calls that were allowed before the restore may still be in progress until %[2]s. Retry after that time.", schema.Timestamp(t.s.settings.DoubtUntil), message.Time(t.s.settings.DoubtUntil))
 	}
 	s := *t.s.settings
 	s.DoubtUntil = 0
 	t.putSettings(&s)
 	budgets := t.giveUp(t.nodesBelow(s.FirstNode), anyBudget, noBudget).budgets
-	t.audit(actionClusterEndDoubt, "", s.ClusterID, nil, endDoubtDocument{Budgets: budgets})
+	t.audit(schema.ActionClusterEndDoubt, "", s.ClusterID, nil, schema.EndDoubtDocument{Budgets: budgets})
 	return nil
 }
 
 // nodesBelow returns the numbers of all nodes that are lower than num.
-func (t *txn) nodesBelow(num NodeNum) []NodeNum {
-	var out []NodeNum
+func (t *txn) nodesBelow(num lease.NodeNum) []lease.NodeNum {
+	var out []lease.NodeNum
 	for _, n := range t.s.nodes {
 		if n.Num < num {
 			out = append(out, n.Num)
@@ -134,13 +138,13 @@ func (t *txn) nodesBelow(num NodeNum) []NodeNum {
 }
 
 // putSettings replaces the settings by new ones, because views may still use the old ones.
-func (t *txn) putSettings(s *Settings) {
+func (t *txn) putSettings(s *schema.Settings) {
 	before := t.s.version()
 	if t.s.settings = s; t.s.version() != before {
 		t.s.addBuiltins()
 		t.roster.Version = uint8(t.s.version())
 		t.changes.c.Prices = true
 	}
-	t.put(keySettings, s)
+	t.put(schema.KeySettings, s)
 	t.changes.c.Global = true
 }

@@ -1,23 +1,14 @@
 package fsm
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a backup has the intentions of its day. An account was undeleted since, or a retention lengthened, and the
 // restored cluster would destroy what its operator has come for. So a restore resumes nothing irreversible unasked.
-
-const (
-	// minRestoredGrace leaves an operator time to look, however short an account's grace period was.
-	minRestoredGrace = 24 * time.Hour
-	// maxAncestors bounds a Lineage. The earliest are forgotten.
-	maxAncestors = 32
-)
 
 // GuardRestore follows Restore, before the new cluster's first node starts. It begins every grace period again, pauses
 // every retention, and records where the cluster comes from. It is never in a log.
@@ -31,16 +22,16 @@ type GuardRestore struct {
 
 func (GuardRestore) kind() kind { return kindGuardRestore }
 
-func (t *txn) applyGuardRestore(c GuardRestore) *Error {
+func (t *txn) applyGuardRestore(c GuardRestore) *schema.Error {
 	if t.s.settings == nil || t.s.settings.FirstNode == 0 {
-		return conflict("This action is only for a cluster that was restored from a backup, and this cluster was not restored.")
+		return schema.Conflict("This action is only for a cluster that was restored from a backup, and this cluster was not restored.")
 	}
 	s := *t.s.settings
-	s.Lineage = s.Lineage.with(c.From, c.Index)
+	s.Lineage = s.Lineage.With(c.From, c.Index)
 	s.Drill, s.SecretsDiscarded = c.Drill, s.SecretsDiscarded || c.DiscardSecrets
 	t.putSettings(&s)
 	if c.Drill {
-		t.audit(actionClusterDrill, "", s.ClusterID, nil, nil)
+		t.audit(schema.ActionClusterDrill, "", s.ClusterID, nil, nil)
 	}
 	if c.DiscardSecrets {
 		t.discardSecrets()
@@ -56,14 +47,14 @@ func (t *txn) applyGuardRestore(c GuardRestore) *Error {
 }
 
 func (t *txn) restartGracePeriods() {
-	for _, old := range (&View{s: t.s}).Deletions(func(d *Deletion) bool { return d.Stage == DeletionScheduled }) {
+	for _, old := range (&View{s: t.s}).Deletions(func(d *schema.Deletion) bool { return d.Stage == schema.DeletionScheduled }) {
 		d := *old
 		if d.GraceMS == 0 {
-			d.GraceMS = max(d.PurgeAt-d.DeletedAt, minRestoredGrace.Milliseconds())
+			d.GraceMS = max(d.PurgeAt-d.DeletedAt, schema.MinRestoredGrace.Milliseconds())
 		}
 		d.PurgeAt = t.s.now + d.GraceMS
 		t.putDeletion(&d)
-		t.audit(actionAccountDelete, d.Account, d.Account, old.document(), d.document())
+		t.audit(actionAccountDelete, d.Account, d.Account, old.Document(), d.Document())
 	}
 }
 
@@ -81,30 +72,4 @@ func (v *View) IsDrill() bool { return v.s.settings != nil && v.s.settings.Drill
 func (m *Machine) IsDrill() (drill bool) {
 	m.View(func(v *View) { drill = v.IsDrill() })
 	return drill
-}
-
-// Lineage names the clusters from whose backups a cluster descends, each with the index of that backup, the earliest
-// first: "clu_A@812 clu_B@4051". It is a string because settings are compared with ==, and files have it in this form.
-type Lineage string
-
-func (l Lineage) with(cluster string, index uint64) Lineage {
-	all := append(strings.Fields(string(l)), fmt.Sprintf("%s@%d", cluster, index))
-	return Lineage(strings.Join(all[max(0, len(all)-maxAncestors):], " "))
-}
-
-// Fork returns the index up to which an ancestor's log is also this cluster's. ok is false of any other cluster.
-func (l Lineage) Fork(cluster string) (index uint64, ok bool) {
-	for ancestor := range strings.FieldsSeq(string(l)) {
-		if digits, is := strings.CutPrefix(ancestor, cluster+"@"); is {
-			index, err := strconv.ParseUint(digits, 10, 64)
-			return index, err == nil
-		}
-	}
-	return 0, false
-}
-
-// Has reports whether a cluster is an ancestor.
-func (l Lineage) Has(cluster string) bool {
-	_, ok := l.Fork(cluster)
-	return ok
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: without its secret, much would go on working. A provider would be called without a credential, a webhook
@@ -76,7 +78,7 @@ func (t *txn) discardSecrets() {
 		}
 	})
 	notify(t, func(m KeyHolder, x *Txn, _ ModuleView) { m.DiscardKeys(x) })
-	t.audit(actionClusterDiscard, "", t.s.settings.ClusterID, nil, counts)
+	t.audit(schema.ActionClusterDiscard, "", t.s.settings.ClusterID, nil, counts)
 }
 
 // DiscardedSecrets returns the secrets that a restore has discarded and that are not entered again yet, by account.

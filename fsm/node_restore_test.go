@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // backedUp returns what a backup of r has, in a machine of its own whose clock and log go on.
@@ -32,19 +35,19 @@ func TestRestoredClusterKeepsFormerLeasesInDoubtUntilNoReservationIsLive(t *test
 	to.must(Restore{ClusterID: "second", Node: "n1"})
 	to.expect(k, "restored", 40, "1:60 2:100 3:100", 0, 0)
 
-	var s Settings
+	var s schema.Settings
 	to.m.View(func(v *View) { s, _ = v.Settings() })
-	if s.ClusterID != "second" || s.FirstNode != 4 || s.DoubtUntil != taken+doubtMS || s.Shares != DefaultShares {
+	if s.ClusterID != "second" || s.FirstNode != 4 || s.DoubtUntil != taken+doubtMS || s.Shares != schema.DefaultShares {
 		t.Errorf("settings %+v, want cluster second, first node 4, doubt until %d", s, taken+doubtMS)
 	}
 	// The new node of an old name is another one: what is free is its, the old one's lease is not.
 	to.must(BootNode{Node: 4, Boot: 1})
-	if o := to.must(ask(4, Ask{Budget: k, NeedMin: 701, NeedSum: 701})); o.Grants[0][0].Amount != 0 {
+	if o := to.must(ask(4, schema.Ask{Budget: k, NeedMin: 701, NeedSum: 701})); o.Grants[0][0].Amount != 0 {
 		t.Errorf("701 of 700 free were granted: %+v", o.Grants)
 	}
-	to.refused(CodeConflict, EndDoubt{})
+	to.refused(schema.CodeConflict, EndDoubt{})
 	to.now = taken + doubtMS - 1
-	to.refused(CodeConflict, EndDoubt{})
+	to.refused(schema.CodeConflict, EndDoubt{})
 	to.now++
 	to.must(EndDoubt{})
 	if b := to.budget(k); b.Used != 40 || b.LeaseOf(1)+b.LeaseOf(2)+b.LeaseOf(3) != 0 {
@@ -92,7 +95,7 @@ func TestRestoreDoesAtOnceWhatItIsTold(t *testing.T) {
 // like any other; of periods after the backup the old nodes are born with nothing.
 func TestRestoreKnowsSlicesThatNoEntryHasTouched(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(1000, per(EveryDay))
+	a := r.assign(1000, per(schema.EveryDay))
 	r.now = r.next(a).Start + 1
 	k := r.period(a)
 	to := backedUp(t, r)
@@ -107,10 +110,10 @@ func TestRestoreKnowsSlicesThatNoEntryHasTouched(t *testing.T) {
 // nothing of it that could be charged.
 func TestRestoreChargesNothingOfPeriodsAfterTheBackup(t *testing.T) {
 	r := newRig(t)
-	a := r.assign(1000, per(EveryDay))
+	a := r.assign(1000, per(schema.EveryDay))
 	r.raise(a, 500, minute)
 	to := backedUp(t, r)
-	to.now += 2 * dayMS
+	to.now += 2 * schema.DayMS
 	to.must(Restore{ClusterID: "second", Node: "a", InDoubt: DoubtCharged})
 	to.must(Tick{})
 	k := to.period(a)
@@ -135,7 +138,7 @@ func TestRestoreEndsTheOldMembership(t *testing.T) {
 		}
 	})
 	for _, c := range []Body{BootNode{Node: 1, Boot: 7}, RemoveNode{Name: "n1"}} {
-		to.refused(CodeNotFound, c)
+		to.refused(schema.CodeNotFound, c)
 	}
 	to.must(AdmitNode{Name: "n1", Addr: "x"})
 	if n := to.m.s.nodeNamed("n1"); n.Num != 5 {
@@ -149,12 +152,12 @@ func TestRestoreEndsTheOldMembership(t *testing.T) {
 
 func TestRestoreIsRefused(t *testing.T) {
 	r := newRig(t)
-	r.refused(CodeConflict, Restore{ClusterID: "test", Node: "a"})
-	r.refused(CodeInvalid, Restore{Node: "a"})
-	r.refused(CodeInvalid, Restore{ClusterID: "second"})
-	r.refused(CodeInvalid, Restore{ClusterID: "second", Node: "a", InDoubt: 9})
-	emptyRig(t, vfs.NewMem()).refused(CodeConflict, Restore{ClusterID: "second", Node: "a"})
-	emptyRig(t, vfs.NewMem()).refused(CodeConflict, Backup{})
+	r.refused(schema.CodeConflict, Restore{ClusterID: "test", Node: "a"})
+	r.refused(schema.CodeInvalid, Restore{Node: "a"})
+	r.refused(schema.CodeInvalid, Restore{ClusterID: "second"})
+	r.refused(schema.CodeInvalid, Restore{ClusterID: "second", Node: "a", InDoubt: 9})
+	emptyRig(t, vfs.NewMem()).refused(schema.CodeConflict, Restore{ClusterID: "second", Node: "a"})
+	emptyRig(t, vfs.NewMem()).refused(schema.CodeConflict, Backup{})
 }
 
 func TestBackupAndRestoreAreOnRecord(t *testing.T) {
@@ -163,7 +166,7 @@ func TestBackupAndRestoreAreOnRecord(t *testing.T) {
 	to.now += doubtMS
 	to.must(Restore{ClusterID: "second", Node: "a"})
 	list, _, err := to.m.ListAudit(AuditFilter{Action: "cluster."}, 0, 10)
-	if err != nil || len(list) != 2 || list[0].Action != actionClusterRestore || list[1].Action != actionClusterBackup {
+	if err != nil || len(list) != 2 || list[0].Action != schema.ActionClusterRestore || list[1].Action != schema.ActionClusterBackup {
 		t.Fatalf("%+v, %v; want a restore and, before it, a backup", list, err)
 	}
 	if list[0].At-list[1].At != doubtMS || list[1].Actor.ID != "tok_test" {
@@ -177,16 +180,16 @@ func TestBackupAndRestoreAreOnRecord(t *testing.T) {
 func TestCheckBackup(t *testing.T) {
 	r := filled(t)
 	stream := snapshot(t, r.m)
-	info, err := CheckBackup(bytes.NewReader(stream))
+	info, err := store.CheckBackup(bytes.NewReader(stream))
 	if err != nil || info.Index != r.index || info.Bytes != int64(len(stream)) || info.Pairs == 0 {
 		t.Errorf("%+v, %v; want index %d and %d bytes", info, err, r.index, len(stream))
 	}
 	for _, n := range []int{0, 7, 30, len(stream) / 2, len(stream) - 1} {
-		if _, err := CheckBackup(bytes.NewReader(stream[:n])); !errors.Is(err, ErrSnapshot) {
-			t.Errorf("%d bytes of it: %v, want %v", n, err, ErrSnapshot)
+		if _, err := store.CheckBackup(bytes.NewReader(stream[:n])); !errors.Is(err, store.ErrSnapshot) {
+			t.Errorf("%d bytes of it: %v, want %v", n, err, store.ErrSnapshot)
 		}
 	}
-	if _, err := CheckBackup(bytes.NewReader(append(bytes.Clone(stream), 0))); !errors.Is(err, ErrSnapshot) {
-		t.Errorf("with a byte more: %v, want %v", err, ErrSnapshot)
+	if _, err := store.CheckBackup(bytes.NewReader(append(bytes.Clone(stream), 0))); !errors.Is(err, store.ErrSnapshot) {
+		t.Errorf("with a byte more: %v, want %v", err, store.ErrSnapshot)
 	}
 }

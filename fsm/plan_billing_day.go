@@ -4,8 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A customer has one billing day. A monthly budget without an anchor that a default or a policy gives
@@ -21,7 +22,7 @@ import (
 const freshPeriodMS = 60 * 60 * 1000
 
 // billingPlan returns the plan whose day an entity follows, or nil.
-func (s *state) billingPlan(tn *accountState, entity string) *CustomerPlan {
+func (s *state) billingPlan(tn *accountState, entity string) *credit.CustomerPlan {
 	if s.old(replay.BudgetsIgnoreBillingDay) {
 		return nil
 	}
@@ -34,34 +35,21 @@ func (s *state) billingPlan(tn *accountState, entity string) *CustomerPlan {
 }
 
 // billingDay returns the anchor and zone of an entity's billingPlan, or else of the calendar.
-func (s *state) billingDay(tn *accountState, entity string) Cadence {
+func (s *state) billingDay(tn *accountState, entity string) schema.Cadence {
 	if p := s.billingPlan(tn, entity); p != nil {
-		return withAnchorOf(Cadence{}, p.Followed)
+		return withAnchorOf(schema.Cadence{}, p.Followed)
 	}
 	if tn.AlignBudgets || !s.old(replay.ProtectionsNeedPolicies) {
-		return Cadence{Timezone: tn.Zone()}
+		return schema.Cadence{Timezone: tn.Zone()}
 	}
-	return Cadence{Timezone: "UTC"}
-}
-
-// DiffersAtMostInDay reports whether two budgets count the same usage over periods of one length.
-func (a *Assignment) DiffersAtMostInDay(b *Assignment) bool {
-	countsSame := a.Capability == b.Capability && slices.Equal(a.Scope, b.Scope) && slices.Equal(a.Models, b.Models)
-	return countsSame && plan.SameLength(a.Cadence.Normal(), b.Cadence.Normal())
-}
-
-// takesBillingDay reports whether b, one of all budgets of a default or a policy, leaves its day to the customer. Two
-// that differ only in their days do not, or they would become one.
-func (b *Assignment) takesBillingDay(all []Assignment) bool {
-	if b.Cadence.Every != EveryMonth || b.Cadence.Anchored {
-		return false
-	}
-	return !slices.ContainsFunc(all, func(o Assignment) bool { return b.DiffersAtMostInDay(&o) && !b.Alike(&o) })
+	return schema.Cadence{Timezone: "UTC"}
 }
 
 // onBillingDay returns b, one of all budgets of a default or a policy, as it is made for an entity.
-func (s *state) onBillingDay(tn *accountState, entity string, b *Assignment, all []Assignment) *Assignment {
-	if !b.takesBillingDay(all) {
+func (s *state) onBillingDay(
+	tn *accountState, entity string, b *schema.Assignment, all []schema.Assignment,
+) *schema.Assignment {
+	if !b.TakesBillingDay(all) {
 		return b
 	}
 	p := s.billingPlan(tn, entity)
@@ -75,7 +63,9 @@ func (s *state) onBillingDay(tn *accountState, entity string, b *Assignment, all
 
 // defaultBudget returns a budget of a default as a spender has it. An exception in the calendar month stays there, and
 // so does what the default has given below a plan that is not Aligned.
-func (s *state) defaultBudget(tn *accountState, sp Spender, d *Default, b *Assignment) *Assignment {
+func (s *state) defaultBudget(
+	tn *accountState, sp schema.Spender, d *schema.Default, b *schema.Assignment,
+) *schema.Assignment {
 	made := s.onBillingDay(tn, sp.Entity, b, d.Budgets)
 	if made == b {
 		return b
@@ -100,9 +90,9 @@ func (s *state) defaultBudget(tn *accountState, sp Spender, d *Default, b *Assig
 }
 
 // defaultGives reports whether a default that covers a budget's spender gives it a budget with that meter.
-func (s *state) defaultGives(d *Default, a *Assignment) bool {
-	return slices.ContainsFunc(d.Budgets, func(b Assignment) bool {
-		return s.defaultBudget(s.accounts[d.Account], a.Spender(), d, &b).measuresSame(a)
+func (s *state) defaultGives(d *schema.Default, a *schema.Assignment) bool {
+	return slices.ContainsFunc(d.Budgets, func(b schema.Assignment) bool {
+		return s.defaultBudget(s.accounts[d.Account], a.Spender(), d, &b).MeasuresSame(a)
 	})
 }
 
@@ -113,18 +103,18 @@ func (v *View) FollowsPlan(account, entity string) bool {
 }
 
 // PolicyBudgets returns the budgets of a policy as an entity has them. One that is stored keeps its day.
-func (v *View) PolicyBudgets(account, entity, policy string, budgets []Assignment) []Assignment {
+func (v *View) PolicyBudgets(account, entity, policy string, budgets []schema.Assignment) []schema.Assignment {
 	if !v.FollowsPlan(account, entity) {
 		return budgets
 	}
 	tn, given := v.s.accounts[account], slices.Clone(budgets)
 	for i := range given {
 		b := &budgets[i]
-		if !b.takesBillingDay(budgets) {
+		if !b.TakesBillingDay(budgets) {
 			continue
 		}
 		given[i].Cadence = v.s.onBillingDay(tn, entity, b, budgets).Cadence
-		for r := range tn.records(Spender{Entity: entity}) {
+		for r := range tn.records(schema.Spender{Entity: entity}) {
 			if r.terms.Policy == policy && v.s.assignment(r).DiffersAtMostInDay(b) {
 				given[i].Cadence = r.terms.Cadence
 			}
@@ -134,8 +124,8 @@ func (v *View) PolicyBudgets(account, entity, policy string, budgets []Assignmen
 }
 
 // DefaultBudgetsOfNewKey returns the budgets that defaults give to a new key of an entity.
-func (v *View) DefaultBudgetsOfNewKey(account, entity string) []*Assignment {
-	all := v.DefaultBudgetsAbove(account, entity, TypeKey)
+func (v *View) DefaultBudgetsOfNewKey(account, entity string) []*schema.Assignment {
+	all := v.DefaultBudgetsAbove(account, entity, schema.TypeKey)
 	for i, b := range all {
 		all[i] = v.OnBillingDay(account, entity, b)
 	}
@@ -143,7 +133,7 @@ func (v *View) DefaultBudgetsOfNewKey(account, entity string) []*Assignment {
 }
 
 // OnBillingDay returns a default's budget as it is made at or below an entity.
-func (v *View) OnBillingDay(account, entity string, b *Assignment) *Assignment {
+func (v *View) OnBillingDay(account, entity string, b *schema.Assignment) *schema.Assignment {
 	return v.s.onBillingDay(v.s.accounts[account], entity, b, nil)
 }
 
@@ -151,8 +141,8 @@ func (v *View) OnBillingDay(account, entity string, b *Assignment) *Assignment {
 // not in the tree when it was made.
 func (t *txn) alignNewEntities(tn *accountState, p *Plan) {
 	for _, e := range p.Entities {
-		var given []*Assignment
-		byPolicy := map[string][]Assignment{}
+		var given []*schema.Assignment
+		byPolicy := map[string][]schema.Assignment{}
 		for i := range p.Assignments {
 			if a := &p.Assignments[i].Assignment; a.Entity == e.ID && a.Policy != "" && tn.entities[e.ID].first == nil {
 				given, byPolicy[a.Policy] = append(given, a), append(byPolicy[a.Policy], *a)
@@ -165,14 +155,14 @@ func (t *txn) alignNewEntities(tn *accountState, p *Plan) {
 }
 
 // changeDay moves the budgets at and below an entity to its billing day, which was another until a time.
-func (t *txn) changeDay(tn *accountState, top string, from Cadence, at int64) {
+func (t *txn) changeDay(tn *accountState, top string, from schema.Cadence, at int64) {
 	to := t.s.billingDay(tn, top)
 	if from == to {
 		return
 	}
 	var places []string
 	ofTop := t.s.billingPlan(tn, top)
-	tn.walk(top, func(e *Entity, _ int) bool {
+	tn.walk(top, func(e *schema.Entity, _ int) bool {
 		if t.s.billingPlan(tn, e.ID) == ofTop {
 			places = append(places, e.ID)
 		}
@@ -189,12 +179,12 @@ func (t *txn) changeDay(tn *accountState, top string, from Cadence, at int64) {
 }
 
 // spendersAt returns an entity and the values of its subjects.
-func (tn *accountState) spendersAt(entity string) []Spender {
-	all := []Spender{{Entity: entity}}
+func (tn *accountState) spendersAt(entity string) []schema.Spender {
+	all := []schema.Spender{{Entity: entity}}
 	for _, name := range slices.Sorted(slices.Values(tn.poolNames[entity])) {
-		values := tn.pools[Spender{Entity: entity, Subject: name + ":"}.pool()]
+		values := tn.pools[schema.Spender{Entity: entity, Subject: name + ":"}.Pool()]
 		for _, key := range slices.Sorted(maps.Keys(values)) {
-			all = append(all, Spender{Entity: entity, Subject: values[key].subject})
+			all = append(all, schema.Spender{Entity: entity, Subject: values[key].subject})
 		}
 	}
 	return all
@@ -202,10 +192,10 @@ func (tn *accountState) spendersAt(entity string) []Spender {
 
 // changeDayOfGiven is changeDay for what policies and defaults have given a spender. A default may have more spenders
 // than one entry can move. The rest is behind.
-func (t *txn) changeDayOfGiven(tn *accountState, sp Spender, at int64) {
+func (t *txn) changeDayOfGiven(tn *accountState, sp schema.Spender, at int64) {
 	hasDefault := false
 	for _, r := range slices.Collect(tn.records(sp)) {
-		if r.terms.Default != "" && r.terms.Cadence.Every != EveryNever {
+		if r.terms.Default != "" && r.terms.Cadence.Every != schema.EveryNever {
 			hasDefault = true
 		}
 		if r.terms.Policy != "" {
@@ -214,7 +204,7 @@ func (t *txn) changeDayOfGiven(tn *accountState, sp Spender, at int64) {
 	}
 	switch {
 	case !hasDefault:
-	case len(t.newcomers) < MaxBulk:
+	case len(t.newcomers) < schema.MaxBulk:
 		t.followSince(tn, sp, at)
 		t.newcomers = append(t.newcomers, newcomer{tn, sp}) // so that the whole entry's count is bounded
 	default:
@@ -225,7 +215,7 @@ func (t *txn) changeDayOfGiven(tn *accountState, sp Spender, at int64) {
 // alignGiven moves a budget of a policy or a default to the day that a new one would have. It reports whether that is
 // another.
 func (t *txn) alignGiven(tn *accountState, r *assignmentRecord, at int64) bool {
-	var all []Assignment
+	var all []schema.Assignment
 	if d := tn.defaults.byID[r.terms.Default]; d != nil {
 		all = d.Budgets
 	} else if source := t.s.policySource(); source != nil && r.terms.Policy != "" {
@@ -233,7 +223,7 @@ func (t *txn) alignGiven(tn *accountState, r *assignmentRecord, at int64) bool {
 	}
 	next := t.s.assignment(r)
 	i := slices.IndexFunc(Pointers(all), next.DiffersAtMostInDay)
-	if i < 0 || !all[i].takesBillingDay(all) {
+	if i < 0 || !all[i].TakesBillingDay(all) {
 		return false
 	}
 	next.Cadence = t.s.onBillingDay(tn, r.of.ID, &all[i], all).Cadence.Normal()
@@ -245,8 +235,8 @@ func (t *txn) alignGiven(tn *accountState, r *assignmentRecord, at int64) bool {
 }
 
 // replaceBudget replaces a budget by one on another day, as of a time.
-func (t *txn) replaceBudget(tn *accountState, r *assignmentRecord, next *Assignment, at int64) {
-	next.ID = followerID(t.s.now, t.s.nextAssignment)
+func (t *txn) replaceBudget(tn *accountState, r *assignmentRecord, next *schema.Assignment, at int64) {
+	next.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
 	next.BirthFrom, next.CreatedAt, next.UpdatedAt = t.s.now, t.s.now, t.s.now
 	next.Backfill, next.BackfillWithin, next.Raises = false, "", nil
 	t.createSuccessor(tn, next, t.inheritanceOf(r, next.Cadence, at))
@@ -256,7 +246,7 @@ func (t *txn) replaceBudget(tn *accountState, r *assignmentRecord, next *Assignm
 // inheritanceIn returns what a default's new budget begins with: that of the one on another day that some steps delete.
 // changesDay says that there is one, unless it has counted only another customer's usage.
 func (t *txn) inheritanceIn(
-	tn *accountState, steps []step, a *Assignment, at int64,
+	tn *accountState, steps []step, a *schema.Assignment, at int64,
 ) (most inheritance, changesDay bool) {
 	followsPlan := t.s.billingPlan(tn, a.Entity) != nil
 	for _, s := range steps {

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file counts service, and writes the rows of the periods that have waited. credit/plan_close.go says why they wait.
 
 // Times in milliseconds.
 const (
-	restoreHold = 48 * hourMS
+	restoreHold = 48 * schema.HourMS
 
 	CloseBeat     = 2_000         // between two ClosePeriods, while a period waits
 	maxServiceGap = 3 * CloseBeat // a longer silence was an outage
@@ -31,7 +32,7 @@ func (t *txn) finishPeriods(r *assignmentRecord, b *cachedBudget, isDue func(*cr
 	t.keepCredits(r, b, x)
 }
 
-func (s *state) noteClosing(num uint64, c *Credits) {
+func (s *state) noteClosing(num uint64, c *credit.Credits) {
 	if len(c.Closing) > 0 || c.Checkpoint != nil {
 		s.closing[num] = struct{}{}
 	} else {
@@ -52,12 +53,12 @@ func (s *state) served(now int64) int64 {
 }
 
 // noteProgress changes settings that decide no call, so unlike putSettings it has no node compile its plans again.
-func (t *txn) noteProgress(change func(*Settings)) {
+func (t *txn) noteProgress(change func(*schema.Settings)) {
 	next := *t.s.settings
 	change(&next)
 	if next != *t.s.settings {
 		t.s.settings = &next
-		t.put(keySettings, &next)
+		t.put(schema.KeySettings, &next)
 	}
 }
 
@@ -71,14 +72,14 @@ type ClosePeriods struct {
 
 func (ClosePeriods) kind() kind { return kindClosePeriods }
 
-func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
+func (t *txn) applyClosePeriods(c ClosePeriods) *schema.Error {
 	if len(c.Assignments) > MaxRenewed {
-		return Invalid("assignments", "The list has %d budgets. Send at most %d at a time.", len(c.Assignments),
+		return schema.Invalid("assignments", "The list has %d budgets. Send at most %d at a time.", len(c.Assignments),
 			MaxRenewed)
 	}
 	if c.OnlyReplays {
 		if s := t.s.settings; s.BackupAt < c.SeriesSince && c.SeriesSince < s.SeriesSince {
-			t.noteProgress(func(s *Settings) { s.SeriesSince = c.SeriesSince })
+			t.noteProgress(func(s *schema.Settings) { s.SeriesSince = c.SeriesSince })
 		}
 		t.eachReplayable(c.Assignments, t.replayJournal)
 		return nil
@@ -90,7 +91,7 @@ func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 		return nil
 	}
 	served := t.s.served(t.s.now)
-	t.noteProgress(func(s *Settings) { s.ServedMS, s.ServedUntil = served, t.s.now })
+	t.noteProgress(func(s *schema.Settings) { s.ServedMS, s.ServedUntil = served, t.s.now })
 	t.eachReplayable(c.Assignments, func(r *assignmentRecord, b *cachedBudget) (steps int) {
 		steps = t.endJournal(r, b)
 		t.finishPeriods(r, b, func(p *credit.ClosingPeriod) bool { return p.IsDue(served) })
@@ -136,13 +137,13 @@ func (v *View) PeriodsToClose(now int64) (next Body, more bool) {
 
 // holdPeriods follows a restore. A cluster without credits has nothing to hold, and so nothing to resume.
 func (t *txn) holdPeriods() {
-	t.noteProgress(func(s *Settings) {
+	t.noteProgress(func(s *schema.Settings) {
 		s.BackupAt = t.clockBefore
 		s.RestoredAt = t.s.now
 	})
 	for r := range t.s.records.all() {
 		if r.credits() != nil {
-			t.noteProgress(func(s *Settings) { s.PeriodsHeldUntil = t.s.now + restoreHold })
+			t.noteProgress(func(s *schema.Settings) { s.PeriodsHeldUntil = t.s.now + restoreHold })
 			return
 		}
 	}
@@ -165,9 +166,9 @@ type ResumePeriods struct{}
 
 func (ResumePeriods) kind() kind { return kindResumePeriods }
 
-func (t *txn) applyResumePeriods(ResumePeriods) *Error {
+func (t *txn) applyResumePeriods(ResumePeriods) *schema.Error {
 	if t.s.holdsPeriods(t.s.now) {
-		t.noteProgress(func(s *Settings) { s.PeriodsHeldUntil = 0 })
+		t.noteProgress(func(s *schema.Settings) { s.PeriodsHeldUntil = 0 })
 		t.audit(actionClusterResumePeriods, "", t.s.settings.ClusterID, nil, nil)
 	}
 	return nil

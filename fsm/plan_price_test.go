@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // money returns the movements of the present month, over all grants.
-func (s subscriber) money() (sum Revenue) {
+func (s subscriber) money() (sum credit.Revenue) {
 	for _, g := range s.books(s.now) {
 		sum.Add(g.Money)
 	}
@@ -48,7 +49,7 @@ func TestAPeriodEarnsWhatIsUsedAtOnePriceAndDefersTheRest(t *testing.T) {
 				s.state(s.now, dice.Int64N(2e9))
 			case kind == 5 && left > 1 && !wish.Request.Paused:
 				amount := 1 + dice.Int64N(left-1)
-				s.must(DebitCredits{Account: "acme", Assignment: s.a.ID, Terms: DebitTerms{ID: string(rune('a' + step)), Amount: amount}})
+				s.must(DebitCredits{Account: "acme", Assignment: s.a.ID, Terms: credit.DebitTerms{ID: string(rune('a' + step)), Amount: amount}})
 				debited += amount
 			}
 			m, credits := s.money(), s.catalog[wish.Request.Choice.Plan].Amount*wish.Request.Choice.Quantity-debited
@@ -114,7 +115,7 @@ func TestCreditsThatRollOverKeepTheirPrice(t *testing.T) {
 }
 
 func TestAnUpgradeBeforeVersion11IsBookedAsItWas(t *testing.T) {
-	s := payingSubscriber(t, Version10)
+	s := payingSubscriber(t, schema.Version10)
 	s.state(s.now, 4000)
 	s.pay(s.catalog["pro"].Amount)
 	s.put(onPlan("max"))

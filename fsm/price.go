@@ -3,13 +3,13 @@ package fsm
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"slices"
 	"strconv"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The imported layer of the price book is a list of versions.
@@ -19,24 +19,6 @@ import (
 
 // MaxPriceVersions bounds the versions of a cluster's price book.
 const MaxPriceVersions = 10_000
-
-// PriceVersion is one version of the price book.
-type PriceVersion struct {
-	Version uint64 `msgpack:"v"` // 1, 2, 3 …
-	// EffectiveAt is the earliest time of an event that the version prices. Zero: it counts from
-	// the beginning of time, as the first version does unless the import says otherwise.
-	EffectiveAt int64    `msgpack:"e"`
-	CreatedAt   int64    `msgpack:"c"`
-	Digest      [32]byte `msgpack:"d"` // SHA-256 of the encoded map, so equal maps have equal digests
-	Models      int      `msgpack:"m"`
-
-	// How many of the models are known to be from the operator, and from the refresh.
-	Own       int `msgpack:"o,omitempty"`
-	Refreshed int `msgpack:"r,omitempty"`
-
-	// Announces says that it has a schedule that the version before lacks.
-	Announces bool `msgpack:"a,omitempty"`
-}
 
 // PutPrices adds a version to the price book. It adds nothing if the map that is in force at that
 // time is equal.
@@ -56,11 +38,11 @@ type HandOverPrices struct {
 func (HandOverPrices) kind() kind { return kindHandOverPrices }
 
 // priceList has all versions of the price book, ascending by (EffectiveAt, Version).
-type priceList []PriceVersion
+type priceList []schema.PriceVersion
 
 // add adds a version in its place.
-func (l *priceList) add(v PriceVersion) {
-	i, _ := slices.BinarySearchFunc(*l, v, func(a, b PriceVersion) int {
+func (l *priceList) add(v schema.PriceVersion) {
+	i, _ := slices.BinarySearchFunc(*l, v, func(a, b schema.PriceVersion) int {
 		return cmp.Or(cmp.Compare(a.EffectiveAt, b.EffectiveAt), cmp.Compare(a.Version, b.Version))
 	})
 	*l = slices.Insert(*l, i, v)
@@ -69,7 +51,7 @@ func (l *priceList) add(v PriceVersion) {
 // at returns the index of the version that is in force at a time, or -1. That is the one that came
 // into force last; if there are several, the youngest of them.
 func (l priceList) at(at int64) int {
-	n, _ := slices.BinarySearchFunc(l, at, func(v PriceVersion, at int64) int {
+	n, _ := slices.BinarySearchFunc(l, at, func(v schema.PriceVersion, at int64) int {
 		if v.EffectiveAt <= at {
 			return -1
 		}
@@ -80,22 +62,22 @@ func (l priceList) at(at int64) int {
 
 // PricesAt returns the version of the price book that is in force at a time, and until when
 // (exclusive); Forever if no other follows. ok is false before the first version.
-func (v *View) PricesAt(at int64) (version PriceVersion, until int64, ok bool) {
+func (v *View) PricesAt(at int64) (version schema.PriceVersion, until int64, ok bool) {
 	i := v.s.prices.at(at)
-	until = Forever
+	until = schema.Forever
 	if i+1 < len(v.s.prices) {
 		until = v.s.prices[i+1].EffectiveAt
 	}
 	if i < 0 {
-		return PriceVersion{}, until, false
+		return schema.PriceVersion{}, until, false
 	}
 	return v.s.prices[i], until, true
 }
 
 // PriceVersions returns all versions of the price book, ascending by number.
-func (v *View) PriceVersions() []PriceVersion {
+func (v *View) PriceVersions() []schema.PriceVersion {
 	all := slices.Clone(v.s.prices)
-	slices.SortFunc(all, func(a, b PriceVersion) int { return cmp.Compare(a.Version, b.Version) })
+	slices.SortFunc(all, func(a, b schema.PriceVersion) int { return cmp.Compare(a.Version, b.Version) })
 	return all
 }
 
@@ -105,37 +87,37 @@ func PriceDigest(entries []price.Entry) ([32]byte, error) {
 	for i := range entries {
 		entries[i].Origin = price.UnknownOrigin
 	}
-	value, err := encodeValue(entries)
+	value, err := schema.EncodeValue(entries)
 	return sha256.Sum256(value), err
 }
 
 // PriceMap returns the map of a version, ascending by name, or ErrNotFound. It reads the store.
 func (m *Machine) PriceMap(version uint64) (entries []price.Entry, err error) {
-	ok, err := m.get(priceMapKey(version), &entries)
+	ok, err := m.get(schema.PriceMapKey(version), &entries)
 	if err == nil && !ok {
-		return nil, notFound("There is no version %d of the prices.", version)
+		return nil, schema.NotFound("There is no version %d of the prices.", version)
 	}
 	return entries, err
 }
 
 // PriceBook returns the imported prices of a version alone, or ErrNotFound. Book has all layers.
-func (m *Machine) PriceBook(version PriceVersion) (*price.Book, error) {
-	return m.books.imported(m.get, version)
+func (m *Machine) PriceBook(version schema.PriceVersion) (*price.Book, error) {
+	return m.books.Imported(m.get, version)
 }
 
-func (t *txn) applyHandOverPrices(c HandOverPrices) *Error {
+func (t *txn) applyHandOverPrices(c HandOverPrices) *schema.Error {
 	i := t.s.prices.at(t.s.now)
 	if i < 0 {
 		return nil
 	}
 	var entries []price.Entry
-	if _, err := t.get(priceMapKey(t.s.prices[i].Version), &entries); err != nil {
+	if _, err := t.Get(schema.PriceMapKey(t.s.prices[i].Version), &entries); err != nil {
 		return nil // the whole Apply call fails
 	}
 	return t.applyPutPrices(PutPrices{Entries: price.HandOver(entries, c.All)})
 }
 
-func (t *txn) applyPutPrices(c PutPrices) *Error {
+func (t *txn) applyPutPrices(c PutPrices) *schema.Error {
 	if err := t.checkPrices(&c); err != nil {
 		return err
 	}
@@ -145,15 +127,15 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 			c.Entries[i].Origin = cmp.Or(c.Entries[i].Origin, price.FromOperator)
 		}
 	}
-	v := PriceVersion{Version: uint64(len(t.s.prices)) + 1, EffectiveAt: c.EffectiveAt, CreatedAt: t.s.now}
+	v := schema.PriceVersion{Version: uint64(len(t.s.prices)) + 1, EffectiveAt: c.EffectiveAt, CreatedAt: t.s.now}
 	if v.EffectiveAt == 0 && len(t.s.prices) > 0 {
 		v.EffectiveAt = t.s.now
 	}
-	var before *PriceVersion
+	var before *schema.PriceVersion
 	var old []price.Entry
 	if i := t.s.prices.at(v.EffectiveAt); i >= 0 {
 		before = &t.s.prices[i]
-		if _, err := t.get(priceMapKey(before.Version), &old); err != nil {
+		if _, err := t.Get(schema.PriceMapKey(before.Version), &old); err != nil {
 			return nil // the whole Apply call fails
 		}
 	}
@@ -176,43 +158,43 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 	if before != nil && before.Digest == v.Digest && sameOrigins {
 		return nil
 	}
-	doc := v.document()
-	doc.compare(old, c.Entries)
+	doc := v.Document()
+	doc.Compare(old, c.Entries)
 	var from any
 	if before != nil {
-		from = before.document()
+		from = before.Document()
 	}
 	t.s.prices.add(v)
-	t.put(priceVersionKey(v.Version), &v)
-	t.put(priceMapKey(v.Version), c.Entries)
+	t.put(schema.PriceVersionKey(v.Version), &v)
+	t.put(schema.PriceMapKey(v.Version), c.Entries)
 	t.changes.c.Prices = true
-	t.audit(actionPricesPut, "", strconv.FormatUint(v.Version, 10), from, doc)
+	t.audit(schema.ActionPricesPut, "", strconv.FormatUint(v.Version, 10), from, doc)
 	return nil
 }
 
-func (t *txn) checkEffective(at int64) *Error {
-	if reach := MaxPast.Milliseconds(); at != 0 && (at < t.s.now-reach || at > t.s.now+reach) {
-		return Invalid("effective_at", "The prices must take effect within %d days before or after today. Choose a nearer date.", int(MaxPast.Hours()/24))
+func (t *txn) checkEffective(at int64) *schema.Error {
+	if reach := schema.MaxPast.Milliseconds(); at != 0 && (at < t.s.now-reach || at > t.s.now+reach) {
+		return schema.Invalid("effective_at", "The prices must take effect within %d days before or after today. Choose a nearer date.", int(schema.MaxPast.Hours()/24))
 	}
 	return nil
 }
 
 // checkPrices returns why no version can be made of c, or nil.
-func (t *txn) checkPrices(c *PutPrices) *Error {
+func (t *txn) checkPrices(c *PutPrices) *schema.Error {
 	if err := t.checkEffective(c.EffectiveAt); err != nil {
 		return err
 	}
 	if len(c.Entries) == 0 {
-		return Invalid("prices", "The price file has no models. Add at least one.")
+		return schema.Invalid("prices", "The price file has no models. Add at least one.")
 	}
 	if _, err := price.NewBook(c.Entries); err != nil {
 		return priceError(err)
 	}
 	if !slices.IsSortedFunc(c.Entries, func(a, b price.Entry) int { return cmp.Compare(a.Name, b.Name) }) {
-		return Invalid("prices", "The price file's models are out of order. Sort them by name.")
+		return schema.Invalid("prices", "The price file's models are out of order. Sort them by name.")
 	}
 	if len(t.s.prices) >= MaxPriceVersions {
-		err := conflict("No more price files can be imported. Prices have been imported %d times, and the limit is %d. Use price overrides to change the prices of individual models instead.", len(t.s.prices), MaxPriceVersions)
+		err := schema.Conflict("No more price files can be imported. Prices have been imported %d times, and the limit is %d. Use price overrides to change the prices of individual models instead.", len(t.s.prices), MaxPriceVersions)
 		err.Numbers = map[string]int64{"limit": MaxPriceVersions, "have": int64(len(t.s.prices))}
 		return err
 	}
@@ -221,16 +203,16 @@ func (t *txn) checkPrices(c *PutPrices) *Error {
 
 // priceError turns the error of a malformed price map into a rejection. Its fields are called
 // "model.field".
-func priceError(err error) *Error {
+func priceError(err error) *schema.Error {
 	faults, ok := errors.AsType[price.Faults](err)
 	if !ok {
-		return Invalid("prices", "The built-in prices that come with this version of Bursar could not be read (%v). To use your own prices, import a price file.", err)
+		return schema.Invalid("prices", "The built-in prices that come with this version of Bursar could not be read (%v). To use your own prices, import a price file.", err)
 	}
 	all := faults.Text()
-	e := &Error{Code: CodeInvalid, Message: all.Error(), Text: all}
+	e := &schema.Error{Code: schema.CodeInvalid, Message: all.Error(), Text: all}
 	for _, f := range faults {
 		text := f.Text()
-		field := FieldError{Field: f.Model, Message: text.Error(), Text: text}
+		field := schema.FieldError{Field: f.Model, Message: text.Error(), Text: text}
 		switch {
 		case f.Syntax:
 			field.Field = "body"
@@ -263,64 +245,38 @@ func ParsePriceOverride(model string, data []byte) (price.Entry, error) {
 	return e, nil
 }
 
-// pricesDocument is a version of the price book in the audit trail: which version it is and what it
-// changed, without the map.
-type pricesDocument struct {
-	Version     uint64         `json:"version"`
-	EffectiveAt *string        `json:"effective_at"` // null: from the beginning of time
-	Digest      string         `json:"digest"`
-	Models      int            `json:"models"`
-	Changes     *pricesChanges `json:"changes,omitempty"` // compared with the version that was in force at that time
-}
-
-// pricesChanges counts the models whose prices differ, and names some of them.
-type pricesChanges struct {
-	Added   changedModels `json:"added"`
-	Changed changedModels `json:"changed"`
-	Removed changedModels `json:"removed"`
-}
-
-type changedModels struct {
-	Count int      `json:"count"`
-	First []string `json:"first"` // by name, at most maxChangedNames of them
-}
-
-// maxChangedNames bounds the names in an audit entry.
-const maxChangedNames = 20
-
-func (c *changedModels) add(name string) {
-	if c.Count++; len(c.First) < maxChangedNames {
-		c.First = append(c.First, name)
+// PriceEditionAt returns what prices an event of a time.
+func (v *View) PriceEditionAt(at int64) schema.PriceEdition {
+	var e schema.PriceEdition
+	e.From, e.Until = v.s.revisions.Span(at)
+	version, until, ok := v.PricesAt(at)
+	if e.Version, e.Until = version.Version, min(e.Until, until); ok {
+		e.From = max(e.From, version.EffectiveAt)
 	}
-}
-
-func (v *PriceVersion) document() *pricesDocument {
-	d := &pricesDocument{Version: v.Version, Digest: hex.EncodeToString(v.Digest[:]), Models: v.Models}
-	if v.EffectiveAt != 0 {
-		at := timestamp(v.EffectiveAt)
-		d.EffectiveAt = &at
+	if !v.Old(replay.NoPriceRevisions) {
+		e.Revision = schema.FirstRevision + uint64(len(v.s.revisions))
 	}
-	return d
+	return e
 }
 
-// compare notes the differences between two maps. Both are sorted by name.
-func (d *pricesDocument) compare(old, new []price.Entry) {
-	c := &pricesChanges{}
-	c.Added.First, c.Changed.First, c.Removed.First = []string{}, []string{}, []string{}
-	for len(old) > 0 || len(new) > 0 {
-		switch {
-		case len(new) == 0 || len(old) > 0 && old[0].Name < new[0].Name:
-			c.Removed.add(old[0].Name)
-			old = old[1:]
-		case len(old) == 0 || new[0].Name < old[0].Name:
-			c.Added.add(new[0].Name)
-			new = new[1:]
-		default:
-			if !old[0].Equal(&new[0]) {
-				c.Changed.add(new[0].Name)
-			}
-			old, new = old[1:], new[1:]
+// Book returns all layers of an edition, ready to compute with, or ErrNotFound. The latest ones used
+// are kept in memory. It must not be called within View.
+func (m *Machine) Book(e schema.PriceEdition) (*price.Book, error) {
+	var version schema.PriceVersion
+	var revisions schema.RevisionList
+	m.View(func(v *View) {
+		if i := slices.IndexFunc(v.s.prices,
+			func(p schema.PriceVersion) bool { return p.Version == e.Version }); i >= 0 {
+			version = v.s.prices[i]
 		}
+		revisions = v.s.revisions
+	})
+	n := max(e.Revision, schema.FirstRevision) - schema.FirstRevision
+	switch {
+	case version.Version != e.Version:
+		return nil, schema.NotFound("There is no version %d of the prices.", e.Version)
+	case n > uint64(len(revisions)):
+		return nil, schema.NotFound("There is no revision %d of the prices.", e.Revision)
 	}
-	d.Changes = c
+	return m.books.Edition(m.getFixed, version, revisions[:n], e.From)
 }

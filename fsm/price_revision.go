@@ -2,12 +2,11 @@ package fsm
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // MaxPriceRevisions bounds the changes of overrides and of the catalog. All are kept in memory.
@@ -40,30 +39,10 @@ func (PutPriceOverride) kind() kind    { return kindPutPriceOverride }
 func (DeletePriceOverride) kind() kind { return kindDeletePriceOverride }
 func (PutPriceCatalog) kind() kind     { return kindPutPriceCatalog }
 
-// latestOverride returns the last revision that sets or ends a model's override, or nil.
-func (l revisionList) latestOverride(model string) *PriceRevision {
-	for i := range slices.Backward(l) {
-		if l[i].Catalog == nil && l[i].Setting == nil && l[i].Model == model {
-			return &l[i]
-		}
-	}
-	return nil
-}
-
-// latestCatalog returns the last revision of the catalog, or nil. No earlier one has a higher serial.
-func (l revisionList) latestCatalog() *PriceRevision {
-	for i := range slices.Backward(l) {
-		if l[i].Catalog != nil {
-			return &l[i]
-		}
-	}
-	return nil
-}
-
-// changedBy reports whether c would change the catalog.
-func (l revisionList) changedBy(c *PutPriceCatalog) bool {
-	var have PriceCatalog
-	if r := l.latestCatalog(); r != nil {
+// revisionsChangedBy reports whether c would change the catalog.
+func revisionsChangedBy(l schema.RevisionList, c *PutPriceCatalog) bool {
+	var have schema.PriceCatalog
+	if r := l.LatestCatalog(); r != nil {
 		have = *r.Catalog
 	}
 	if c.Text == "" {
@@ -73,26 +52,26 @@ func (l revisionList) changedBy(c *PutPriceCatalog) bool {
 }
 
 // CatalogChangedBy reports whether proposing c would change anything.
-func (v *View) CatalogChangedBy(c *PutPriceCatalog) bool { return v.s.revisions.changedBy(c) }
+func (v *View) CatalogChangedBy(c *PutPriceCatalog) bool { return revisionsChangedBy(v.s.revisions, c) }
 
 // PriceLayersAt returns the revisions that count at a time: that of the catalog or nil, and those of
 // the overrides by model. The caller must not change them.
-func (v *View) PriceLayersAt(at int64) (catalog *PriceRevision, overrides map[string]*PriceRevision) {
-	return v.s.revisions.at(at)
+func (v *View) PriceLayersAt(at int64) (catalog *schema.PriceRevision, overrides map[string]*schema.PriceRevision) {
+	return v.s.revisions.At(at)
 }
 
 // LatestPriceOverride returns the last revision that sets or ends a model's override, or nil. The
 // caller must not change it.
-func (v *View) LatestPriceOverride(model string) *PriceRevision {
-	return v.s.revisions.latestOverride(model)
+func (v *View) LatestPriceOverride(model string) *schema.PriceRevision {
+	return v.s.revisions.LatestOverride(model)
 }
 
-func (t *txn) applyPutPriceOverride(c PutPriceOverride) *Error {
+func (t *txn) applyPutPriceOverride(c PutPriceOverride) *schema.Error {
 	if err := t.checkEffective(c.EffectiveAt); err != nil {
 		return err
 	}
-	r := PriceRevision{EffectiveAt: c.EffectiveAt, Model: c.Entry.Name, Override: &c.Entry}
-	before := t.s.revisions.latestOverride(r.Model)
+	r := schema.PriceRevision{EffectiveAt: c.EffectiveAt, Model: c.Entry.Name, Override: &c.Entry}
+	before := t.s.revisions.LatestOverride(r.Model)
 	if r.EffectiveAt == 0 && (!c.First || before != nil) {
 		r.EffectiveAt = t.s.now
 	}
@@ -102,17 +81,17 @@ func (t *txn) applyPutPriceOverride(c PutPriceOverride) *Error {
 	if err := t.checkOverrides(&r); err != nil {
 		return err
 	}
-	return t.revise(&r, actionOverridePut, r.Model, before)
+	return t.revise(&r, schema.ActionOverridePut, r.Model, before)
 }
 
 // checkOverrides refuses an override that does not compile together with the others. That must hold
 // at every time, or calls of that time could not be priced.
-func (t *txn) checkOverrides(r *PriceRevision) *Error {
+func (t *txn) checkOverrides(r *schema.PriceRevision) *schema.Error {
 	if _, err := price.NewBook([]price.Entry{*r.Override}); err != nil {
 		return priceError(err)
 	}
 	if len(r.Override.Aliases) > 0 { // two overrides could claim one
-		return Invalid("aliases", "A price override cannot list aliases (other names for the model). Add a separate override for each name instead.")
+		return schema.Invalid("aliases", "A price override cannot list aliases (other names for the model). Add a separate override for each name instead.")
 	}
 	globs := map[string]bool{}
 	for _, other := range append(slices.Clip(t.s.revisions), *r) {
@@ -121,25 +100,28 @@ func (t *txn) checkOverrides(r *PriceRevision) *Error {
 		}
 	}
 	if len(globs) > price.MaxGlobs {
-		return conflict("You cannot add another price override with a wildcard (*) in the model name. The limit is %d such names, including deleted overrides. Import this price in a price file instead.", price.MaxGlobs)
+		return schema.Conflict("You cannot add another price override with a wildcard (*) in the model name. The limit is %d such names, including deleted overrides. Import this price in a price file instead.", price.MaxGlobs)
 	}
 	return nil
 }
 
-func (t *txn) applyDeletePriceOverride(c DeletePriceOverride) *Error {
-	before := t.s.revisions.latestOverride(c.Model)
+func (t *txn) applyDeletePriceOverride(c DeletePriceOverride) *schema.Error {
+	before := t.s.revisions.LatestOverride(c.Model)
 	if before == nil || before.Override == nil {
-		return notFound("The model %q has no price override.", c.Model)
+		return schema.NotFound("The model %q has no price override.", c.Model)
 	}
-	return t.revise(&PriceRevision{EffectiveAt: t.s.now, Model: c.Model}, actionOverrideDelete, c.Model, before)
+	return t.revise(&schema.PriceRevision{EffectiveAt: t.s.now, Model: c.Model}, schema.ActionOverrideDelete,
+		c.Model, before)
 }
 
-func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
-	if !t.s.revisions.changedBy(&c) {
+func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *schema.Error {
+	if !revisionsChangedBy(t.s.revisions, &c) {
 		return nil
 	}
-	r := PriceRevision{Catalog: &PriceCatalog{Serial: c.Serial, Source: c.Source, Digest: sha256.Sum256([]byte(c.Text))}}
-	before := t.s.revisions.latestCatalog()
+	r := schema.PriceRevision{Catalog: &schema.PriceCatalog{
+		Serial: c.Serial, Source: c.Source, Digest: sha256.Sum256([]byte(c.Text)),
+	}}
+	before := t.s.revisions.LatestCatalog()
 	if before != nil {
 		r.EffectiveAt, r.Catalog.Serial = t.s.now, max(c.Serial, before.Catalog.Serial)
 	}
@@ -152,26 +134,26 @@ func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
 			return priceError(err)
 		}
 		if r.Catalog.Models = len(entries); len(entries) == 0 {
-			return Invalid("catalog", "The built-in prices were not updated, because the price list that comes with this version of Bursar is empty. To add prices yourself, import a price file.")
+			return schema.Invalid("catalog", "The built-in prices were not updated, because the price list that comes with this version of Bursar is empty. To add prices yourself, import a price file.")
 		}
 	}
-	if err := t.revise(&r, actionCatalogPut, "builtin", before); err != nil {
+	if err := t.revise(&r, schema.ActionCatalogPut, "builtin", before); err != nil {
 		return err
 	}
-	t.put(priceCatalogKey(r.Revision), c.Text)
+	t.put(schema.PriceCatalogKey(r.Revision), c.Text)
 	return nil
 }
 
 // revise completes a revision and adds it to the price book and to the audit trail.
-func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevision) *Error {
+func (t *txn) revise(r *schema.PriceRevision, action, target string, before *schema.PriceRevision) *schema.Error {
 	n := len(t.s.revisions)
 	if n >= MaxPriceRevisions {
-		err := conflict("This change cannot be saved, because you have reached the limit of %d changes to price overrides, price settings and built-in prices. To change a model's prices, import a price file instead.", n)
+		err := schema.Conflict("This change cannot be saved, because you have reached the limit of %d changes to price overrides, price settings and built-in prices. To change a model's prices, import a price file instead.", n)
 		err.Numbers = map[string]int64{"limit": MaxPriceRevisions, "have": int64(n)}
 		return err
 	}
 	t.addRevision(r)
-	t.audit(action, "", target, before.document(), r.document())
+	t.audit(action, "", target, before.Document(), r.Document())
 	return nil
 }
 
@@ -179,57 +161,26 @@ func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevis
 // priced it. A book without revisions has no list prices, and its first revision brings the rules.
 func (t *txn) putPricingRules() {
 	if len(t.s.revisions) > 0 {
-		t.addRevision(&PriceRevision{Setting: &PriceSetting{}})
+		t.addRevision(&schema.PriceRevision{Setting: &schema.PriceSetting{}})
 	}
 }
 
-func (t *txn) addRevision(r *PriceRevision) {
+func (t *txn) addRevision(r *schema.PriceRevision) {
 	n := len(t.s.revisions)
-	r.Revision, r.CreatedAt = firstRevision+uint64(n)+1, t.s.now
+	r.Revision, r.CreatedAt = schema.FirstRevision+uint64(n)+1, t.s.now
 	r.ExactNames = !t.old(replay.ImportsHideListPrices)
 	r.VendorRules = !t.old(replay.NoVendorRules)
 	r.AllVendorRules = !t.old(replay.FewerVendorRules)
 	if n > 0 {
 		r.Digest = t.s.revisions[n-1].Digest
 	}
-	value, err := encodeValue(r)
+	value, err := schema.EncodeValue(r)
 	if err != nil {
 		t.fail(err)
 		return
 	}
 	r.Digest = sha256.Sum256(value)
 	t.s.revisions = append(t.s.revisions, *r)
-	t.put(priceRevisionKey(r.Revision), r)
+	t.put(schema.PriceRevisionKey(r.Revision), r)
 	t.changes.c.Prices = true
-}
-
-// revisionDocument is an override or a catalog in the audit trail.
-type revisionDocument struct {
-	Revision    uint64          `json:"revision"`
-	EffectiveAt *string         `json:"effective_at"` // null: from the beginning of time
-	Prices      json.RawMessage `json:"prices,omitempty"`
-	Serial      uint64          `json:"serial,omitempty"`
-	Source      string          `json:"source,omitempty"`
-	Digest      string          `json:"digest,omitempty"`
-	Models      int             `json:"models,omitempty"`
-}
-
-// document returns nil if r is nil, or takes something away.
-func (r *PriceRevision) document() any {
-	if r != nil && r.Setting != nil {
-		return r.Setting.document()
-	}
-	if r == nil || r.Override == nil && (r.Catalog == nil || r.Catalog.Models == 0) {
-		return nil
-	}
-	d := &revisionDocument{Revision: r.Revision}
-	if r.EffectiveAt != 0 {
-		d.EffectiveAt = new(timestamp(r.EffectiveAt))
-	}
-	if c := r.Catalog; c != nil {
-		d.Serial, d.Source, d.Digest, d.Models = c.Serial, c.Source, hex.EncodeToString(c.Digest[:]), c.Models
-	} else {
-		d.Prices = r.Override.AppendJSON(nil)
-	}
-	return d
 }

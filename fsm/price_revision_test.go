@@ -7,9 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-func (r *rig) editionAt(at int64) (e PriceEdition) {
+func (r *rig) editionAt(at int64) (e schema.PriceEdition) {
 	r.m.View(func(v *View) { e = v.PriceEditionAt(at) })
 	return e
 }
@@ -35,7 +36,7 @@ func TestLayersPriceEachTimeAsTheyStoodThen(t *testing.T) {
 	r := newRig(t)
 	type moment struct {
 		at      int64
-		edition PriceEdition
+		edition schema.PriceEdition
 		want    string
 	}
 	var history []moment
@@ -62,12 +63,12 @@ func TestLayersPriceEachTimeAsTheyStoodThen(t *testing.T) {
 		}
 	}
 	r.reopen()
-	stored := &storedBooks{get: r.m.get}
+	stored := &schema.StoredBooks{Get: r.m.get}
 	for i, m := range history {
 		if got := r.tokenCost(r.m.Book(r.editionAt(m.at))); got != m.want {
 			t.Errorf("a late event of step %d costs %q, want %q", i, got, m.want)
 		}
-		if got := r.tokenCost(stored.book(m.edition.Version, m.edition.Revision, m.at)); got != m.want {
+		if got := r.tokenCost(stored.Book(m.edition.Version, m.edition.Revision, m.at)); got != m.want {
 			t.Errorf("a line of step %d verifies as %q, want %q", i, got, m.want)
 		}
 	}
@@ -94,7 +95,7 @@ func TestFirstPriceOfAModelCountsFromTheBeginning(t *testing.T) {
 
 func TestBadRevisionsAreRefused(t *testing.T) {
 	r := newRig(t)
-	r.refused(CodeNotFound, DeletePriceOverride{"gpt"})
+	r.refused(schema.CodeNotFound, DeletePriceOverride{"gpt"})
 	for _, b := range []Body{
 		PutPriceOverride{},
 		PutPriceOverride{Entry: price.Entry{Name: "a", Aliases: []string{"b"}}},
@@ -103,17 +104,17 @@ func TestBadRevisionsAreRefused(t *testing.T) {
 		PutPriceCatalog{Serial: 1, Text: "@ up=1\n\tgpt\n"},
 		PutPriceCatalog{Serial: 1, Text: "@ in=1\n\tgpt\n\tgpt\n"},
 	} {
-		r.refused(CodeInvalid, b)
+		r.refused(schema.CodeInvalid, b)
 	}
-	if e := r.editionAt(r.now); e.Revision != firstRevision {
+	if e := r.editionAt(r.now); e.Revision != schema.FirstRevision {
 		t.Errorf("%+v", e)
 	}
 }
 
 func TestExtendedPricesWaitForTheUpgrade(t *testing.T) {
 	r := emptyRig(t, vfs.NewMem())
-	r.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds()})
-	r.must(PutCapabilities{Items: []Capability{{ID: "pages", Unit: "sheet"}}})
+	r.must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds()})
+	r.must(PutCapabilities{Items: []schema.Capability{{ID: "pages", Unit: "sheet"}}})
 	r.must(PutPrices{Entries: r.prices(tokenPrice("1"))})
 	state := func() (s string) {
 		r.m.View(func(v *View) {
@@ -124,7 +125,7 @@ func TestExtendedPricesWaitForTheUpgrade(t *testing.T) {
 	if got := state(); got != "0 false sheet" {
 		t.Errorf("at version 1: %s", got)
 	}
-	r.must(Upgrade{To: Version2})
+	r.must(Upgrade{To: schema.Version2})
 	upgraded, told := state(), r.last().Prices
 	if r.reopen(); upgraded != "1 true sheet" || state() != upgraded || !told {
 		t.Errorf("at version 2: %s, after a restart %s; change of prices told: %v", upgraded, state(), told)

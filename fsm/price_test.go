@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // prices reads a price map that must be sound.
@@ -40,7 +41,7 @@ func tokenPrice(usd string) string { return `{"gpt": {"input_cost_per_token": ` 
 
 func TestFirstPricesCountFromTheBeginningAndLaterOnesFromNow(t *testing.T) {
 	r := newRig(t)
-	if v, until := r.pricesAt(r.now); v != 0 || until != Forever {
+	if v, until := r.pricesAt(r.now); v != 0 || until != schema.Forever {
 		t.Fatalf("before any: version %d until %d", v, until)
 	}
 	r.must(PutPrices{Entries: r.prices(tokenPrice("1"))})
@@ -60,7 +61,7 @@ func TestFirstPricesCountFromTheBeginningAndLaterOnesFromNow(t *testing.T) {
 
 func TestScheduledPricesTakeTheirTurn(t *testing.T) {
 	r := newRig(t)
-	const day = int64(24 * hourMS)
+	const day = int64(24 * schema.HourMS)
 	r.must(PutPrices{EffectiveAt: r.now + 10*day, Entries: r.prices(tokenPrice("1"))})
 	if v, until := r.pricesAt(r.now); v != 0 || until != r.now+10*day {
 		t.Fatalf("before the first: version %d until %d", v, until)
@@ -83,16 +84,16 @@ func TestPriceListAgainstSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var l priceList
 		for i := range rapid.IntRange(0, 20).Draw(t, "versions") {
-			l.add(PriceVersion{Version: uint64(i + 1), EffectiveAt: rapid.Int64Range(0, 10).Draw(t, "effective")})
+			l.add(schema.PriceVersion{Version: uint64(i + 1), EffectiveAt: rapid.Int64Range(0, 10).Draw(t, "effective")})
 		}
 		at := rapid.Int64Range(-1, 11).Draw(t, "at")
-		var want PriceVersion
+		var want schema.PriceVersion
 		for _, v := range l {
 			if v.EffectiveAt <= at && (want.Version == 0 || v.EffectiveAt > want.EffectiveAt || v.EffectiveAt == want.EffectiveAt && v.Version > want.Version) {
 				want = v
 			}
 		}
-		var got PriceVersion
+		var got schema.PriceVersion
 		if i := l.at(at); i >= 0 {
 			got = l[i]
 		}
@@ -125,14 +126,14 @@ func TestBadPricesChangeNothing(t *testing.T) {
 	sound := r.prices(`{"a": {"input_cost_per_token": 1}, "b": {}}`)
 	for name, c := range map[string]PutPrices{
 		"none":         {},
-		"too far back": {EffectiveAt: r.now - MaxPast.Milliseconds() - 1, Entries: sound},
-		"too far off":  {EffectiveAt: r.now + MaxPast.Milliseconds() + 1, Entries: sound},
+		"too far back": {EffectiveAt: r.now - schema.MaxPast.Milliseconds() - 1, Entries: sound},
+		"too far off":  {EffectiveAt: r.now + schema.MaxPast.Milliseconds() + 1, Entries: sound},
 		"order":        {Entries: []price.Entry{sound[1], sound[0]}},
 		"repeat":       {Entries: []price.Entry{sound[0], sound[0]}},
 		"field":        {Entries: []price.Entry{{Name: "a", Prices: []price.Price{{Field: 0xff}}}}},
 		"price":        {Entries: []price.Entry{{Name: "a", Prices: []price.Price{{Field: 1, Value: price.Decimal{Coef: 1_000_001}}}}}},
 	} {
-		r.refused(CodeInvalid, c)
+		r.refused(schema.CodeInvalid, c)
 		if n := len(r.m.s.prices); n != 1 {
 			t.Fatalf("%s: %d versions", name, n)
 		}
@@ -141,31 +142,31 @@ func TestBadPricesChangeNothing(t *testing.T) {
 
 func TestMalformedPricesNameModelAndField(t *testing.T) {
 	_, err := ParsePrices([]byte(`{"gpt": {"input_cost_per_token": "free"}, "": {}}`))
-	e, ok := errors.AsType[*Error](err)
-	if !ok || e.Code != CodeInvalid {
+	e, ok := errors.AsType[*schema.Error](err)
+	if !ok || e.Code != schema.CodeInvalid {
 		t.Fatal(err)
 	}
-	want := []FieldError{{
+	want := []schema.FieldError{{
 		Field:   "gpt.input_cost_per_token",
 		Message: `The model "gpt" has an error in "input_cost_per_token" on line 1. The price must be a number, without quotes.`,
 	}}
-	if d := cmp.Diff(want, e.Fields, cmpopts.IgnoreFields(FieldError{}, "Text")); d != "" {
+	if d := cmp.Diff(want, e.Fields, cmpopts.IgnoreFields(schema.FieldError{}, "Text")); d != "" {
 		t.Error(d)
 	}
 	_, err = ParsePrices([]byte(`5`))
-	if e, ok = errors.AsType[*Error](err); !ok || e.Fields[0].Field != "body" {
+	if e, ok = errors.AsType[*schema.Error](err); !ok || e.Fields[0].Field != "body" {
 		t.Fatal(err)
 	}
 }
 
 func TestPriceBookOfEachVersionIsKeptAsItWas(t *testing.T) {
 	r := newRig(t)
-	for i := range booksKept + 3 {
+	for i := range schema.BooksKept + 3 {
 		r.now += 1000
 		r.must(PutPrices{Entries: r.prices(tokenPrice(fmt.Sprint(i + 1)))})
 	}
 	r.reopen()
-	var versions []PriceVersion
+	var versions []schema.PriceVersion
 	r.m.View(func(v *View) { versions = v.PriceVersions() })
 	for range 2 {
 		for i, v := range versions {
@@ -180,10 +181,10 @@ func TestPriceBookOfEachVersionIsKeptAsItWas(t *testing.T) {
 			}
 		}
 	}
-	if n := len(r.m.books.layers.list); n != booksKept {
-		t.Errorf("%d books in memory, want %d", n, booksKept)
+	if n := len(r.m.books.Layers.List); n != schema.BooksKept {
+		t.Errorf("%d books in memory, want %d", n, schema.BooksKept)
 	}
-	if _, err := r.m.PriceMap(99); !errors.Is(err, ErrNotFound) {
+	if _, err := r.m.PriceMap(99); !errors.Is(err, schema.ErrNotFound) {
 		t.Errorf("version 99: %v", err)
 	}
 	digest, err := PriceDigest(r.prices(tokenPrice("1")))
@@ -223,19 +224,19 @@ func TestAuditOfPricesNamesWhatChangedAndNotTheMap(t *testing.T) {
 	entries[3].Prices = entries[3].Prices[1:]
 	entries[7].Name += "-new" // one removed, one added
 	r.must(PutPrices{Entries: entries})
-	list, _, err := r.m.ListAudit(AuditFilter{Action: actionPricesPut}, 0, 10)
+	list, _, err := r.m.ListAudit(AuditFilter{Action: schema.ActionPricesPut}, 0, 10)
 	if err != nil || len(list) != 2 {
 		t.Fatal(list, err)
 	}
-	var to pricesDocument
+	var to schema.PricesDocument
 	if err := json.Unmarshal(list[0].To, &to); err != nil {
 		t.Fatal(err)
 	}
 	gone := r.prices(string(data))[7].Name
-	want := &pricesChanges{
-		Added:   changedModels{1, []string{gone + "-new"}},
-		Changed: changedModels{1, []string{entries[3].Name}},
-		Removed: changedModels{1, []string{gone}},
+	want := &schema.PricesChanges{
+		Added:   schema.ChangedModels{Count: 1, First: []string{gone + "-new"}},
+		Changed: schema.ChangedModels{Count: 1, First: []string{entries[3].Name}},
+		Removed: schema.ChangedModels{Count: 1, First: []string{gone}},
 	}
 	if d := cmp.Diff(want, to.Changes); d != "" || to.Models != 218 || to.Version != 2 || to.EffectiveAt == nil {
 		t.Errorf("%+v\n%s", to, d)
@@ -243,7 +244,7 @@ func TestAuditOfPricesNamesWhatChangedAndNotTheMap(t *testing.T) {
 	if err := json.Unmarshal(list[1].To, &to); err != nil {
 		t.Fatal(err)
 	}
-	if to.Changes.Added.Count != 218 || len(to.Changes.Added.First) != maxChangedNames || to.EffectiveAt != nil || list[1].From != nil {
+	if to.Changes.Added.Count != 218 || len(to.Changes.Added.First) != schema.MaxChangedNames || to.EffectiveAt != nil || list[1].From != nil {
 		t.Errorf("%+v", to)
 	}
 	if n := len(list[1].To); n > 2000 {

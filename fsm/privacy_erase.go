@@ -10,7 +10,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -25,25 +28,20 @@ type Erase struct {
 
 func (Erase) kind() kind { return kindErase }
 
-// ErasedText stands where a text had a name.
-const ErasedText = "[erased]"
-
-const actionErase = "person.erase"
-
 // ErasureReport says what an erasure does.
 type ErasureReport struct {
-	Pseudonym string         // that history has of the name; empty: none
-	Member    string         // id of the member who had the name; empty: none
-	Removed   map[string]int // how many things of each kind are deleted, or lose the name
-	Remaining []string       // what keeps the name and can be changed by hand, in words
-	Budgets   []Assignment   // that are deleted
+	Pseudonym string              // that history has of the name; empty: none
+	Member    string              // id of the member who had the name; empty: none
+	Removed   map[string]int      // how many things of each kind are deleted, or lose the name
+	Remaining []string            // what keeps the name and can be changed by hand, in words
+	Budgets   []schema.Assignment // that are deleted
 }
 
 // Eraser is a module that may have names.
 type Eraser interface {
 	// PlanErasure tells x what the module removes and what it keeps, or refuses the erasure. It changes nothing. Its
 	// refusal must not have the name, because refusals are stored.
-	PlanErasure(v ModuleView, x *Erasure) *Error
+	PlanErasure(v ModuleView, x *Erasure) *schema.Error
 }
 
 // Erasure is an erasure that is being planned. A dry run and the entry itself make the same plan.
@@ -55,7 +53,7 @@ type Erasure struct {
 	values  []string // Value, and a member's other addresses or an end user's other spellings
 	anyCase bool     // Value is an end user's address
 	s       *state
-	store   reader
+	store   schema.RowReader
 	module  uint8 // that is planning
 	steps   []func(*Txn)
 	renamed map[string]bool // entities that lose their names
@@ -64,7 +62,7 @@ type Erasure struct {
 
 // Email returns the address that is erased, in lower case, or "" if the subject is not SubjectMember.
 func (x *Erasure) Email() string {
-	if x.Subject != SubjectMember {
+	if x.Subject != schema.SubjectMember {
 		return ""
 	}
 	return x.Value
@@ -78,17 +76,17 @@ func (x *Erasure) Is(text string) bool {
 // isValue reports whether the value of a subject is the name.
 func (x *Erasure) isValue(subject, value string) bool {
 	if x.anyCase {
-		value = foldAddress(value)
+		value = schema.FoldAddress(value)
 	}
-	return subject == x.Subject && slices.Contains(x.values, normalValue(subject, value))
+	return subject == x.Subject && slices.Contains(x.values, schema.NormalValue(subject, value))
 }
 
 // redactor replaces the name and leaves all others.
-func (x *Erasure) redactor() *rewriter {
-	return &rewriter{subjects: []string{x.Subject}, replace: func(subject, value string) string {
-		isAddressInText := subject == subjectText && strings.Contains(value, "@") && x.Is(value)
+func (x *Erasure) redactor() *schema.NameRewriter {
+	return &schema.NameRewriter{Subjects: []string{x.Subject}, Replace: func(subject, value string) string {
+		isAddressInText := subject == schema.SubjectText && strings.Contains(value, "@") && x.Is(value)
 		if x.isValue(subject, value) || isAddressInText {
-			return ErasedText
+			return schema.ErasedText
 		}
 		return value
 	}}
@@ -109,7 +107,7 @@ func (x *Erasure) Redact(text string) string {
 	if !strings.Contains(text, "@") && !strings.Contains(text, x.Value) {
 		return text
 	}
-	return x.redactor().text(text)
+	return x.redactor().Text(text)
 }
 
 // Mentions reports whether Redact would change any of some texts.
@@ -118,8 +116,8 @@ func (x *Erasure) Mentions(texts ...string) bool {
 }
 
 // RedactAlert returns a stored alert without the name, and whether it had it.
-func (x *Erasure) RedactAlert(a *Alert) (_ *Alert, changed bool) {
-	next := x.redactor().alert(a)
+func (x *Erasure) RedactAlert(a *schema.Alert) (_ *schema.Alert, changed bool) {
+	next := x.redactor().Alert(a)
 	return next, !bytes.Equal(next.Details, a.Details) || a.Budget != nil && next.Budget.Subject != a.Budget.Subject
 }
 
@@ -150,7 +148,7 @@ func (x *Erasure) KeepIfIn(what string, setting any) {
 // isIn reports whether any text of a setting has the name, also as a part of a link.
 func (x *Erasure) isIn(setting any) (hasName bool) {
 	document, _ := json.Marshal(setting) // settings are plain data
-	mapStrings(document, func(_, _, text string) string {
+	schema.MapStrings(document, func(_, _, text string) string {
 		hasName = hasName || x.Mentions(text, querySeparators.Replace(text))
 		return text
 	})
@@ -165,17 +163,17 @@ func (x *Erasure) Rename(entity string) { x.renamed[entity] = true }
 
 // EachRowWithName calls f for the rows of the planning module, below a prefix, that may have the name.
 func EachRowWithName[T any](x *Erasure, prefix string, f func(row *T)) {
-	eachWithName(x, append([]byte{tableModule, x.module}, prefix...), func(_ []byte, row *T) { f(row) })
+	eachWithName(x, append([]byte{schema.TableModule, x.module}, prefix...), func(_ []byte, row *T) { f(row) })
 }
 
 func eachWithName[T any](x *Erasure, prefix []byte, f func(key []byte, row *T)) {
-	lower, upper := prefixRange(prefix)
-	err := x.store.scan(lower, upper, false, func(key, value []byte) (bool, error) {
+	lower, upper := schema.PrefixRange(prefix)
+	err := x.store.Scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		if !x.mayHave(value) {
 			return true, nil
 		}
 		row := new(T)
-		err := DecodeValue(value, row)
+		err := schema.DecodeValue(value, row)
 		if err == nil {
 			f(slices.Clone(key), row)
 		}
@@ -187,21 +185,24 @@ func eachWithName[T any](x *Erasure, prefix []byte, f func(key []byte, row *T)) 
 }
 
 // planErasure changes nothing. If the store fails, the plan has err.
-func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
+func (s *state) planErasure(store schema.RowReader, c Erase) (*Erasure, *schema.Error) {
 	tn, err := (&txn{s: s}).account(c.Account)
 	if err != nil {
 		return nil, err
 	}
 	subject, value, _ := strings.Cut(c.Subject, ":")
-	for _, err := range []error{CheckSubjectName(subject), CheckSubjectValue([]byte(value))} {
+	for _, err := range []error{schema.CheckSubjectName(subject), schema.CheckSubjectValue([]byte(value))} {
 		if err != nil {
-			return nil, Invalid("subject",
+			return nil, schema.Invalid("subject",
 				"%s Enter the person as TAG:VALUE, such as end_user:u-17 or member:ada@example.com.", err)
 		}
 	}
-	x := &Erasure{Account: tn.ID, Subject: subject, Value: normalValue(subject, value), s: s, store: store, renamed: map[string]bool{}}
+	x := &Erasure{
+		Account: tn.ID, Subject: subject, Value: schema.NormalValue(subject, value), s: s, store: store,
+		renamed: map[string]bool{},
+	}
 	x.values = s.valuesOf(tn.ID, subject, x.Value)
-	x.anyCase = IsEndUserAddress(c.Subject) && !s.old(replay.EndUsersKeepTheirCase)
+	x.anyCase = schema.IsEndUserAddress(c.Subject) && !s.old(replay.EndUsersKeepTheirCase)
 	if x.anyCase {
 		x.values = x.spellingsToErase(tn)
 	}
@@ -231,12 +232,12 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 }
 
 // ErrCallsUnderWay refuses an erasure, because the events of those calls would bring the name back.
-var ErrCallsUnderWay = conflict("This person still has calls in progress. Stop their calls, wait until those have finished or expired, and retry.")
+var ErrCallsUnderWay = schema.Conflict("This person still has calls in progress. Stop their calls, wait until those have finished or expired, and retry.")
 
-func (x *Erasure) planBudgets(tn *accountState, value string) *Error {
+func (x *Erasure) planBudgets(tn *accountState, value string) *schema.Error {
 	held, pair := x.s.heldAssignments(), x.Subject+":"+value
 	for _, entity := range slices.Sorted(maps.Keys(tn.poolNames)) {
-		for r := range tn.records(Spender{entity, pair}) {
+		for r := range tn.records(schema.Spender{Entity: entity, Subject: pair}) {
 			if held[r.num] {
 				return ErrCallsUnderWay
 			}
@@ -251,7 +252,7 @@ func (x *Erasure) planBudgets(tn *accountState, value string) *Error {
 		// A caller has its subjects in their canonical form, and its member as it was sent.
 		caller := row.Caller
 		if x.anyCase {
-			caller = foldAddress(caller)
+			caller = schema.FoldAddress(caller)
 		}
 		bySubject := strings.Contains(caller, pair+"\n")
 		byEmail := strings.Contains(x.Email(), "@") && strings.Contains(modelname.Fold(row.Caller), value)
@@ -263,13 +264,13 @@ func (x *Erasure) planBudgets(tn *accountState, value string) *Error {
 }
 
 func (x *Erasure) planEntities(tn *accountState) {
-	tn.walk(tn.ID, func(e *Entity, _ int) bool {
+	tn.walk(tn.ID, func(e *schema.Entity, _ int) bool {
 		if x.Is(e.ID) || x.Mentions(e.ID) {
 			x.Keep("the ID %s of a team, customer or key: IDs never change, and ledger lines have it", e.ID)
 		}
 		next, changed := *e, false
 		if next.Name = x.Redact(e.Name); x.renamed[e.ID] {
-			next.Name = ErasedText
+			next.Name = schema.ErasedText
 		}
 		for key, value := range e.Metadata {
 			changed = changed || x.Mentions(key, value)
@@ -301,7 +302,8 @@ func (x *Erasure) planRaises(tn *accountState) {
 	mentioned := map[uint64]bool{}
 	for _, end := range x.s.raiseEnds {
 		r := x.s.records.get(end.assignment)
-		if r != nil && r.account() == tn.ID && slices.ContainsFunc(r.raises(), func(g Raise) bool { return x.Mentions(g.Reason) }) {
+		if r != nil && r.account() == tn.ID &&
+			slices.ContainsFunc(r.raises(), func(g schema.Raise) bool { return x.Mentions(g.Reason) }) {
 			mentioned[r.num] = true
 		}
 	}
@@ -326,7 +328,7 @@ func (x *Erasure) planTokens() {
 			x.Remove("tokens", func(t *Txn) {
 				k.Name = x.Redact(k.Name)
 				x.s.tokens[k.Digest], x.s.tokenIDs[k.ID] = &k, &k
-				t.t.put(tokenKey(k.ID), &k)
+				t.t.put(schema.TokenKey(k.ID), &k)
 				t.TouchTokens()
 			})
 		}
@@ -335,7 +337,7 @@ func (x *Erasure) planTokens() {
 
 // planAlerts redacts the alerts that were stored without pseudonyms. No hash covers an alert.
 func (x *Erasure) planAlerts() {
-	eachWithName(x, accountPrefix(tableAlert, x.Account), func(key []byte, a *Alert) {
+	eachWithName(x, schema.AccountPrefix(schema.TableAlert, x.Account), func(key []byte, a *schema.Alert) {
 		if next, changed := x.RedactAlert(a); changed {
 			x.Remove("alerts", func(t *Txn) { t.t.put(key, next) })
 		}
@@ -344,17 +346,17 @@ func (x *Erasure) planAlerts() {
 
 // planPseudonyms deletes the rows of the name under its subject, and as an address in free text.
 func (x *Erasure) planPseudonyms(tn *accountState, value string) {
-	names := NewNames(tn.ID, tn.Pseudonyms, x.store.get, nil)
+	names := ledger.NewNames(tn.ID, tn.Pseudonyms, x.store.Get, nil)
 	x.Pseudonym = cmp.Or(x.Pseudonym, names.Pseudonym(x.Subject, value))
-	subjects, others := []string{x.Subject, subjectText}, tn.Pseudonyms.Covered()
+	subjects, others := []string{x.Subject, schema.SubjectText}, tn.Pseudonyms.Covered()
 	if x.anyCase && value != x.Value { // the lower case has had what all spellings share
 		subjects, others = subjects[:1], nil
 	}
 	for _, subject := range subjects {
-		if number := pseudonymNumber(names.Pseudonym(subject, value)); number != 0 {
+		if number := schema.PseudonymNumber(names.Pseudonym(subject, value)); number != 0 {
 			x.Remove("pseudonyms", func(t *Txn) {
-				t.t.del(appendPseudonymKey(nil, tn.ID, subject, value))
-				t.t.del(nameKey(tn.ID, number))
+				t.t.del(schema.AppendPseudonymKey(nil, tn.ID, subject, value))
+				t.t.del(schema.NameKey(tn.ID, number))
 			})
 		}
 	}
@@ -377,8 +379,8 @@ type erasureDocument struct {
 	Removed   map[string]int `json:"removed"`
 }
 
-func (t *txn) applyErase(c Erase) *Error {
-	var f Faults
+func (t *txn) applyErase(c Erase) *schema.Error {
+	var f schema.Faults
 	if f.ID("id", "ID", c.ID); f.Err() != nil {
 		return f.Err()
 	}
@@ -396,13 +398,15 @@ func (t *txn) applyErase(c Erase) *Error {
 	t.s.pseudonyms.byKey = nil // this entry's write buffer is indexed, so it needs no cache
 	t.forgetRefusals(x)
 	for i := 0; i < len(x.values) && !t.old(replay.BudgetsStartAtZero); i++ {
-		t.delFew(prefixRange(forgottenPrefix(x.Account, x.Subject+":"+x.values[i])))
+		t.delFew(schema.PrefixRange(schema.ForgottenPrefix(x.Account, x.Subject+":"+x.values[i])))
 	}
 	t.changes.c.Erased = append(t.changes.c.Erased, x.erased(t.index))
 	t.changes.account(x.Account)
 
 	// Not by way of audit: the pseudonym would get another, and an actor may be named after the person.
-	entry := AuditEntry{Action: actionErase, Account: x.Account, Target: c.ID, Count: 1, Actor: t.cmd.Actor}
+	entry := schema.AuditEntry{
+		Action: schema.ActionErase, Account: x.Account, Target: c.ID, Count: 1, Actor: t.cmd.Actor,
+	}
 	entry.Actor.Name = x.Redact(entry.Actor.Name)
 	t.concealEntry(&entry)
 	entry.To = t.document(erasureDocument{c.ID, x.Subject, x.Pseudonym, x.Member, x.Removed})
@@ -415,23 +419,23 @@ func (t *txn) applyErase(c Erase) *Error {
 // the checksum does not cover this.
 func (t *txn) forgetRefusals(x *Erasure) {
 	for _, r := range t.s.memory.byID {
-		hasName := func(e FieldError) bool { return x.mayHave([]byte(e.Message)) }
-		if r.Code == "" || !hasName(FieldError{Message: r.Message}) && !slices.ContainsFunc(r.Fields, hasName) {
+		hasName := func(e schema.FieldError) bool { return x.mayHave([]byte(e.Message)) }
+		if r.Code == "" || !hasName(schema.FieldError{Message: r.Message}) && !slices.ContainsFunc(r.Fields, hasName) {
 			continue
 		}
 		*r = *r.withoutWords()
 		r.Message = "This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."
-		stored, err := encodeValue(r)
+		stored, err := schema.EncodeValue(r)
 		t.fail(err)
-		t.fail(t.writeBuffer.batch.Set(memoryKey(uint16(r.Seq%memorySize)), stored, nil))
+		t.fail(t.writeBuffer.batch.Set(schema.MemoryKey(uint16(r.Seq%memorySize)), stored, nil))
 	}
 }
 
 // storeReader reads a pinned store.
-type storeReader struct{ st *store }
+type storeReader struct{ st *store.Store }
 
-func (r storeReader) get(key []byte, into any) (bool, error) { return getFrom(r.st.db, key, into) }
+func (r storeReader) Get(key []byte, into any) (bool, error) { return store.Get(r.st.Db, key, into) }
 
-func (r storeReader) scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
-	return scan(r.st.db, lower, upper, reverse, f)
+func (r storeReader) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
+	return store.Scan(r.st.Db, lower, upper, reverse, f)
 }

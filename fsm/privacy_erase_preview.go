@@ -6,6 +6,11 @@ import (
 	"context"
 	"math"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // ErasurePreview is what an erasure would do now, and what history would go on having of the name.
@@ -20,9 +25,9 @@ type ErasurePreview struct {
 func (m *Machine) PreviewErasure(ctx context.Context, c Erase) (p ErasurePreview, err error) {
 	var x *Erasure
 	var email string
-	err = m.read(func(st *store) (err error) {
+	err = m.read(func(st *store.Store) (err error) {
 		m.View(func(v *View) {
-			var refusal *Error
+			var refusal *schema.Error
 			if x, refusal = v.s.planErasure(storeReader{st}, c); refusal != nil {
 				err = refusal
 				return
@@ -44,7 +49,7 @@ func (m *Machine) PreviewErasure(ctx context.Context, c Erase) (p ErasurePreview
 	}
 	p.ErasureReport = x.ErasureReport
 	err = m.eachMonthlySum(ctx, c.Account, func(subject, value string, events int64) {
-		if x.isValue(subject, value) && pseudonymNumber(value) == 0 {
+		if x.isValue(subject, value) && schema.PseudonymNumber(value) == 0 {
 			p.ClearLines += events
 		}
 	})
@@ -56,14 +61,14 @@ func (m *Machine) PreviewErasure(ctx context.Context, c Erase) (p ErasurePreview
 
 // findInStatements reports the invoice settings and the finalized statements that have the name.
 func (x *Erasure) findInStatements() {
-	var settings InvoiceSettings
-	_, err := x.store.get(invoiceKey(x.Account), &settings)
+	var settings schema.InvoiceSettings
+	_, err := x.store.Get(schema.InvoiceKey(x.Account), &settings)
 	x.err = cmp.Or(x.err, err)
 	if x.isIn(settings) {
 		x.Keep("the invoice settings, and invoices that were finalized with them")
 	}
 	statements := 0
-	eachWithName(x, accountPrefix(tableRows, x.Account), func(_ []byte, rows *StatementRows) {
+	eachWithName(x, schema.AccountPrefix(schema.TableRows, x.Account), func(_ []byte, rows *schema.StatementRows) {
 		for _, r := range append(rows.Usage, rows.Adjustments...) {
 			if r.Group == x.Value || x.Mentions(r.Name, r.Group, r.Reason) {
 				statements++
@@ -79,15 +84,15 @@ func (x *Erasure) findInStatements() {
 // findInCreditGrants reports the grants and debits whose ids or reasons have the name. Their terms never change.
 func (x *Erasure) findInCreditGrants() {
 	grants, debits := 0, 0
-	lower, upper := prefixRange(accountPrefix(tableCreditHistory, x.Account))
-	err := x.store.scan(lower, upper, false, func(key, value []byte) (bool, error) {
-		var g CreditGrant
-		var d CreditDebit
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableCreditHistory, x.Account))
+	err := x.store.Scan(lower, upper, false, func(key, value []byte) (bool, error) {
+		var g credit.CreditGrant
+		var d schema.CreditDebit
 		switch _, kind, _ := bytes.Cut(key[len(lower):], []byte{0}); {
 		case len(kind) == 0 || !x.mayHave(value):
-		case kind[0] == creditGrants && DecodeValue(value, &g) == nil && x.Mentions(g.ID, g.Reason):
+		case kind[0] == schema.CreditGrants && schema.DecodeValue(value, &g) == nil && x.Mentions(g.ID, g.Reason):
 			grants++
-		case kind[0] == creditDebits && DecodeValue(value, &d) == nil && x.Mentions(d.ID, d.Reason):
+		case kind[0] == schema.CreditDebits && schema.DecodeValue(value, &d) == nil && x.Mentions(d.ID, d.Reason):
 			debits++
 		}
 		return true, nil
@@ -103,8 +108,8 @@ func (x *Erasure) findInCreditGrants() {
 // countClearEntries counts the audit entries that have the name in a text, or as the actor who has an email.
 func (m *Machine) countClearEntries(ctx context.Context, x *Erasure, email string) (n int64, err error) {
 	r, isActor := x.redactor(), map[string]bool{}
-	actedInClear := func(a *Actor) bool {
-		if email == "" || a.Type != ActorMember || a.Name == "" || pseudonymNumber(a.Name) != 0 {
+	actedInClear := func(a *schema.Actor) bool {
+		if email == "" || a.Type != ActorMember || a.Name == "" || schema.PseudonymNumber(a.Name) != 0 {
 			return false
 		}
 		if _, known := isActor[a.ID]; !known {
@@ -116,11 +121,12 @@ func (m *Machine) countClearEntries(ctx context.Context, x *Erasure, email strin
 		return isActor[a.ID]
 	}
 	for after, more := uint64(0), true; more && err == nil; more = after != 0 {
-		var entries []AuditEntry
-		entries, after, err = m.ListAccountAudit(AuditFilter{Account: x.Account, OldestFirst: true}, after, MaxPage)
+		var entries []schema.AuditEntry
+		entries, after, err = m.ListAccountAudit(AuditFilter{Account: x.Account, OldestFirst: true}, after,
+			ledger.MaxPage)
 		for i := range entries {
 			e := &entries[i]
-			inDocuments := !bytes.Equal(r.document(e.From), e.From) || !bytes.Equal(r.document(e.To), e.To)
+			inDocuments := !bytes.Equal(r.Document(e.From), e.From) || !bytes.Equal(r.Document(e.To), e.To)
 			if inDocuments || x.Mentions(e.Actor.Name, e.Target, e.Reason) || actedInClear(&e.Actor) {
 				n++
 			}
@@ -132,18 +138,18 @@ func (m *Machine) countClearEntries(ctx context.Context, x *Erasure, email strin
 
 // eachMonthlySum visits every stored sum of a month by member or by subject.
 func (m *Machine) eachMonthlySum(ctx context.Context, account string, visit func(subject, value string, events int64)) error {
-	return m.ReadLedger(ctx, account, func(l *Reader) error {
-		for _, dimension := range []SumDimension{SumByMember, SumBySubject} {
-			it, err := l.Sums(BucketMonth, dimension, math.MinInt64, math.MaxInt64)
+	return m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
+		for _, dimension := range []ledger.SumDimension{ledger.SumByMember, ledger.SumBySubject} {
+			it, err := l.Sums(schema.BucketMonth, dimension, math.MinInt64, math.MaxInt64)
 			if err != nil {
 				return err
 			}
-			for ok := it.Seek(SumKey{Start: math.MinInt64}); ok && err == nil; ok = it.Next() {
-				subject, value := SubjectMember, it.Key().Value
-				if dimension == SumBySubject {
+			for ok := it.Seek(ledger.SumKey{Start: math.MinInt64}); ok && err == nil; ok = it.Next() {
+				subject, value := schema.SubjectMember, it.Key().Value
+				if dimension == ledger.SumBySubject {
 					subject, value, _ = strings.Cut(value, ":")
 				}
-				var sum Sum
+				var sum ledger.Sum
 				err = cmp.Or(it.AddTo(&sum), ctx.Err())
 				visit(subject, value, sum.Events())
 			}
@@ -161,5 +167,6 @@ func (m *Machine) NewPseudonymize(ctx context.Context, account string, subjects 
 	if len(subjects) == 0 || m.Names(account).Used() {
 		return c, nil
 	}
-	return c, m.eachMonthlySum(ctx, account, func(_, value string, _ int64) { c.Taken = max(c.Taken, pseudonymNumber(value)) })
+	return c, m.eachMonthlySum(ctx, account,
+		func(_, value string, _ int64) { c.Taken = max(c.Taken, schema.PseudonymNumber(value)) })
 }

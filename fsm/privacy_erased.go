@@ -1,6 +1,12 @@
 package fsm
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
+)
 
 // Erased tells a node of an erasure, so that it can take the name out of what it keeps beside the state.
 type Erased struct {
@@ -37,7 +43,7 @@ func (m *Machine) ErasuresAfter(index uint64) (all []Erased, err error) {
 			if e.Index <= index {
 				return all, nil
 			}
-			if e.Action != actionErase || e.Outcome() != OutcomeOK {
+			if e.Action != schema.ActionErase || e.Outcome() != schema.OutcomeOK {
 				continue
 			}
 			var document erasureDocument
@@ -55,16 +61,16 @@ func (m *Machine) ErasuresAfter(index uint64) (all []Erased, err error) {
 
 // StoreApplied lets StoredPseudonym see every entry that was applied before the call.
 func (m *Machine) StoreApplied() {
-	_ = m.read(func(*store) error { return nil }) // after a failure it sees fewer
+	_ = m.read(func(*store.Store) error { return nil }) // after a failure it sees fewer
 }
 
 // StoredPseudonym is Names.Pseudonym without a wait for the latest entries. It returns "" if the store fails.
 func (m *Machine) StoredPseudonym(account, subject, value string) string {
-	var setting *Pseudonyms
+	var setting *schema.Pseudonyms
 	m.View(func(v *View) {
-		if a := v.Account(account); a != nil && a.Pseudonyms.covers(subject) {
+		if a := v.Account(account); a != nil && a.Pseudonyms.Covers(subject) {
 			setting = a.Pseudonyms
 		}
 	})
-	return NewNames(account, setting, m.getCommitted, nil).Pseudonym(subject, value)
+	return ledger.NewNames(account, setting, m.getCommitted, nil).Pseudonym(subject, value)
 }

@@ -1,10 +1,10 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: ledger lines and audit entries are hashed, sealed and archived, so a name in them can never be removed.
@@ -17,13 +17,6 @@ import (
 // A pseudonym is the next number of its account, so it needs no key, no randomness and no further entry. Text that only
 // looks like a pseudonym gets one too. So nobody can pass for another person, or learn a name, by sending ~17.
 
-// Pseudonyms is an account's setting. It is never changed in place.
-type Pseudonyms struct {
-	Subjects []string `msgpack:"s,omitempty"` // names of the subjects whose values get pseudonyms, ascending
-	// Mixed says that the setting has replaced another, or has come after lines, so one name may be stored in both forms.
-	Mixed bool `msgpack:"m,omitempty"`
-}
-
 // Pseudonymize is the part of a PutAccount that replaces the account's Pseudonyms.
 type Pseudonymize struct {
 	Subjects []string `msgpack:"s,omitempty"`
@@ -32,58 +25,15 @@ type Pseudonymize struct {
 }
 
 // PeopleSubjects returns the subjects that have pseudonyms in a new account.
-func PeopleSubjects() []string { return []string{SubjectMember, SubjectEndUser} }
+func PeopleSubjects() []string { return []string{schema.SubjectMember, schema.SubjectEndUser} }
 
 // MaxPseudonymized bounds the subjects in an account's Pseudonyms.
 const MaxPseudonymized = 16
 
-const (
-	pseudonymMark = '~'
-	// maxPseudonymDigits keeps every number far from overflow. A longer number is ordinary text.
-	maxPseudonymDigits = 15
-	// subjectText stands for the subject of what free text has: an email address, or what looks like a pseudonym.
-	subjectText = "@"
-)
-
-func pseudonymOf(number uint64) string { return string(pseudonymMark) + strconv.FormatUint(number, 10) }
-
-// pseudonymNumber returns the number of a value that has the form of a pseudonym, or 0.
-func pseudonymNumber(value string) uint64 {
-	if len(value) < 2 || len(value) > 1+maxPseudonymDigits || value[0] != pseudonymMark || value[1] == '0' {
-		return 0
-	}
-	number, _ := strconv.ParseUint(value[1:], 10, 64) // 0 unless all are digits
-	return number
-}
-
 // IsPseudonym reports whether a stored value has the form of a pseudonym.
-func IsPseudonym(value string) bool { return pseudonymNumber(value) != 0 }
+func IsPseudonym(value string) bool { return schema.PseudonymNumber(value) != 0 }
 
-// appendPseudonymKey appends the key under which a name has its number. Addresses are known in lower case, so one
-// person has one pseudonym.
-func appendPseudonymKey(b []byte, account, subject, value string) []byte {
-	b = append(append(appendAccount(b, tablePseudonym, account), subject...), ':')
-	return append(b, normalValue(subject, value)...)
-}
-
-func nameKey(account string, number uint64) []byte {
-	return binary.BigEndian.AppendUint64(accountPrefix(tableName, account), number)
-}
-
-func lastPseudonymKey(account string) []byte { return stringKey(tableLastPseudonym, account) }
-
-// covers reports whether the values of a subject get pseudonyms. p may be nil.
-func (p *Pseudonyms) covers(subject string) bool { return slices.Contains(p.Covered(), subject) }
-
-// Covered returns the subjects whose values get pseudonyms. p may be nil.
-func (p *Pseudonyms) Covered() []string {
-	if p == nil {
-		return nil
-	}
-	return p.Subjects
-}
-
-func (c *Pseudonymize) check(f *Faults) {
+func (c *Pseudonymize) check(f *schema.Faults) {
 	if c == nil {
 		return
 	}
@@ -93,14 +43,14 @@ func (c *Pseudonymize) check(f *Faults) {
 		return
 	}
 	for i, name := range c.Subjects {
-		if err := CheckSubjectName(name); err != nil {
-			f.Add(item("pseudonymize", i), "%s Use a name such as member or end_user.", err)
+		if err := schema.CheckSubjectName(name); err != nil {
+			f.Add(schema.ItemField("pseudonymize", i), "%s Use a name such as member or end_user.", err)
 		}
 	}
 }
 
 // next returns the setting that follows the present one, and the same pointer if nothing changes. c may be nil.
-func (c *Pseudonymize) next(present *Pseudonyms, hasLines bool) *Pseudonyms {
+func (c *Pseudonymize) next(present *schema.Pseudonyms, hasLines bool) *schema.Pseudonyms {
 	if c == nil {
 		return present
 	}
@@ -108,7 +58,7 @@ func (c *Pseudonymize) next(present *Pseudonyms, hasLines bool) *Pseudonyms {
 	if slices.Equal(subjects, present.Covered()) {
 		return present
 	}
-	return &Pseudonyms{Subjects: subjects, Mixed: hasLines || present != nil}
+	return &schema.Pseudonyms{Subjects: subjects, Mixed: hasLines || present != nil}
 }
 
 // pseudonymCache has the pseudonyms that entries have lately used, by their keys.
@@ -133,7 +83,7 @@ func (c *pseudonymCache) trim(scrub uint64) {
 
 // conceal returns what history stores for the value of a subject. The account must have Pseudonyms.
 func (t *txn) conceal(tn *accountState, subject, value string) string {
-	if value == "" || !tn.Pseudonyms.covers(subject) && pseudonymNumber(value) == 0 {
+	if value == "" || !tn.Pseudonyms.Covers(subject) && schema.PseudonymNumber(value) == 0 {
 		return value
 	}
 	return t.pseudonym(tn, subject, value)
@@ -143,23 +93,23 @@ func (t *txn) conceal(tn *accountState, subject, value string) string {
 // Apply call.
 func (t *txn) pseudonym(tn *accountState, subject, value string) string {
 	c := &t.s.pseudonyms
-	c.key = appendPseudonymKey(c.key[:0], tn.ID, subject, value)
+	c.key = schema.AppendPseudonymKey(c.key[:0], tn.ID, subject, value)
 	if known, ok := c.byKey[string(c.key)]; ok {
 		return known
 	}
 	var number uint64
-	if ok, _ := t.get(c.key, &number); !ok {
+	if ok, _ := t.Get(c.key, &number); !ok {
 		number = t.lastPseudonym(tn) + 1
 		t.setLastPseudonym(tn, number)
 		t.put(c.key, number)
-		name := subject + ":" + normalValue(subject, value)
-		t.put(nameKey(tn.ID, number), name)
-		t.s.rollups.spellings.noteSubject(tn.ID, name)
+		name := subject + ":" + schema.NormalValue(subject, value)
+		t.put(schema.NameKey(tn.ID, number), name)
+		t.s.rollups.spellings.NoteSubject(tn.ID, name)
 	}
 	if c.byKey == nil {
 		c.byKey = map[string]string{}
 	}
-	pseudonym := pseudonymOf(number)
+	pseudonym := schema.PseudonymOf(number)
 	c.byKey[string(c.key)] = pseudonym
 	return pseudonym
 }
@@ -167,60 +117,51 @@ func (t *txn) pseudonym(tn *accountState, subject, value string) string {
 // lastPseudonym returns the highest number that an account has used. It outlives an erasure, so no number is used twice.
 func (t *txn) lastPseudonym(tn *accountState) uint64 {
 	if tn.lastPseudonym == 0 {
-		_, _ = t.get(lastPseudonymKey(tn.ID), &tn.lastPseudonym) // an error fails the whole Apply call
+		_, _ = t.Get(schema.LastPseudonymKey(tn.ID), &tn.lastPseudonym) // an error fails the whole Apply call
 	}
 	return tn.lastPseudonym
 }
 
 func (t *txn) setLastPseudonym(tn *accountState, number uint64) {
 	tn.lastPseudonym = number
-	t.put(lastPseudonymKey(tn.ID), number)
+	t.put(schema.LastPseudonymKey(tn.ID), number)
 }
 
 // concealEvent replaces the names in the event of a new line.
-func (t *txn) concealEvent(tn *accountState, e *Event) {
+func (t *txn) concealEvent(tn *accountState, e *schema.Event) {
 	if tn.Pseudonyms == nil {
 		return
 	}
-	e.Hash = storedBodyHash(e.Hash)
-	e.Member = t.conceal(tn, SubjectMember, e.Member)
-	e.Subjects = e.Subjects.mapValues(func(subject, value string) string { return t.conceal(tn, subject, value) })
-}
-
-// mapValues returns subjects with other values, in new memory. The texts that f gets are valid as long as s is.
-func (s Subjects) mapValues(f func(subject, value string) string) Subjects {
-	if len(s) == 0 {
-		return s
-	}
-	mapped := make(Subjects, 0, len(s))
-	for subject, value := range s.All() {
-		mapped = append(append(append(append(mapped, subject...), ':'), f(view(subject), view(value))...), '\n')
-	}
-	return mapped
+	e.Hash = schema.StoredBodyHash(e.Hash)
+	e.Member = t.conceal(tn, schema.SubjectMember, e.Member)
+	e.Subjects = e.Subjects.MapValues(func(subject, value string) string { return t.conceal(tn, subject, value) })
 }
 
 // concealer returns what replaces the names in an account's alerts and audit entries, or nil if they keep names.
-func (t *txn) concealer(account string) *rewriter {
+func (t *txn) concealer(account string) *schema.NameRewriter {
 	tn := t.s.accounts[account]
 	if tn == nil || len(tn.Pseudonyms.Covered()) == 0 {
 		return nil
 	}
-	return &rewriter{subjects: tn.Pseudonyms.Subjects, replace: func(subject, value string) string { return t.pseudonym(tn, subject, value) }}
+	return &schema.NameRewriter{
+		Subjects: tn.Pseudonyms.Subjects,
+		Replace:  func(subject, value string) string { return t.pseudonym(tn, subject, value) },
+	}
 }
 
 // concealAlert returns an alert as it is stored. It does not change a.
-func (t *txn) concealAlert(a *Alert) *Alert {
+func (t *txn) concealAlert(a *schema.Alert) *schema.Alert {
 	r := t.concealer(a.Account)
 	if r == nil {
 		return a
 	}
-	stored := r.alert(a)
+	stored := r.Alert(a)
 	stored.Pseudonyms = true
 	return stored
 }
 
 // ConcealAlert returns an alert that an AlertListener has heard of, in the form in which it may be stored.
-func (x *Txn) ConcealAlert(a *Alert) *Alert { return x.t.concealAlert(a) }
+func (x *Txn) ConcealAlert(a *schema.Alert) *schema.Alert { return x.t.concealAlert(a) }
 
 // ActorDirectory is a module that knows the people behind actors.
 type ActorDirectory interface {
@@ -238,7 +179,7 @@ func (s *state) personBehind(id string) (email string, accounts []string) {
 }
 
 // concealEntry replaces the names in a new audit entry.
-func (t *txn) concealEntry(e *AuditEntry) {
+func (t *txn) concealEntry(e *schema.AuditEntry) {
 	if e.Account == "" {
 		t.concealClusterEntry(e)
 		return
@@ -247,32 +188,32 @@ func (t *txn) concealEntry(e *AuditEntry) {
 	if r == nil {
 		return
 	}
-	hidesMembers := slices.Contains(r.subjects, SubjectMember)
+	hidesMembers := slices.Contains(r.Subjects, schema.SubjectMember)
 	switch email, _ := t.s.personBehind(e.Actor.ID); {
 	case hidesMembers && e.Actor.Type == ActorMember:
 		if e.Actor.Name = ""; strings.Contains(email, "@") { // somebody who is erased has no address
-			e.Actor.Name = r.replace(SubjectMember, email)
+			e.Actor.Name = r.Replace(schema.SubjectMember, email)
 		}
 	case hidesMembers && e.Actor.Type == ActorProvider: // its name has that of the person who signs in
 		e.Actor.Name = e.Actor.ID
 	default:
-		e.Actor.Name = r.text(e.Actor.Name)
+		e.Actor.Name = r.Text(e.Actor.Name)
 	}
 	if e.Reason != "" { // the target of a refusal is whatever the caller has sent; others are ids
-		e.Target, e.Reason = r.text(e.Target), r.text(e.Reason)
+		e.Target, e.Reason = r.Text(e.Target), r.Text(e.Reason)
 	}
-	e.From, e.To = r.document(e.From), r.document(e.To)
+	e.From, e.To = r.Document(e.From), r.Document(e.To)
 }
 
 // concealClusterEntry leaves only the id of an actor whom any account keeps out of its history. The cluster's own
 // entries have no pseudonyms, because those belong to an account.
-func (t *txn) concealClusterEntry(e *AuditEntry) {
+func (t *txn) concealClusterEntry(e *schema.AuditEntry) {
 	if e.Actor.Type != ActorMember {
 		return
 	}
 	_, accounts := t.s.personBehind(e.Actor.ID)
 	for _, id := range accounts {
-		if tn := t.s.accounts[id]; tn != nil && tn.Pseudonyms.covers(SubjectMember) {
+		if tn := t.s.accounts[id]; tn != nil && tn.Pseudonyms.Covers(schema.SubjectMember) {
 			e.Actor.Name = ""
 		}
 	}

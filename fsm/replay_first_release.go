@@ -1,12 +1,11 @@
 package fsm
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
-	"github.com/bursar-dev/bursar/internal/jsonescape"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The first release (d183be8) is older than cluster versions. Two things of it stay for good.
@@ -35,7 +34,7 @@ func IsLegacy(entry []byte) bool {
 // MayBeLegacy reports whether an entry is one that the first release wrote if an IsLegacy entry
 // follows it in the log.
 func MayBeLegacy(entry []byte) bool {
-	if len(entry) < commandHeader || entry[1] != Version1.LogFormat() {
+	if len(entry) < commandHeader || entry[1] != schema.Version1.LogFormat() {
 		return false
 	}
 	_, err := Decode(entry)
@@ -64,59 +63,40 @@ func (t *txn) beginLegacy(format byte) {
 
 // legacyMark is a ledgerMark as the first release stored it.
 type legacyMark struct {
-	ChainFrom  uint64 `msgpack:"c"`
-	ledgerMark `msgpack:",inline"`
+	ChainFrom         uint64 `msgpack:"c"`
+	schema.LedgerMark `msgpack:",inline"`
 }
 
 func (t *txn) putLegacyMark(tn *accountState) {
-	t.put(ledgerMarkKey(tn.ID), &legacyMark{min(tn.ledgerSeq, 1), tn.mark})
+	t.put(schema.LedgerMarkKey(tn.ID), &legacyMark{min(tn.ledgerSeq, 1), tn.mark})
 }
 
 // putLegacyIndexStart writes that an account's index begins with its first line. Nothing reads it.
 func (t *txn) putLegacyIndexStart(tn *accountState) {
-	t.put(append(accountPrefix(tableCorrection, tn.ID), 0), uint64(0))
+	t.put(append(schema.AccountPrefix(schema.TableCorrection, tn.ID), 0), uint64(0))
 }
 
 // legacyAuditEntry is an AuditEntry as the first release stored it.
 type legacyAuditEntry struct {
-	Seq     uint64   `msgpack:"seq"`
-	At      int64    `msgpack:"at"`
-	Actor   Actor    `msgpack:"actor"`
-	Action  string   `msgpack:"action"`
-	Account string   `msgpack:"account,omitempty"`
-	Target  string   `msgpack:"target"`
-	From    []byte   `msgpack:"from,omitempty"`
-	To      []byte   `msgpack:"to,omitempty"`
-	Index   uint64   `msgpack:"index"`
-	Hash    [32]byte `msgpack:"hash"`
+	Seq     uint64       `msgpack:"seq"`
+	At      int64        `msgpack:"at"`
+	Actor   schema.Actor `msgpack:"actor"`
+	Action  string       `msgpack:"action"`
+	Account string       `msgpack:"account,omitempty"`
+	Target  string       `msgpack:"target"`
+	From    []byte       `msgpack:"from,omitempty"`
+	To      []byte       `msgpack:"to,omitempty"`
+	Index   uint64       `msgpack:"index"`
+	Hash    [32]byte     `msgpack:"hash"`
 }
 
 // recordLegacy is record for an entry of the first release, which had no chains of accounts.
-func (t *txn) recordLegacy(e *AuditEntry) {
-	e.Hash = e.legacyHash(t.s.auditHash)
+func (t *txn) recordLegacy(e *schema.AuditEntry) {
+	e.Hash = e.LegacyHash(t.s.auditHash)
 	t.s.auditSeq, t.s.auditHash = e.Seq, e.Hash
-	t.put(auditKey(e.Seq), &legacyAuditEntry{e.Seq, e.At, e.Actor, e.Action, e.Account, e.Target, e.From, e.To, e.Index, e.Hash})
-}
-
-// legacy reports whether the first release wrote the entry. It had no counts, agents or refusals.
-func (e *AuditEntry) legacy() bool { return e.Count == 0 && e.Actor.Agent == "" && e.Reason == "" }
-
-// legacyHash returns the hash of a legacy entry in the cluster's chain.
-func (e *AuditEntry) legacyHash(before [32]byte) [32]byte {
-	b := appendNumber(appendNumber(before[:], e.Seq), uint64(e.At))
-	for _, s := range []string{e.Actor.Type, e.Actor.ID, e.Actor.Name, e.Actor.IP, e.Action, e.Account, e.Target} {
-		b = appendText(b, s)
-	}
-	return sha256.Sum256(appendNumber(appendText(appendText(b, e.From), e.To), e.Index))
-}
-
-// Current returns the entry as the API shows it and as its account's chain covers it. A legacy entry
-// stands for one attempt, and its documents have needless escapes.
-func (e AuditEntry) Current() AuditEntry {
-	if e.legacy() {
-		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
-	}
-	return e
+	t.put(schema.AuditKey(e.Seq), &legacyAuditEntry{
+		e.Seq, e.At, e.Actor, e.Action, e.Account, e.Target, e.From, e.To, e.Index, e.Hash,
+	})
 }
 
 // chainLegacyAudit adds the legacy entries, with which the trail begins, to the chains of their
@@ -124,10 +104,10 @@ func (e AuditEntry) Current() AuditEntry {
 // a checkpoint.
 func (t *txn) chainLegacyAudit() {
 	begun := map[string]bool{}
-	lower, upper := tableRange(tableAudit)
-	_ = t.scan(lower, upper, false, func(_, value []byte) (bool, error) { // an error fails the entry
-		var e AuditEntry
-		if err := DecodeValue(value, &e); err != nil || !e.legacy() {
+	lower, upper := schema.TableRange(schema.TableAudit)
+	_ = t.Scan(lower, upper, false, func(_, value []byte) (bool, error) { // an error fails the entry
+		var e schema.AuditEntry
+		if err := schema.DecodeValue(value, &e); err != nil || !e.Legacy() {
 			return false, err
 		}
 		if e.Account == "" {
@@ -138,21 +118,21 @@ func (t *txn) chainLegacyAudit() {
 			if err != nil {
 				return false, err
 			}
-			begun[e.Account] = end.seq > 0
+			begun[e.Account] = end.Seq > 0
 		}
 		if !begun[e.Account] {
-			t.chainToAccount(&e, e.text())
-			t.put(auditKey(e.Seq), &e)
+			t.chainToAccount(&e, e.Text())
+			t.put(schema.AuditKey(e.Seq), &e)
 		}
 		return t.err == nil, nil
 	})
 }
 
 // capability returns a capability, or nil. The first release had fewer built-in ones.
-func (t *txn) capability(id string) *Capability {
+func (t *txn) capability(id string) *schema.Capability {
 	c := t.s.caps[id]
 	if t.old(replay.FewerBuiltinCapabilities) && c != nil && c.Builtin &&
-		!slices.Contains([]string{CapRequests, CapInputTokens, CapOutputTokens, CapCachedTokens, CapTokens, CapUSD}, id) {
+		!slices.Contains([]string{schema.CapRequests, schema.CapInputTokens, schema.CapOutputTokens, schema.CapCachedTokens, schema.CapTokens, schema.CapUSD}, id) {
 		return nil
 	}
 	return c
@@ -160,29 +140,33 @@ func (t *txn) capability(id string) *Capability {
 
 // isKey reports whether an entity type is that of API keys. The first release had none, so its users
 // could give a type that name.
-func (t *txn) isKey(entityType string) bool { return entityType == TypeKey && !t.old(replay.NoKeys) }
+func (t *txn) isKey(entityType string) bool {
+	return entityType == schema.TypeKey && !t.old(replay.NoKeys)
+}
 
 // otherBoot refuses a command of a node's earlier boot.
-func (t *txn) otherBoot(n *Node, boot uint64) *Error {
+func (t *txn) otherBoot(n *schema.Node, boot uint64) *schema.Error {
 	word := "boot"
 	if t.old(replay.BootsAreSessions) {
 		word = "session"
 	}
-	return conflict("The node %[3]q restarted after it sent this command, so the command was not applied.", word, boot, n.Name, n.Boot)
+	return schema.Conflict("The node %[3]q restarted after it sent this command, so the command was not applied.", word,
+		boot, n.Name, n.Boot)
 }
 
 // checkLegacyPlacement refuses types that entities in a tree would break, as only the first release did.
-func (t *txn) checkLegacyPlacement(put map[string]*EntityType) *Error {
+func (t *txn) checkLegacyPlacement(put map[string]*schema.EntityType) *schema.Error {
 	if !t.old(replay.TypesCheckPlacement) {
 		return nil
 	}
 	var misplaced int64
-	var first *Entity
+	var first *schema.Entity
 	var under string
 	for _, tn := range t.s.accounts {
 		for _, e := range tn.entities {
 			old, next := t.s.types[e.Type], put[e.Type]
-			if old == nil || next == nil || slices.Equal(old.Parents, next.Parents) || next.allowsParent(tn.entities[e.Parent].Type) {
+			if old == nil || next == nil || slices.Equal(old.Parents, next.Parents) ||
+				next.AllowsParent(tn.entities[e.Parent].Type) {
 				continue
 			}
 			misplaced++
@@ -194,7 +178,7 @@ func (t *txn) checkLegacyPlacement(put map[string]*EntityType) *Error {
 	if misplaced == 0 {
 		return nil
 	}
-	err := conflict("%d entities hang where the new parents of their type do not allow it, such as %q of account %q, a %s under a %s; move them first, or keep %q among the parents of %q",
+	err := schema.Conflict("%d entities hang where the new parents of their type do not allow it, such as %q of account %q, a %s under a %s; move them first, or keep %q among the parents of %q",
 		misplaced, first.ID, first.Account, first.Type, under, under, first.Type)
 	err.Numbers = map[string]int64{"misplaced": misplaced}
 	return err

@@ -3,29 +3,25 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // This file applies the entries about a budget's holder, under replay.NoRows. lease/replay_holder.go says what that is.
 
-// Exit ends the consolidation of a budget whose holder is the node.
-type Exit struct {
-	Budget BudgetKey `msgpack:"b"`
-	Gen    uint32    `msgpack:"g"`
-}
-
 // unack takes back the acknowledgements of a node that was dead and is back with a lease.
-func (t *txn) unack(n NodeNum) {
+func (t *txn) unack(n lease.NodeNum) {
 	for _, b := range t.tightBudgets() {
 		if b.Acked(n) && b.LeaseOf(n) > 0 && b.Holder != n {
-			b.Acks = slices.DeleteFunc(slices.Clone(b.Acks), func(a NodeNum) bool { return a == n })
+			b.Acks = slices.DeleteFunc(slices.Clone(b.Acks), func(a lease.NodeNum) bool { return a == n })
 			t.touch(&b.Budget)
 		}
 	}
 }
 
 // applyExit ends a consolidation when the holder asks for it and twice the threshold is left.
-func (t *txn) applyExit(n NodeNum, x Exit) {
+func (t *txn) applyExit(n lease.NodeNum, x schema.Exit) {
 	b := t.leasedBudget(x.Budget)
 	if b == nil || b.Holder != n || b.Gen != x.Gen || b.Left() < saturate.Mul(2, b.Threshold(t.roster)) {
 		return
@@ -36,7 +32,7 @@ func (t *txn) applyExit(n NodeNum, x Exit) {
 }
 
 // passOn gives every budget that n is the holder of to a live node.
-func (t *txn) passOn(n NodeNum) {
+func (t *txn) passOn(n lease.NodeNum) {
 	t.roster = t.s.proposerRoster(t.cmd.Leader)
 	for _, b := range t.tightBudgets() {
 		if b.Holder == n && t.roster.Leader != 0 {

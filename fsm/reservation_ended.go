@@ -1,6 +1,10 @@
 package fsm
 
-import "time"
+import (
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // A reservation that has ended leaves a marker for some hours. It voids a Hold that arrives late, and tells
 // a node what has ended while it was away.
@@ -12,7 +16,7 @@ const endedHours = 4
 // MarkerLife is how long a marker is kept at least.
 const MarkerLife = (endedHours - 1) * time.Hour
 
-func hourOf(ms int64) uint32 { return uint32(ms / hourMS) } // maxCommandTime keeps ms in range
+func hourOf(ms int64) uint32 { return uint32(ms / schema.HourMS) } // MaxCommandTime keeps ms in range
 
 // marker identifies a reservation that has ended. An event ends only holds of its own account, so the
 // account is part of it. No account's id has a slash.
@@ -21,11 +25,11 @@ func marker(account, reservation string) string { return account + "/" + reserva
 // markEnded leaves a marker, and forgets those of the hour that is no longer needed.
 func (t *txn) markEnded(account, reservation string) {
 	hour, name := hourOf(t.s.now), marker(account, reservation)
-	t.put(reservationKey(hour, name), t.s.now)
+	t.put(schema.ReservationKey(hour, name), t.s.now)
 	t.writeBuffer.ended[hourMarker{hour, name}] = struct{}{}
 	if hour >= t.s.settledFrom+endedHours {
 		from := hour - endedHours + 1
-		t.delRange([]byte{tableReservation}, reservationKey(from, ""))
+		t.delRange([]byte{schema.TableReservation}, schema.ReservationKey(from, ""))
 		t.s.settledFrom = from
 		t.putCounters()
 	}
@@ -55,7 +59,7 @@ func (t *txn) hasEnded(account, reservation string) bool {
 			return true
 		}
 		var at int64
-		if ok, err := t.get(reservationKey(hour, name), &at); ok || err != nil {
+		if ok, err := t.Get(schema.ReservationKey(hour, name), &at); ok || err != nil {
 			return true
 		}
 	}
@@ -69,7 +73,7 @@ func (m *Machine) ReservationEnded(account, id string) (bool, error) {
 	m.mu.RUnlock()
 	for _, hour := range hours {
 		var at int64
-		if ok, err := m.get(reservationKey(hour, marker(account, id)), &at); ok || err != nil {
+		if ok, err := m.get(schema.ReservationKey(hour, marker(account, id)), &at); ok || err != nil {
 			return ok, err
 		}
 	}

@@ -1,8 +1,9 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An entity's part of a final statement has the statement's lines that are charged to the entity, on the
@@ -18,40 +19,8 @@ const (
 // typeOrg is the entity type whose admins read their part of each statement.
 const typeOrg = "org"
 
-// StatementPart is what a statement keeps of one entity's part.
-type StatementPart struct {
-	Entity      string         `msgpack:"e"`
-	Name        string         `msgpack:"n,omitempty"` // of the entity, when the statement was made
-	Lines       uint64         `msgpack:"l,omitempty"`
-	Late        uint64         `msgpack:"t,omitempty"` // as in StatementLines
-	Usage       []StatementRow `msgpack:"u,omitempty"`
-	Adjustments []StatementRow `msgpack:"a,omitempty"`
-}
-
-// Buyer is whom an entity's part of a statement is addressed to.
-type Buyer struct {
-	Entity string `msgpack:"e"`
-	Party  Party  `msgpack:"p"`
-}
-
-// Buyers are ascending by entity.
-type Buyers []Buyer
-
-func (all Buyers) find(entity string) (at int, found bool) {
-	return slices.BinarySearchFunc(all, entity, func(b Buyer, id string) int { return cmp.Compare(b.Entity, id) })
-}
-
-// Of returns the buyer of an entity. ok is false if it has none of its own.
-func (all Buyers) Of(entity string) (p Party, ok bool) {
-	at, ok := all.find(entity)
-	if ok {
-		p = all[at].Party
-	}
-	return p, ok
-}
-
 // BilledEntities returns the entities whose parts a new statement keeps, those with a buyer first.
-func (v *View) BilledEntities(account string, buyers Buyers) (ids []string) {
+func (v *View) BilledEntities(account string, buyers schema.Buyers) (ids []string) {
 	tn := v.s.accounts[account]
 	if tn == nil {
 		return nil
@@ -60,7 +29,7 @@ func (v *View) BilledEntities(account string, buyers Buyers) (ids []string) {
 		if e.Type != typeOrg {
 			continue
 		}
-		if _, listed := buyers.find(id); !listed {
+		if _, listed := buyers.Find(id); !listed {
 			ids = append(ids, id)
 		}
 	}
@@ -73,10 +42,10 @@ func (v *View) BilledEntities(account string, buyers Buyers) (ids []string) {
 
 // FitParts leaves out the parts that would exceed MaxStatementBytes. An account must be able to close its month
 // however large they are, and a part that is left out is computed from the lines.
-func FitParts(parts []StatementPart) (kept []StatementPart, err error) {
-	room := MaxStatementBytes
+func FitParts(parts []schema.StatementPart) (kept []schema.StatementPart, err error) {
+	room := schema.MaxStatementBytes
 	for i := range parts {
-		data, err := encodeValue(&parts[i])
+		data, err := schema.EncodeValue(&parts[i])
 		if err != nil {
 			return nil, err
 		}
@@ -89,35 +58,35 @@ func FitParts(parts []StatementPart) (kept []StatementPart, err error) {
 
 // PutBuyer sets whom an entity's part of the next statements is addressed to. An empty Party stands for the account's buyer.
 type PutBuyer struct {
-	Account string `msgpack:"a"`
-	Buyer   Buyer  `msgpack:"b"`
+	Account string       `msgpack:"a"`
+	Buyer   schema.Buyer `msgpack:"b"`
 }
 
 func (PutBuyer) kind() kind { return kindPutBuyer }
 
 const actionBuyerPut = "buyer.put"
 
-func (t *txn) applyPutBuyer(c PutBuyer) *Error {
+func (t *txn) applyPutBuyer(c PutBuyer) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
 	}
 	id, party := c.Buyer.Entity, c.Buyer.Party
-	var f Faults
+	var f schema.Faults
 	switch e := tn.entities[id]; {
 	case e == nil:
-		return notFound("There is no team or customer with the ID %[2]q. Check the ID.", tn.ID, id)
+		return schema.NotFound("There is no team or customer with the ID %[2]q. Check the ID.", tn.ID, id)
 	case id == tn.ID:
 		f.Add("id", "The account's own billing details are in its invoice settings. Change them there, or choose a team or customer.")
-	case e.Type == TypeKey:
+	case e.Type == schema.TypeKey:
 		f.Add("id", "A key is not billed, so it cannot have billing details. Choose its team or customer.")
 	}
-	if checkParty(&f, "", &party); f.Err() != nil {
+	if schema.CheckParty(&f, "", &party); f.Err() != nil {
 		return f.Err()
 	}
-	settings, _ := invoiceSettingsOf(t, tn.ID) // a failed store fails the whole Apply call
+	settings, _ := schema.InvoiceSettingsOf(t, tn.ID) // a failed store fails the whole Apply call
 	var before, after any
-	at, found := settings.Buyers.find(id)
+	at, found := settings.Buyers.Find(id)
 	if found {
 		before = settings.Buyers[at].Party
 		settings.Buyers = slices.Delete(settings.Buyers, at, at+1)
@@ -130,9 +99,9 @@ func (t *txn) applyPutBuyer(c PutBuyer) *Error {
 	case before == nil && after == nil:
 		return nil
 	case len(settings.Buyers) > MaxBuyers:
-		return conflict("%d teams or customers have their own billing details, which is the limit. Remove the billing details of another team or customer first.", MaxBuyers)
+		return schema.Conflict("%d teams or customers have their own billing details, which is the limit. Remove the billing details of another team or customer first.", MaxBuyers)
 	}
-	t.put(invoiceKey(tn.ID), &settings)
+	t.put(schema.InvoiceKey(tn.ID), &settings)
 	t.audit(actionBuyerPut, tn.ID, id, before, after)
 	return nil
 }

@@ -1,13 +1,17 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/internal/message"
+import (
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/message"
+)
 
 // StatementQuery asks for a draft of a statement. Give Month, or From and To, or nothing: then it
 // is the month to be finalized next.
 type StatementQuery struct {
 	Month    string // 2026-10, in the account's time zone
 	From, To int64  // Unix milliseconds, [From, To)
-	Layout   *StatementLayout
+	Layout   *schema.StatementLayout
 	// Entity: only lines that are charged to this entity, as an organization's part of the account. It has
 	// no opening. Empty: all lines.
 	Entity string
@@ -21,8 +25,8 @@ type StatementQuery struct {
 }
 
 // CheckLayout refuses a layout that names an unknown type.
-func (m *Machine) CheckLayout(y StatementLayout) error {
-	var f Faults
+func (m *Machine) CheckLayout(y schema.StatementLayout) error {
+	var f schema.Faults
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	(&txn{s: m.s}).checkLayout(&f, "layout", y)
@@ -32,36 +36,28 @@ func (m *Machine) CheckLayout(y StatementLayout) error {
 	return nil
 }
 
-// latestStatement returns the head of an account's latest statement, or nil if it has none.
-func latestStatement(r reader, account string) (latest *StatementHead, err error) {
-	lower, upper := prefixRange(accountPrefix(tableStatement, account))
-	err = r.scan(lower, upper, true, func(_, value []byte) (bool, error) {
-		latest = new(StatementHead)
-		return false, DecodeValue(value, latest)
-	})
-	return latest, err
-}
-
 // ListStatements lists an account's finalized statements, latest first. It continues below the id
 // after, which is empty at the start.
-func (m *Machine) ListStatements(account, after string, limit int) (items []StatementHead, next string, err error) {
-	lower, upper := prefixRange(accountPrefix(tableStatement, account))
+func (m *Machine) ListStatements(
+	account, after string, limit int,
+) (items []schema.StatementHead, next string, err error) {
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableStatement, account))
 	if after != "" {
 		from, err := m.monthOf(account, after)
 		if err != nil {
-			return nil, "", Invalid("after",
+			return nil, "", schema.Invalid("after",
 				"The cursor is not from this list. Pass the \"next\" value of the previous page.")
 		}
-		upper = statementKey(account, from)
+		upper = schema.StatementKey(account, from)
 	}
-	limit = pageSize(limit)
+	limit = ledger.PageSize(limit)
 	err = m.scan(lower, upper, true, func(_, value []byte) (bool, error) {
 		if len(items) == limit {
 			next = items[limit-1].ID
 			return false, nil
 		}
-		var h StatementHead
-		err := DecodeValue(value, &h)
+		var h schema.StatementHead
+		err := schema.DecodeValue(value, &h)
 		items = append(items, h)
 		return true, err
 	})
@@ -72,24 +68,24 @@ func (m *Machine) ListStatements(account, after string, limit int) (items []Stat
 }
 
 // Statement returns a finalized statement by its id, or ErrNotFound.
-func (m *Machine) Statement(account, id string) (*Statement, error) {
-	s := new(Statement)
+func (m *Machine) Statement(account, id string) (*schema.Statement, error) {
+	s := new(schema.Statement)
 	from, err := m.monthOf(account, id)
 	if err != nil {
-		return nil, notFound("There is no statement %q. A statement's ID is its month, such as 2026-10.", id)
+		return nil, schema.NotFound("There is no statement %q. A statement's ID is its month, such as 2026-10.", id)
 	}
-	ok, err := m.get(statementKey(account, from), &s.StatementHead)
+	ok, err := m.get(schema.StatementKey(account, from), &s.StatementHead)
 	if ok && err == nil {
-		ok, err = m.get(statementRowsKey(account, from), &s.StatementRows)
+		ok, err = m.get(schema.StatementRowsKey(account, from), &s.StatementRows)
 	}
 	if err == nil && !ok {
-		return nil, notFound("There is no finalized statement for %s.", message.Month(id))
+		return nil, schema.NotFound("There is no finalized statement for %s.", message.Month(id))
 	}
 	return s, err
 }
 
 // monthOf returns the beginning of a month in an account's time zone.
 func (m *Machine) monthOf(account, month string) (from int64, err error) {
-	m.View(func(v *View) { from, _, err = MonthOf(v.Zone(account), month) })
+	m.View(func(v *View) { from, _, err = schema.MonthOf(v.Zone(account), month) })
 	return from, err
 }

@@ -9,6 +9,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 func TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped(t *testing.T) {
@@ -26,7 +29,7 @@ func TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped(t *testing.T) {
 			e.Data = seal(e.Data)
 			next := r.entry("next", PutAccount{ID: "next"})
 			for _, entries := range [][]Entry{{e, next}, {next}} {
-				if _, err := r.m.Apply(entries); !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "start that version") {
+				if _, err := r.m.Apply(entries); !errors.Is(err, schema.ErrFormat) || !strings.Contains(err.Error(), "start that version") {
 					t.Fatalf("Apply: %v, want ErrFormat with what to do", err)
 				}
 			}
@@ -40,7 +43,7 @@ func TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped(t *testing.T) {
 // storedFormat returns the format of the machine's store.
 func storedFormat(t *testing.T, m *Machine) uint32 {
 	t.Helper()
-	format, err := m.store.format()
+	format, err := m.store.Format()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,14 +52,14 @@ func storedFormat(t *testing.T, m *Machine) uint32 {
 
 func setFormat(t *testing.T, m *Machine, format uint32) {
 	t.Helper()
-	if err := m.store.db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, format), pebble.Sync); err != nil {
+	if err := m.store.Db.Set(schema.KeyFormat, binary.BigEndian.AppendUint32(nil, format), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestOpeningAStoreLocksOlderProgramsOut(t *testing.T) {
 	r := newRig(t)
-	setFormat(t, r.m, Version1.StoreFormat())
+	setFormat(t, r.m, schema.Version1.StoreFormat())
 	if err := r.m.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -64,50 +67,50 @@ func TestOpeningAStoreLocksOlderProgramsOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.m = m; storedFormat(t, m) != Version1.StoreFormat() {
+	if r.m = m; storedFormat(t, m) != schema.Version1.StoreFormat() {
 		t.Errorf("KeepFormat left format %d", storedFormat(t, m))
 	}
-	if r.reopen(); storedFormat(t, r.m) != LatestVersion.StoreFormat() {
+	if r.reopen(); storedFormat(t, r.m) != schema.LatestVersion.StoreFormat() {
 		t.Errorf("Open left format %d", storedFormat(t, r.m))
 	}
 }
 
 func TestAStoreOfALaterFormatIsRefused(t *testing.T) {
 	r := newRig(t)
-	setFormat(t, r.m, LatestVersion.StoreFormat()+1)
+	setFormat(t, r.m, schema.LatestVersion.StoreFormat()+1)
 	if err := r.m.Close(); err != nil {
 		t.Fatal(err)
 	}
 	o := Options{FS: r.fs, Logger: quiet()}
-	if _, err := CheckDir("state", o); !errors.Is(err, ErrFormat) {
+	if _, err := CheckDir("state", o); !errors.Is(err, schema.ErrFormat) {
 		t.Errorf("CheckDir: %v", err)
 	}
-	if _, err := Open("state", o); !errors.Is(err, ErrFormat) {
+	if _, err := Open("state", o); !errors.Is(err, schema.ErrFormat) {
 		t.Errorf("Open: %v", err)
 	}
 }
 
 func TestASnapshotHasTheFormatOfItsClusterVersion(t *testing.T) {
 	r := emptyRig(t, vfs.NewMem())
-	r.must(Init{ClusterID: "c", Shares: DefaultShares, MaxStalenessMS: 10_000})
-	for v := Version1; v <= LatestVersion; v++ {
+	r.must(Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000})
+	for v := schema.Version1; v <= schema.LatestVersion; v++ {
 		r.must(Upgrade{To: v})
 		var b bytes.Buffer
 		if _, err := r.m.WriteSnapshot(&b); err != nil {
 			t.Fatal(err)
 		}
 		var inside []byte
-		h, err := readSnapshot(bytes.NewReader(b.Bytes()), func(key, value []byte) error {
-			if bytes.Equal(key, keyFormat) {
+		h, err := store.ReadSnapshot(bytes.NewReader(b.Bytes()), func(key, value []byte) error {
+			if bytes.Equal(key, schema.KeyFormat) {
 				inside = bytes.Clone(value)
 			}
 			return nil
 		})
-		if err != nil || h.Format != v.StoreFormat() || !bytes.Equal(inside, formatValue(v)) {
+		if err != nil || h.Format != v.StoreFormat() || !bytes.Equal(inside, store.FormatValue(v)) {
 			t.Errorf("version %d: format %d, inside %x, %v", v, h.Format, inside, err)
 		}
 		to := emptyRig(t, vfs.NewMem())
-		if err := to.m.InstallSnapshot(&b); err != nil || to.m.Version() != v || storedFormat(t, to.m) != LatestVersion.StoreFormat() {
+		if err := to.m.InstallSnapshot(&b); err != nil || to.m.Version() != v || storedFormat(t, to.m) != schema.LatestVersion.StoreFormat() {
 			t.Errorf("version %d was installed as %d, in a store of format %d: %v", v, to.m.Version(), storedFormat(t, to.m), err)
 		}
 	}
@@ -115,7 +118,7 @@ func TestASnapshotHasTheFormatOfItsClusterVersion(t *testing.T) {
 
 func TestNoFormatNumberIsUsedTwice(t *testing.T) {
 	logs := map[byte]bool{2: true, logLegacy: true, logLegacyStart: true}
-	for v := Version1; v <= LatestVersion; v++ {
+	for v := schema.Version1; v <= schema.LatestVersion; v++ {
 		log, state := v.LogFormat(), v.StoreFormat()
 		if log == 0 || logs[log] || state <= (v-1).StoreFormat() {
 			t.Errorf("version %d has the log format %d and the store format %d", v, log, state)
@@ -126,9 +129,9 @@ func TestNoFormatNumberIsUsedTwice(t *testing.T) {
 
 func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
 	r := emptyRig(t, vfs.NewMem())
-	r.must(Init{ClusterID: "c", Shares: DefaultShares, MaxStalenessMS: 10_000})
-	apply := func(id string) *Error {
-		data, err := Encode(&Command{ID: id, At: r.now, Body: PutAccount{ID: id}, Version: Version2})
+	r.must(Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000})
+	apply := func(id string) *schema.Error {
+		data, err := Encode(&Command{ID: id, At: r.now, Body: PutAccount{ID: id}, Version: schema.Version2})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -139,12 +142,12 @@ func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
 		}
 		return out[0].Err
 	}
-	if err := apply("early"); err == nil || err.Code != CodeConflict || !strings.Contains(err.Message, "Finish upgrading every node") {
+	if err := apply("early"); err == nil || err.Code != schema.CodeConflict || !strings.Contains(err.Message, "Finish upgrading every node") {
 		t.Errorf("before the upgrade: %v", err)
 	}
-	r.must(Upgrade{To: Version2})
-	r.must(Upgrade{To: Version1})
-	if r.reopen(); r.m.Version() != Version2 {
+	r.must(Upgrade{To: schema.Version2})
+	r.must(Upgrade{To: schema.Version1})
+	if r.reopen(); r.m.Version() != schema.Version2 {
 		t.Errorf("version %d, want 2", r.m.Version())
 	}
 	if err := apply("late"); err != nil {
@@ -153,8 +156,8 @@ func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
 }
 
 func TestAStoreThatIsUnclaimedHasTheFormatOfItsClusterVersion(t *testing.T) {
-	r := newRigAt(t, Version11)
-	if err := r.m.Unclaim(); err != nil || storedFormat(t, r.m) != Version11.StoreFormat() {
+	r := newRigAt(t, schema.Version11)
+	if err := r.m.Unclaim(); err != nil || storedFormat(t, r.m) != schema.Version11.StoreFormat() {
 		t.Errorf("the store has format %d: %v", storedFormat(t, r.m), err)
 	}
 }

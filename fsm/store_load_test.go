@@ -8,53 +8,66 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // scattered makes assignments whose numbers lie in several parts of the table, of every kind that loading tells apart.
 func scattered(t *testing.T) *rig {
 	r := newRig(t)
-	r.must(PutEntities{Account: "acme", Items: []Entity{
+	r.must(PutEntities{Account: "acme", Items: []schema.Entity{
 		{ID: "team", Type: "user"}, {ID: "a-child", Type: "user", Parent: "team", Metadata: map[string]string{"k": "v"}}, {ID: "bob", Type: "user", Parent: "a-child"},
 	}})
 	n := 0
 	for _, at := range []uint64{1, 1000, partNumbers - 2, 3 * partNumbers, 3*partNumbers + 7} {
 		r.m.s.nextAssignment = max(r.m.s.nextAssignment, at)
 		put := PutAssignments{Account: "acme"}
-		add := func(entity, id string, a Assignment) {
+		add := func(entity, id string, a schema.Assignment) {
 			a.ID, a.Entity = id, entity
 			put.Items = append(put.Items, AssignmentPut{Assignment: a})
 		}
 		for _, entity := range []string{"alice", "team", "bob", "a-child"} {
 			n++
-			cadence := Cadence{Every: EveryDay, Anchored: true, Anchor: int64(n) * 60_000}
-			add(entity, fmt.Sprintf("asg_01KAZ3V2G8QJ5W0000000000%02d", n), Assignment{Capability: CapUSD, Limit: 10_000, Cadence: cadence, Thresholds: []int{50, 300}})
-			add(entity, fmt.Sprintf("odd-%d", n), Assignment{Capability: CapTokens, Limit: 1 << 20, Cadence: Cadence{Every: EveryMonth}, Scope: []string{fmt.Sprint("s", n)}, Enforcement: Soft})
-			add(entity, fmt.Sprintf("asg_01KAZ3V2G8QJ5W00000000A0%02d", n), Assignment{Capability: CapRequests, Unlimited: true, Cadence: cadence})
+			cadence := schema.Cadence{Every: schema.EveryDay, Anchored: true, Anchor: int64(n) * 60_000}
+			add(entity, fmt.Sprintf("asg_01KAZ3V2G8QJ5W0000000000%02d", n), schema.Assignment{
+				Capability: schema.CapUSD, Limit: 10_000, Cadence: cadence, Thresholds: []int{50, 300},
+			})
+			add(entity, fmt.Sprintf("odd-%d", n), schema.Assignment{
+				Capability: schema.CapTokens, Limit: 1 << 20, Cadence: schema.Cadence{Every: schema.EveryMonth}, Scope: []string{fmt.Sprint("s", n)},
+				Enforcement: schema.Soft,
+			})
+			add(entity, fmt.Sprintf("asg_01KAZ3V2G8QJ5W00000000A0%02d", n), schema.Assignment{
+				Capability: schema.CapRequests, Unlimited: true, Cadence: cadence,
+			})
 		}
 		r.must(put)
 	}
 	first := r.m.s.records.get(1)
 	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{
-		{Assignment: Assignment{ID: "carved", Entity: "bob", Capability: CapUSD, Limit: 10, Mode: Allocated, Cadence: Cadence{Every: EveryYear}}},
-		{Assignment: Assignment{ID: "whole", Entity: "acme", Capability: CapUSD, Limit: 100, Cadence: Cadence{Every: EveryYear}}},
+		{Assignment: schema.Assignment{
+			ID: "carved", Entity: "bob", Capability: schema.CapUSD, Limit: 10, Mode: schema.Allocated, Cadence: schema.Cadence{Every: schema.EveryYear},
+		}},
+		{Assignment: schema.Assignment{ID: "whole", Entity: "acme", Capability: schema.CapUSD, Limit: 100, Cadence: schema.Cadence{Every: schema.EveryYear}}},
 	}})
 	start, _ := period.Newest().Period(first.terms.Cadence, r.now)
-	r.must(Reconcile{Parts: []Part{{Node: 1, Boot: 1, Asks: []Ask{{Budget: BudgetKey{Assignment: 1, Start: start}, NeedMin: 4000, NeedSum: 4000, Want: 4000}}}}})
+	r.must(Reconcile{Parts: []schema.Part{{
+		Node: 1, Boot: 1, Asks: []schema.Ask{{Budget: lease.BudgetKey{Assignment: 1, Start: start}, NeedMin: 4000, NeedSum: 4000, Want: 4000}},
+	}}})
 	return r
 }
 
 // hot is what memory holds of assignments and budgets, in plain types.
 func (s *state) hot() map[string]any {
-	budgets := map[BudgetKey]Budget{}
-	seeds, forgotten := 0, map[BudgetKey]bool{}
+	budgets := map[lease.BudgetKey]lease.Budget{}
+	seeds, forgotten := 0, map[lease.BudgetKey]bool{}
 	for r := range s.records.all() {
 		for b := r.budgets; b != nil; b = b.next {
 			budgets[b.Key] = b.Budget
 		}
 		if r.seed != nil {
 			seeds++
-			k := BudgetKey{Assignment: r.num, Start: r.seed.start}
+			k := lease.BudgetKey{Assignment: r.num, Start: r.seed.start}
 			budgets[k], _ = s.peek(k)
 		}
 	}
@@ -92,10 +105,10 @@ func TestALossInTheStoreIsFoundWhenItIsLoaded(t *testing.T) {
 		key  func(r *rig) []byte
 		want string
 	}{
-		"account":    {func(*rig) []byte { return accountKey("acme") }, `the account "acme" of entity`},
-		"parent":     {func(*rig) []byte { return entityKey("acme", "team") }, `is missing`},
-		"entity":     {func(*rig) []byte { return entityKey("acme", "bob") }, `its entity "bob" is missing`},
-		"assignment": {func(*rig) []byte { return assignmentKey(num) }, "its budget is missing"},
+		"account":    {func(*rig) []byte { return schema.AccountKey("acme") }, `the account "acme" of entity`},
+		"parent":     {func(*rig) []byte { return schema.EntityKey("acme", "team") }, `is missing`},
+		"entity":     {func(*rig) []byte { return schema.EntityKey("acme", "bob") }, `its entity "bob" is missing`},
+		"assignment": {func(*rig) []byte { return schema.AssignmentKey(num) }, "its budget is missing"},
 		"number":     {func(r *rig) []byte { return nil }, "it has the number 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -106,11 +119,11 @@ func TestALossInTheStoreIsFoundWhenItIsLoaded(t *testing.T) {
 					t.Fatal(err)
 				}
 			} else {
-				value, closer, err := db.Get(assignmentKey(1))
+				value, closer, err := db.Get(schema.AssignmentKey(1))
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := db.Set(assignmentKey(num), value, pebble.Sync); err != nil {
+				if err := db.Set(schema.AssignmentKey(num), value, pebble.Sync); err != nil {
 					t.Fatal(err)
 				}
 				_ = closer.Close()

@@ -12,6 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // filled returns a rig with something in every table.
@@ -22,9 +25,9 @@ func filled(t testing.TB) *rig {
 	e := r.event("e1", k, 10, 10, 1)
 	e.Reservation = "rsv_1"
 	r.must(settle(1, e))
-	r.must(release(2, Release{Seq: 3, Budget: k, Amount: 10}))
-	r.must(PutToken{Token{ID: "tok_1", Name: "ci", Role: RoleRoot, Digest: [32]byte{1}}})
-	r.must(PutCapabilities{[]Capability{{ID: "images", Unit: "image"}}})
+	r.must(release(2, schema.Release{Seq: 3, Budget: k, Amount: 10}))
+	r.must(PutToken{schema.Token{ID: "tok_1", Name: "ci", Role: schema.RoleRoot, Digest: [32]byte{1}}})
+	r.must(PutCapabilities{[]schema.Capability{{ID: "images", Unit: "image"}}})
 	if _, err := r.m.Apply([]Entry{r.entry("cmd-1", DeadNode{Node: 3})}); err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +163,7 @@ func TestCrashWhileInstallingLeavesOneOfTheStates(t *testing.T) {
 		return nil
 	}))
 	r := emptyRig(t, fs)
-	r.must(Init{ClusterID: "old", Shares: 5, MaxStalenessMS: 10_000, Version: LatestVersion})
+	r.must(Init{ClusterID: "old", Shares: 5, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 	if err := r.m.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +203,7 @@ func TestCrashWhileInstallingLeavesOneOfTheStates(t *testing.T) {
 func TestSnapshotReplacesTheStoreUnderAReader(t *testing.T) {
 	from, to := filled(t), newRig(t)
 	stream := snapshot(t, from.m)
-	lower, upper := tableRange(tableNode)
+	lower, upper := schema.TableRange(schema.TableNode)
 	installed := false
 	n := 0
 	err := to.m.scan(lower, upper, false, func(_, _ []byte) (bool, error) {
@@ -223,7 +226,7 @@ func FuzzReadSnapshot(f *testing.F) {
 	f.Add(snapshot(f, emptyRig(f, vfs.NewMem()).m))
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		size := 0
-		_, err := readSnapshot(bytes.NewReader(stream), func(k, v []byte) error {
+		_, err := store.ReadSnapshot(bytes.NewReader(stream), func(k, v []byte) error {
 			size += len(k) + len(v)
 			return nil
 		})

@@ -8,13 +8,17 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // stored returns the index that the store itself has.
 func stored(t *testing.T, m *Machine) uint64 {
 	t.Helper()
 	s := new(state)
-	if err := s.loadAppliedMark(m.store.db); err != nil {
+	if err := s.loadAppliedMark(m.store.Db); err != nil {
 		t.Fatal(err)
 	}
 	return s.index
@@ -39,7 +43,7 @@ func TestReadersSeeWhatTheStoreDoesNotHaveYet(t *testing.T) {
 	again, other := withUsualHash(r.event("e1", k, 7, 0, 1)), withUsualHash(r.event("e1", k, 7, 0, 1))
 	other.Hash[31]++
 	r.must(settle(2, again, other))
-	for i, want := range []EventOutcome{Duplicate, IDConflict} {
+	for i, want := range []schema.EventOutcome{schema.Duplicate, schema.IDConflict} {
 		if got := r.last().Events[i].Outcome; got != want {
 			t.Errorf("the event once more: %v, want %v", got, want)
 		}
@@ -47,7 +51,7 @@ func TestReadersSeeWhatTheStoreDoesNotHaveYet(t *testing.T) {
 	if at := stored(t, r.m); at != before {
 		t.Fatalf("the store is at index %d: the tail of these events was committed, from index %d on", at, before)
 	}
-	lines, _, err := r.m.ListLedger(context.Background(), "acme", LedgerFilter{}, 0, 10)
+	lines, _, err := r.m.ListLedger(context.Background(), "acme", ledger.Filter{}, 0, 10)
 	if err != nil || len(lines) != 1 || stored(t, r.m) != r.index {
 		t.Errorf("%d lines, %v, the store at index %d; want one line, and the store at %d", len(lines), err, stored(t, r.m), r.index)
 	}
@@ -96,7 +100,7 @@ func TestACrashTakesWhatTheLogGivesBack(t *testing.T) {
 	if at, again := crashed.Checksum(); at != r.index || again != sum {
 		t.Errorf("index %d, sum %x; want %d, %x", at, again, r.index, sum)
 	}
-	lines, _, err := crashed.ListLedger(context.Background(), "acme", LedgerFilter{}, 0, 100)
+	lines, _, err := crashed.ListLedger(context.Background(), "acme", ledger.Filter{}, 0, 100)
 	if err != nil || len(lines) != 20 {
 		t.Errorf("%d lines, %v; want 20", len(lines), err)
 	}
@@ -105,10 +109,10 @@ func TestACrashTakesWhatTheLogGivesBack(t *testing.T) {
 // Nobody reads, and the write buffer is committed all the same.
 func TestTheTailIsBounded(t *testing.T) {
 	r := newRig(t)
-	k := r.period(r.assign(MaxAmount))
+	k := r.period(r.assign(schema.MaxAmount))
 	before := stored(t, r.m)
 	for i := 0; i < 20_000; i += 500 {
-		var events []Event
+		var events []schema.Event
 		for n := range 500 {
 			events = append(events, r.event(fmt.Sprint(i+n), k, 1, 0, 1))
 		}
@@ -126,7 +130,7 @@ func TestTheTailIsBounded(t *testing.T) {
 func TestAnEntryAppliedByHalfIsNotCommitted(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(100))
-	if err := committed(t, r.m).Set(eventKey("acme", "bad"), []byte("damaged"), pebble.Sync); err != nil {
+	if err := committed(t, r.m).Set(schema.EventKey("acme", "bad"), []byte("damaged"), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 	before := r.index
@@ -145,7 +149,7 @@ func TestAnEntryAppliedByHalfIsNotCommitted(t *testing.T) {
 // A budget that is changed and deleted before the write buffer is committed must not keep the others in memory.
 func TestDeletedBudgetsLeaveTheExpiryQueue(t *testing.T) {
 	r := newRig(t)
-	gone, kept := r.assign(100, per(EveryMinute)), r.assign(100, per(EveryHour))
+	gone, kept := r.assign(100, per(schema.EveryMinute)), r.assign(100, per(schema.EveryHour))
 	r.must(settle(1, r.event("e1", r.period(gone), 1, 0, 1), r.event("e2", r.period(kept), 1, 0, 1)))
 	if err := r.m.Commit(); err != nil {
 		t.Fatal(err)
@@ -167,9 +171,9 @@ func TestDeletedBudgetsLeaveTheExpiryQueue(t *testing.T) {
 // Memory keeps a budget, and does not make it a seed, until the store has it: of two that are one in the store, either might be written last.
 func TestABudgetThatIsAsItWasBornStaysUntilItIsWritten(t *testing.T) {
 	r := newRig(t)
-	var keys []BudgetKey
+	var keys []lease.BudgetKey
 	for i := range 20 { // more than a sort leaves in the order in which they came
-		keys = append(keys, r.period(r.assign(int64(100+i), func(a *Assignment) { a.Cadence.Anchored, a.Cadence.Anchor = true, int64(i)*60_000 })))
+		keys = append(keys, r.period(r.assign(int64(100+i), func(a *schema.Assignment) { a.Cadence.Anchored, a.Cadence.Anchor = true, int64(i)*60_000 })))
 	}
 	if err := r.m.Commit(); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// bookedCost is the part of Cost that no call has: fsm.CapBookedUSD.
+// bookedCost is the part of Cost that no call has: schema.CapBookedUSD.
 const bookedCost = "booked_usd"
 
 // Usage is what a ledger has of one model: in an hour, or in one line.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Budget is the identity of a budget: whose it is, what it counts, and over which periods.
@@ -23,8 +23,8 @@ type Budget struct {
 // BudgetOf returns the identity of a budget in any of the API's forms, spelled as the server stores it.
 func BudgetOf(o Object) Budget {
 	b := Budget{
-		Entity: Text(o["entity"]), Subject: fsm.FoldedSubject(Text(o["subject"])), Capability: Text(o["capability"]),
-		Models: fsm.NewModels(Texts(o["models"])), Scope: slices.Compact(slices.Sorted(slices.Values(Texts(o["scope"])))),
+		Entity: Text(o["entity"]), Subject: schema.FoldedSubject(Text(o["subject"])), Capability: Text(o["capability"]),
+		Models: schema.NewModels(Texts(o["models"])), Scope: slices.Compact(slices.Sorted(slices.Values(Texts(o["scope"])))),
 	}
 	_ = json.Unmarshal(Encode(o["cadence"]), &b.Cadence) // the write refuses a wrong one
 	return b
@@ -66,7 +66,7 @@ func (b Budget) Kind() string {
 }
 
 func (b Budget) zone() string {
-	if b.Cadence.Every == string(fsm.EveryNever) { // a write ignores its zone
+	if b.Cadence.Every == string(schema.EveryNever) { // a write ignores its zone
 		return "UTC"
 	}
 	return cmp.Or(b.Cadence.Timezone, "UTC")
@@ -168,7 +168,7 @@ func (s *Setting) Meant(stored []Object, given Object) int {
 
 // comparableCadence returns the cadence without a zone that a write ignores.
 func (b Budget) comparableCadence() client.Cadence {
-	if b.Cadence.Every == string(fsm.EveryNever) {
+	if b.Cadence.Every == string(schema.EveryNever) {
 		b.Cadence.Timezone = ""
 	}
 	return b.Cadence

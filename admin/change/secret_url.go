@@ -9,7 +9,7 @@ import (
 
 // The tag secret:"url" masks a field for callers who cannot change its resource, in warnings and in dry runs. It gives
 // the field a variable in files and exports. The resource's PUT calls api.KeepURL, and its audit document has an
-// fsm.SecretURL; the routes' generated test holds each marked field to all of that.
+// schema.SecretURL; the routes' generated test holds each marked field to all of that.
 
 func isSecretURL(f reflect.StructField) bool { return f.Tag.Get("secret") == "url" }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
 )
 
@@ -220,7 +220,7 @@ func (c Scope) BudgetWords(b Budget) string {
 	if b.Cadence.Count > 1 {
 		words = fmt.Sprintf("%d-%s", b.Cadence.Count, b.Cadence.Every)
 	}
-	if b.Capability != fsm.CapUSD {
+	if b.Capability != schema.CapUSD {
 		words += " " + strings.ReplaceAll(b.Capability, "_", " ")
 	}
 	words += " budget"
@@ -228,7 +228,7 @@ func (c Scope) BudgetWords(b Budget) string {
 		words += " for " + Some(b.Models)
 	}
 	var periods []string
-	if b.zone() != c.zone().String() && b.Cadence.Every != string(fsm.EveryNever) {
+	if b.zone() != c.zone().String() && b.Cadence.Every != string(schema.EveryNever) {
 		periods = append(periods, b.zone())
 	}
 	if b.Cadence.Anchor != nil {
@@ -249,10 +249,10 @@ func (c Scope) BudgetWords(b Budget) string {
 // Spender names whose budget it is: web, ada@example.com in web, or end user u-17.
 func (c Scope) Spender(entity, subject string) string {
 	name, value, _ := strings.Cut(subject, ":")
-	if name == fsm.SubjectProvider {
+	if name == schema.SubjectProvider {
 		name = "provider"
 	}
-	if name != fsm.SubjectMember {
+	if name != schema.SubjectMember {
 		value = Noun(name) + " " + value
 	}
 	switch {

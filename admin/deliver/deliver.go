@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 	"github.com/bursar-dev/bursar/internal/outbound"
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -26,7 +27,7 @@ import (
 type Config struct {
 	Machine   *fsm.Machine
 	Open      func(sealed []byte, account, field string) (string, error) // decrypts a channel's secrets
-	Wire      func(*fsm.Alert) client.Alert                              // an alert as the API has it
+	Wire      func(*schema.Alert) client.Alert                           // an alert as the API has it
 	Mail      *mail.Sender                                               // nil: mails fail, and say why
 	Allow     outbound.Addresses                                         // networks that may be called although they are not public
 	PublicURL string                                                     // for links in mails; empty: none

@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 	"github.com/bursar-dev/bursar/internal/outbound"
 )
@@ -43,8 +44,8 @@ func newRig(t *testing.T) *rig {
 	}
 	t.Cleanup(func() { m.Close() })
 	r := &rig{t: t, m: m}
-	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
-	r.must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team", Name: "Team"}}})
+	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
+	r.must(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team", Name: "Team"}}})
 	r.must(fsm.PutAccount{ID: "acme", Name: "Acme"})
 	return r
 }
@@ -87,7 +88,7 @@ const (
 
 // alert makes an alert, which every channel wants.
 func (r *rig) alert(target string) {
-	r.must(notice.Body(notice.Command{Report: &notice.Report{Alert: fsm.Alert{Event: fsm.EventKeyCreated, Account: "acme", Target: target}}}))
+	r.must(notice.Body(notice.Command{Report: &notice.Report{Alert: schema.Alert{Event: schema.EventKeyCreated, Account: "acme", Target: target}}}))
 }
 
 // lead runs the duty until the test ends or stop is called.
@@ -95,7 +96,7 @@ func (r *rig) lead(mailer *mail.Sender, schedule ...time.Duration) (stop func())
 	d := New(Config{
 		Machine: r.m, Mail: mailer, Schedule: schedule, Allow: outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8")}, Log: slog.New(slog.DiscardHandler),
 		Open: func(sealed []byte, _, _ string) (string, error) { return string(sealed), nil },
-		Wire: func(a *fsm.Alert) client.Alert {
+		Wire: func(a *schema.Alert) client.Alert {
 			return client.Alert{Seq: a.Seq, Event: a.Event, At: time.UnixMilli(a.At).UTC(), Entity: a.Entity, Target: a.Target}
 		},
 	})
@@ -325,7 +326,7 @@ func TestBothSecretsSignDuringTheOverlap(t *testing.T) {
 		Type, Timestamp string
 		Data            client.Alert
 	}
-	if err := json.Unmarshal([]byte(x.bodies[0]), &body); err != nil || body.Type != fsm.EventKeyCreated || body.Data.Target != "key_1" {
+	if err := json.Unmarshal([]byte(x.bodies[0]), &body); err != nil || body.Type != schema.EventKeyCreated || body.Data.Target != "key_1" {
 		t.Errorf("body %s, %v", x.bodies[0], err)
 	}
 }
@@ -358,10 +359,12 @@ func TestTheNextLeaderGoesOnUnderTheSameID(t *testing.T) {
 func TestSlackSeesNoMentions(t *testing.T) {
 	r := newRig(t)
 	x := receive(t, fine)
-	r.must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "evil", Type: "team", Name: "<!channel> & co"}}})
+	r.must(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "evil", Type: "team", Name: "<!channel> & co"}}})
 	r.channel(notice.Channel{ID: "slack", Type: notice.Slack, URL: "https://hooks.slack.example/…", Sealed: []byte(x.URL)})
 	r.lead(nil)
-	r.must(notice.Body(notice.Command{Report: &notice.Report{Alert: fsm.Alert{Event: fsm.EventKeyCreated, Account: "acme", Entity: "evil", Target: "key_1"}}}))
+	r.must(notice.Body(notice.Command{Report: &notice.Report{Alert: schema.Alert{
+		Event: schema.EventKeyCreated, Account: "acme", Entity: "evil", Target: "key_1",
+	}}}))
 	r.eventually("it arrives", func() bool { return x.count() == 1 })
 	var body struct{ Text string }
 	if err := json.Unmarshal([]byte(x.bodies[0]), &body); err != nil || !strings.HasPrefix(body.Text, "&lt;!channel&gt; &amp; co has a new API key") {
@@ -407,10 +410,12 @@ type writer func([]byte)
 func (w writer) Write(b []byte) (int, error) { w(b); return len(b), nil }
 
 func TestOneAccountsAlertsDoNotPushAnothersOutOfAMail(t *testing.T) {
-	r := &run{Deliverer: New(Config{Machine: newRig(t).m, Wire: func(a *fsm.Alert) client.Alert { return client.Alert{Event: a.Event, Target: a.Target} }})}
+	r := &run{Deliverer: New(Config{Machine: newRig(t).m, Wire: func(a *schema.Alert) client.Alert { return client.Alert{Event: a.Event, Target: a.Target} }})}
 	l := &letter{to: "ada@acme.test"}
 	add := func(account, target string) {
-		l.about = append(l.about, &notice.Delivery{Account: account, Alert: fsm.Alert{Seq: uint64(len(l.about) + 1), Event: fsm.EventKeyCreated, Target: target}})
+		l.about = append(l.about, &notice.Delivery{
+			Account: account, Alert: schema.Alert{Seq: uint64(len(l.about) + 1), Event: schema.EventKeyCreated, Target: target},
+		})
 	}
 	for range 2 * maxMailAlerts {
 		add("abacus", strings.Repeat("noise", 500))

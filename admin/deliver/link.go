@@ -4,17 +4,17 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
 // wire returns an alert as its receiver gets it. That of a new request links to the page on which it is decided.
 // The link carries no authority: the approver signs in and taps.
-func (r *run) wire(a *fsm.Alert) client.Alert {
+func (r *run) wire(a *schema.Alert) client.Alert {
 	x := r.Wire(a)
-	if a.Event == fsm.EventRequestMade && r.PublicURL != "" {
+	if a.Event == schema.EventRequestMade && r.PublicURL != "" {
 		x.URL = mail.Link(r.PublicURL, a.Account, "requests", "request", a.Target)
 	}
 	return x
@@ -30,11 +30,11 @@ type page struct {
 func pageAt(label, id string, query ...string) page { return page{label, id, query} }
 
 // pageOf returns the console's page for an alert. A plain member sees only their own home.
-func pageOf(a *fsm.Alert, n Names) page {
+func pageOf(a *schema.Alert, n Names) page {
 	switch group, _, _ := strings.Cut(a.Event, "."); {
-	case a.Event == fsm.EventRequestMade:
+	case a.Event == schema.EventRequestMade:
 		return pageAt("Approve or deny", "requests", "request", a.Target)
-	case n.Reader && a.Event == fsm.EventExhausted && a.Budget != nil:
+	case n.Reader && a.Event == schema.EventExhausted && a.Budget != nil:
 		return pageAt("Ask for more", "home", "budget", a.Budget.Assignment)
 	case group == "cache" && n.Member != "" && !n.Reader:
 		return pageAt("See their cache misses", "members", "person", n.Member)
@@ -48,7 +48,7 @@ func pageOf(a *fsm.Alert, n Names) page {
 		return pageAt("See the request", "requests", "request", a.Target)
 	case strings.HasPrefix(a.Target, access.IDPrefix):
 		return pageAt("See the key", "keys", "key", a.Target)
-	case n.Type == fsm.TypeKey:
+	case n.Type == schema.TypeKey:
 		return pageAt("See the key", "keys", "key", a.Entity)
 	case n.Member != "":
 		return pageAt("See their page", "members", "person", n.Member)

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Names say what people call the things in an alert, and what these are to its reader.
@@ -30,11 +31,11 @@ type Names struct {
 
 	Request *request.Request // nil: the alert is of none, or it is gone
 	Decider string
-	Raise   *fsm.Raise // that has approved it; nil: none, or it has ended
+	Raise   *schema.Raise // that has approved it; nil: none, or it has ended
 }
 
 // names looks up the names of an alert for the reader with an address, which is empty for a chat.
-func (r *run) names(a *fsm.Alert, reader string) Names {
+func (r *run) names(a *schema.Alert, reader string) Names {
 	if a.Pseudonyms {
 		a = r.Machine.Names(a.Account).Alert(a)
 	}
@@ -79,29 +80,29 @@ func (n *Names) nameRequest(v *fsm.View) (subject, zone string) {
 	if budget == nil {
 		return "", ""
 	}
-	if i := slices.IndexFunc(budget.Raises, func(g fsm.Raise) bool { return g.ID == x.Raise }); i >= 0 {
+	if i := slices.IndexFunc(budget.Raises, func(g schema.Raise) bool { return g.ID == x.Raise }); i >= 0 {
 		n.Raise = new(budget.Raises[i])
 	}
 	return budget.Subject, budget.Cadence.Timezone
 }
 
 // nameHolder notes whom an alert is about: a subject's value, a key or another entity.
-func (n *Names) nameHolder(v *fsm.View, a *fsm.Alert, subject string) {
+func (n *Names) nameHolder(v *fsm.View, a *schema.Alert, subject string) {
 	if e := v.Entity(a.Account, a.Entity); e != nil {
 		n.Entity, n.Type = cmp.Or(e.Name, e.ID), e.Type
 	}
 	switch name, value, _ := strings.Cut(subject, ":"); {
-	case name == fsm.SubjectMember:
+	case name == schema.SubjectMember:
 		n.Entity, n.Person = value, true
 		if m := people.Of(v).MemberByAnyAddress(a.Account, value); m != nil {
 			n.Entity, n.Member = memberName(v, m), m.ID
 		}
-	case name == fsm.SubjectProvider:
+	case name == schema.SubjectProvider:
 		n.Entity = fmt.Sprintf("Provider %s in %s", value, n.Entity)
 	case name != "":
 		noun := strings.ToUpper(name[:1]) + strings.ReplaceAll(name[1:], "_", " ")
-		n.Entity, n.Person = fmt.Sprintf("%s %s in %s", noun, value, n.Entity), name == fsm.SubjectEndUser
-	case n.Type == fsm.TypeKey:
+		n.Entity, n.Person = fmt.Sprintf("%s %s in %s", noun, value, n.Entity), name == schema.SubjectEndUser
+	case n.Type == schema.TypeKey:
 		n.Entity = "API key “" + n.Entity + "”"
 		if k := access.Of(v).Key(a.Account, a.Entity); k != nil {
 			n.Member = k.Member

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -102,7 +102,7 @@ func (r *run) compose(l *letter) mail.Message {
 		if !slices.Contains(senders, account) {
 			senders = append(senders, account)
 		}
-		stopsCalls := alert.Event == fsm.EventExhausted
+		stopsCalls := alert.Event == schema.EventExhausted
 		isGraver := stopsCalls && !subjectStops // a warning must not hide the stop that has followed it
 		if i == 0 || isGraver {
 			subject, subjectStops = wordingOf(&alert, names).headline, stopsCalls

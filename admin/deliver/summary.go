@@ -10,7 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/insight"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxNameRunes keeps a line of a summary short, whatever a team is called.
@@ -19,7 +19,7 @@ const maxNameRunes = 60
 // summaryOf returns the details of a weekly summary, or nil for another alert.
 func summaryOf(a *client.Alert) *client.WeeklySummary {
 	x := &client.WeeklySummary{}
-	if a.Event != fsm.EventWeeklySummary || json.Unmarshal(a.Details, x) != nil {
+	if a.Event != schema.EventWeeklySummary || json.Unmarshal(a.Details, x) != nil {
 		return nil
 	}
 	return x
@@ -94,7 +94,7 @@ func changeText(usd int64) string {
 
 func monthText(t client.TeamWeek) string {
 	text := "This month " + dollars(t.Month)
-	isMonthly := t.Budget != nil && t.Budget.Period == string(fsm.EveryMonth)
+	isMonthly := t.Budget != nil && t.Budget.Period == string(schema.EveryMonth)
 	if isMonthly {
 		text += " of " + dollars(t.Budget.Limit)
 	}
@@ -108,7 +108,7 @@ func monthText(t client.TeamWeek) string {
 // dollars writes nano-dollars in whole cents.
 func dollars(n int64) string {
 	const cent = 10_000_000
-	return client.FormatAmount(fsm.CapUSD, (n+n%cent)/cent*cent, 0)
+	return client.FormatAmount(schema.CapUSD, (n+n%cent)/cent*cent, 0)
 }
 
 // shortDay turns 2026-12-21 into 21 Dec.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestASummaryReadsAsAReport(t *testing.T) {
@@ -20,7 +20,7 @@ func TestASummaryReadsAsAReport(t *testing.T) {
 		Drivers: []client.SpendDriver{{ID: "calls", USD: -50 * dollar}, {ID: "context", USD: 650 * dollar}, {ID: "other", USD: 4_000_000}},
 		Changes: []client.SpendChange{{ID: "key_1", Name: "nightly", Spent: 542 * dollar, Before: 2 * dollar}, {Before: 5 * dollar}},
 	})
-	a := &client.Alert{Event: fsm.EventWeeklySummary, Details: details}
+	a := &client.Alert{Event: schema.EventWeeklySummary, Details: details}
 	got := strings.Join(append([]string{sentence(a, Names{Entity: "Acme"})}, paragraphs(a)...), "\n")
 	const want = `Acme spent $1,300.00 from 21 Dec to 27 Dec, compared with $700.00 the week before.
 Why it changed

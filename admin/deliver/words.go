@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
@@ -70,9 +71,9 @@ func budgetWording(a *client.Alert, n Names) wording {
 	}
 	var headline, effect string
 	switch a.Event {
-	case fsm.EventThreshold:
+	case schema.EventThreshold:
 		headline, effect = fmt.Sprintf("%s used %d%% of %s budget", has, a.Threshold, their), "At the limit, "+calls+" are refused."
-	case fsm.EventExhausted:
+	case schema.EventExhausted:
 		headline = has + " used up " + their + " budget"
 		if hasSomethingLeft(a, 0) {
 			headline = has + " too little of " + their + " budget left for a call"
@@ -82,14 +83,14 @@ func budgetWording(a *client.Alert, n Names) wording {
 		if a.ResetsAt == nil {
 			effect = "Until it is raised, " + calls + " are refused."
 		}
-	case fsm.EventSoftExceeded:
+	case schema.EventSoftExceeded:
 		headline = is + " over " + their + " budget"
-	case fsm.EventPace:
+	case schema.EventPace:
 		headline, effect = is+" on pace to use up "+their+" budget on "+mail.Time(*a.ExhaustedAt, n.Zone), "After that, "+calls+" are refused."
 	default:
 		return wording{}
 	}
-	if a.Enforcement == string(fsm.Soft) || effect == "" {
+	if a.Enforcement == string(schema.Soft) || effect == "" {
 		effect = "This budget only warns, and does not refuse calls."
 	}
 	switch {
@@ -124,30 +125,30 @@ func creditWording(a *client.Alert, n Names) wording {
 		left = "the balance is " + balance
 	}
 	switch a.Event {
-	case fsm.EventCreditLow:
+	case schema.EventCreditLow:
 		return say(is+" low on credits", ": %s.", left)
-	case fsm.EventAllocationsShort:
+	case schema.EventAllocationsShort:
 		return say(is+" short of credits for "+their+" allocations", ". The balance is %s, so it cannot cover the %s still allocated to budgets. What is left is shared by those budgets, so all other calls are refused.",
 			balance, n.amount(&x.Allocated))
-	case fsm.EventPeriodClosed:
+	case schema.EventPeriodClosed:
 		var p client.PlanPeriod
 		_ = json.Unmarshal(a.Details, &p) // it is an object, as was seen above
 		return say(n.Entity+": a billing period has closed", ". Usage was %s, and overage was %s. Of the unused credits, %s rolled over and %s expired.",
 			n.amount(&p.Used), n.amount(&p.Overage), n.amount(&p.RolledOver), n.amount(&p.Expired))
-	case fsm.EventCreditExpired:
+	case schema.EventCreditExpired:
 		return say(fmt.Sprintf("%s: %s from the credit grant %s expired unused", n.Entity, n.amount(&x.Expired), x.Grant), ". The balance is now %s.", balance)
-	case fsm.EventExhausted:
+	case schema.EventExhausted:
 		if hasSomethingLeft(a, x.OverageLimit) {
 			return say(has+" too few credits for a call", ", so the call was refused. The balance is %s.", balance)
 		}
 		return say(is+" out of credits", ", and %s calls are refused. The balance is %s.", their, balance)
-	case fsm.EventPace:
+	case schema.EventPace:
 		outlook := " on pace to run out of credits on "
 		if x.OverageLimit > 0 {
 			outlook = " on pace to go into overage on "
 		}
 		return say(is+outlook+mail.Time(*a.ExhaustedAt, n.Zone), ". Usage in this billing period is %s of %s, and the balance is %s.", n.amount(a.Used), n.amount(a.Limit), balance)
-	case fsm.EventSoftExceeded:
+	case schema.EventSoftExceeded:
 		if x.Overage > 0 {
 			return say(is+" in overage", ". The overage is %s so far, and its limit is %s. Overage is invoiced when the billing period closes.", n.amount(&x.Overage), n.amount(&x.OverageLimit))
 		}
@@ -165,7 +166,7 @@ func requestWording(a *client.Alert, n Names) wording {
 	if isOwnBudget := n.Person && x.AskedBy(n.Member); !isOwnBudget {
 		what += " for " + n.Entity
 	}
-	if a.Event == fsm.EventRequestMade {
+	if a.Event == schema.EventRequestMade {
 		w := say(asker+" asks for "+what, ", until %s.", mail.Time(time.UnixMilli(x.Until), n.Zone))
 		if x.ByCall {
 			w.rest += " Calls are waiting for the decision."
@@ -177,7 +178,7 @@ func requestWording(a *client.Alert, n Names) wording {
 		whose = "your request"
 	}
 	decider := cmp.Or(n.Decider, "An admin")
-	if a.Event == fsm.EventDenied {
+	if a.Event == schema.EventDenied {
 		return say(decider+" denied "+whose, " for %s. The limit has not changed.", what).withReason(x.Answer)
 	}
 	w := say(decider+" approved "+whose, " for %s.", what)
@@ -198,25 +199,25 @@ func (w wording) withReason(reason string) wording {
 func accessWording(a *client.Alert, n Names) wording {
 	target := cmp.Or(a.TargetName, a.Target)
 	switch a.Event {
-	case fsm.EventSpike:
+	case schema.EventSpike:
 		return spikeWording(a, n)
-	case fsm.EventCacheFailing:
+	case schema.EventCacheFailing:
 		return cacheWording(a, n)
-	case fsm.EventKeyCreated:
+	case schema.EventKeyCreated:
 		return say(n.Entity+" has a new API key", ": %s.", target)
-	case fsm.EventKeyRevoked:
+	case schema.EventKeyRevoked:
 		return say("The API key "+target+" was revoked", " in %s. Its calls are refused from now on.", n.Entity)
-	case fsm.EventKeyExposed:
+	case schema.EventKeyExposed:
 		return say("The API key "+target+" was exposed", " in a request to a model. The gateway masked the key, but the app that sent the request has probably saved the key in a transcript on disk. The exposed key still works, so rotate it now.")
-	case fsm.EventKeyExpiring:
+	case schema.EventKeyExpiring:
 		return expiryWording(a, n, target)
-	case fsm.EventKeyOwnerLeft:
+	case schema.EventKeyOwnerLeft:
 		return say(n.Entity+" has API keys that stopped working when Bursar was upgraded", ". The owners of these keys have left, or no longer have a role there. If you still need a key, give it a new owner.")
-	case fsm.EventMemberInvited:
+	case schema.EventMemberInvited:
 		return say(target+" was invited to "+n.Entity, ". They can sign in once they accept.")
-	case fsm.EventMemberLocked:
+	case schema.EventMemberLocked:
 		return say(target+" is temporarily locked out", " after too many failed sign-in attempts. Their API keys still work.")
-	case fsm.EventTrustUnsafe:
+	case schema.EventTrustUnsafe:
 		return say("A trusted token issuer of "+n.Entity+" was turned off when Bursar was upgraded", ". Its settings were unsafe: anyone could get a token from %s that Bursar would accept. To turn the issuer back on, edit it to require a JWT claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
@@ -276,40 +277,40 @@ func operationsWording(a *client.Alert, n Names) wording {
 	}
 	_ = json.Unmarshal(a.Details, &details) // the rest of each text stands without them
 	switch a.Event {
-	case fsm.EventProvider:
+	case schema.EventProvider:
 		return say("The provider "+a.Target+" is failing", ". Calls to its models will fail unless another provider offers the same model.")
-	case fsm.EventStatement:
+	case schema.EventStatement:
 		return say("The statement "+a.Target+" of "+n.Entity+" is final", ". Its amounts no longer change.")
-	case fsm.EventPriceMissing:
+	case schema.EventPriceMissing:
 		if details.StandIn != "" {
 			return say("The model "+a.Target+" has no price yet", ", so its calls are charged at the price of %s for now. The charges are corrected when the model gets its own price. "+
 				"An operator can get newer prices with `bursar prices refresh --now`.", details.StandIn)
 		}
 		return say("Calls to the model "+a.Target+" are refused", ", because the model has no price. Without a price, a hard budget cannot count their cost. "+
 			"An operator can set a price with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
-	case fsm.EventPriceChanged:
+	case schema.EventPriceChanged:
 		return say("The daily refresh of prices needs your review", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
-	case fsm.EventCertificateExpiring:
+	case schema.EventCertificateExpiring:
 		return say("Renew the "+details.Name+" certificate of "+details.Node, ". It is valid until %s, and connections that use it will fail after that. For instructions, run: bursar doctor",
 			mail.Time(details.ExpiresAt, n.Zone))
-	case fsm.EventTokenExpiring:
+	case schema.EventTokenExpiring:
 		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Create a new token with `bursar token create`, and switch your programs to it. Then revoke the old token, %s.", a.Target)
-	case fsm.EventCapacityLow:
+	case schema.EventCapacityLow:
 		return say(n.Entity+" is close to one of Bursar's capacity limits", ": %s. To make room, %s.", details.Summary, details.Fix)
-	case fsm.EventCapacityFull:
+	case schema.EventCapacityFull:
 		return say(n.Entity+" has reached one of Bursar's capacity limits", ": %s. To make room, %s.", details.Summary, details.Fix)
-	case fsm.EventNodeLost:
+	case schema.EventNodeLost:
 		var loss fsm.Loss
 		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
 		return say("The node "+loss.Node+" was lost", ", and %s. If the node's disk still exists, start the node one more time to add the missing calls to the ledger.", loss.Gap())
-	case fsm.EventBackupFailed:
+	case schema.EventBackupFailed:
 		if !details.LastReportAt.IsZero() {
 			return say("The cluster's backups have stopped", ". The backup job has reported nothing for over a day. Check that `bursar backups run` is running and that its token is valid.")
 		}
 		return say("A backup of the cluster failed", ". AI calls are not affected. To see why it failed, run: bursar backups status")
-	case fsm.EventReconciliationDiffers:
+	case schema.EventReconciliationDiffers:
 		return say("The ledger differs from the cost report "+a.Target, ". Some calls may have gone to the provider without passing through Bursar. To see which days and models differ, open the Providers page.")
-	case fsm.EventReconciliationFailed:
+	case schema.EventReconciliationFailed:
 		return say("Reconciliation with the cost report "+a.Target+" keeps failing", ". The cause is on the Providers page.")
 	case "channel.test":
 		return say("This is a test", ". Alerts of this account will come here.")
@@ -318,7 +319,7 @@ func operationsWording(a *client.Alert, n Names) wording {
 }
 
 func each(c *client.Cadence) string {
-	if c == nil || c.Every == string(fsm.EveryNever) {
+	if c == nil || c.Every == string(schema.EveryNever) {
 		return "in total"
 	}
 	if c.Count > 1 {

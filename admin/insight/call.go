@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -19,16 +20,16 @@ const MetadataThread = "bursar.thread"
 type threadID [16]byte
 
 // threadOf reports false for a line without a session.
-func threadOf(e *fsm.Event) (threadID, bool) {
-	session := string(e.Subjects.Get(fsm.SubjectSession))
+func threadOf(e *schema.Event) (threadID, bool) {
+	session := string(e.Subjects.Get(schema.SubjectSession))
 	spender := cmp.Or(modelname.Fold(e.Member), keyOf(e), strings.Join(e.Entities, " "))
 	sum := sha256.Sum256([]byte(spender + separator + session + separator + e.Metadata[MetadataThread]))
 	return threadID(sum[:]), session != ""
 }
 
 // keyOf returns an event's key, or "". A child key counts as its parent.
-func keyOf(e *fsm.Event) string {
-	if len(e.Chain) == 0 || fsm.HasBreakdowns(e.Chain[0]) {
+func keyOf(e *schema.Event) string {
+	if len(e.Chain) == 0 || schema.HasBreakdowns(e.Chain[0]) {
 		return ""
 	}
 	return e.Chain[0]
@@ -38,22 +39,22 @@ func keyOf(e *fsm.Event) string {
 // usd is without what was booked.
 type usage struct{ input, cached, write5m, write1h, output, usd, booked int64 }
 
-func usageOf(amounts []fsm.Quantity) (u usage) {
+func usageOf(amounts []schema.Quantity) (u usage) {
 	for _, q := range amounts {
 		switch q.Capability {
-		case fsm.CapInputTokens:
+		case schema.CapInputTokens:
 			u.input += q.Amount
-		case fsm.CapCachedTokens:
+		case schema.CapCachedTokens:
 			u.cached += q.Amount
 		case price.CacheCreationTokens.String():
 			u.write5m += q.Amount
 		case price.CacheCreation1hTokens.String():
 			u.write1h += q.Amount
-		case fsm.CapOutputTokens:
+		case schema.CapOutputTokens:
 			u.output += q.Amount
-		case fsm.CapUSD:
+		case schema.CapUSD:
 			u.usd += q.Amount
-		case fsm.CapBookedUSD:
+		case schema.CapBookedUSD:
 			u.usd -= q.Amount
 			u.booked += q.Amount
 		}
@@ -108,10 +109,10 @@ type call struct {
 	at            int64
 	session       string
 	cell          cell
-	amounts       []fsm.Quantity
+	amounts       []schema.Quantity
 	isReported    bool // by the provider, for one model
 	conditions    price.Call[string]
-	edition       *fsm.PriceEdition // without its times; nil: the line states its cost
+	edition       *schema.PriceEdition // without its times; nil: the line states its cost
 
 	// pricer.price sets the rest.
 	usage
@@ -120,12 +121,12 @@ type call struct {
 	hasLifetimes bool // its client chooses between five minutes and an hour
 }
 
-func callOf(l *fsm.Line) call {
+func callOf(l *schema.Line) call {
 	e := &l.Event
 	c := call{
 		seq: l.Seq, corrects: l.Corrects, at: e.At, cell: cellOf(e), amounts: slices.Clone(e.Usage),
-		session:    string(e.Subjects.Pair(fsm.SubjectSession)),
-		isReported: e.Basis == fsm.Told && len(e.Parts()) == 0,
+		session:    string(e.Subjects.Pair(schema.SubjectSession)),
+		isReported: e.Basis == schema.Told && len(e.Parts()) == 0,
 		conditions: price.Call[string]{Model: e.Model, Tier: e.Tier, At: e.At},
 	}
 	if e.Billing != nil {
@@ -133,7 +134,7 @@ func callOf(l *fsm.Line) call {
 		to.PriceAs, to.Speed, to.Region, to.Factor = slices.Clone(from.PriceAs), from.Speed, from.Region, from.Factor
 	}
 	if e.Pricing != nil {
-		c.edition = &fsm.PriceEdition{Version: e.Pricing.Version, Revision: e.Pricing.Revision}
+		c.edition = &schema.PriceEdition{Version: e.Pricing.Version, Revision: e.Pricing.Revision}
 	}
 	return c
 }
@@ -156,8 +157,8 @@ func corrected(lines []call) (calls []call) {
 // pricer keeps the latest book, which the next call nearly always needs too.
 type pricer struct {
 	m       *fsm.Machine
-	now     fsm.PriceEdition // in force at the latest call's time
-	edition fsm.PriceEdition // of book
+	now     schema.PriceEdition // in force at the latest call's time
+	edition schema.PriceEdition // of book
 	book    *price.Book
 }
 

@@ -9,7 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -40,7 +42,7 @@ func (f *factors) spend() float64 {
 // Period is the usage of a time, with one row for each model.
 type Period struct {
 	From   int64
-	Models []fsm.UsageRow
+	Models []ledger.UsageRow
 	MeanOf int64 // it stands for the mean of so many days; 0: for itself
 }
 
@@ -149,10 +151,10 @@ func LargestRise(drivers []client.SpendDriver) string {
 }
 
 // referenceRates returns each model's standard prices at a time, or else its first after that.
-func referenceRates(m *fsm.Machine, at int64, rows []fsm.UsageRow) (all map[string]rates, failed error) {
-	var editions []fsm.PriceEdition
+func referenceRates(m *fsm.Machine, at int64, rows []ledger.UsageRow) (all map[string]rates, failed error) {
+	var editions []schema.PriceEdition
 	m.View(func(v *fsm.View) {
-		for from := at; from != fsm.Forever; from = editions[len(editions)-1].Until {
+		for from := at; from != schema.Forever; from = editions[len(editions)-1].Until {
 			editions = append(editions, v.PriceEditionAt(from))
 		}
 	})

@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -102,7 +104,7 @@ func (c *Cache) step(ctx context.Context, x fsm.LedgerExtent) (more bool, err er
 		return false, nil
 	}
 	isPruned := true
-	err = c.m.ReadLedger(ctx, x.Account, func(l *fsm.Reader) error {
+	err = c.m.ReadLedger(ctx, x.Account, func(l *ledger.Reader) error {
 		u := newUpdate(ctx, c.m, l, f.progress)
 		if err := u.gather(x); err != nil {
 			return err
@@ -147,9 +149,9 @@ func (u *update) gather(x fsm.LedgerExtent) error {
 	if u.anew = isOtherLedger || u.Zone != u.ledger.Zone().Name; u.anew {
 		u.progress = progress{Zone: u.ledger.Zone().Name}
 	}
-	_, u.Since = fsm.BucketDay.Period(u.ledger.Zone(), max(0, position.Now-kept.Milliseconds()))
+	_, u.Since = schema.BucketDay.Period(u.ledger.Zone(), max(0, position.Now-kept.Milliseconds()))
 	if until, dropped := u.ledger.DroppedUntil(); dropped { // an hour that lacks lines could not be judged again
-		_, next := fsm.BucketHour.Period(u.ledger.Zone(), until)
+		_, next := schema.BucketHour.Period(u.ledger.Zone(), until)
 		u.Since = max(u.Since, next)
 	}
 	after := max(u.Through, x.Dropped)
@@ -164,7 +166,7 @@ func (u *update) gather(x fsm.LedgerExtent) error {
 	if u.Hash, err = u.hashOf(u.Through, x); err != nil {
 		return err
 	}
-	return u.eachCall(fsm.LedgerFilter{From: u.Since}, after, func(id threadID, c call) {
+	return u.eachCall(ledger.Filter{From: u.Since}, after, func(id threadID, c call) {
 		u.threads[id] = append(u.threads[id], c)
 	})
 }
@@ -174,24 +176,24 @@ func (u *update) hashOf(seq uint64, x fsm.LedgerExtent) (hash [32]byte, err erro
 	if seq <= x.Sealed {
 		return hash, nil
 	}
-	err = u.ledger.Walk(&fsm.LedgerFilter{SkipWrittenOff: true}, seq-1, seq, readLines, func(l *fsm.Line) error {
+	err = u.ledger.Walk(&ledger.Filter{SkipWrittenOff: true}, seq-1, seq, readLines, func(l *schema.Line) error {
 		hash = l.Hash
 		return nil
 	})
 	return hash, err
 }
 
-func readLines(*fsm.Segment) (taken bool, err error) { return false, nil }
+func readLines(*schema.Segment) (taken bool, err error) { return false, nil }
 
 // hasSessions reports whether any call has had a session since the month of a time began.
-func hasSessions(l *fsm.Reader, since int64) (found bool, err error) {
-	const stem = fsm.SubjectSession + ":"
-	month, _ := fsm.BucketMonth.Period(l.Zone(), since)
-	it, err := l.Sums(fsm.BucketMonth, fsm.SumBySubject, month, fsm.Forever)
+func hasSessions(l *ledger.Reader, since int64) (found bool, err error) {
+	const stem = schema.SubjectSession + ":"
+	month, _ := schema.BucketMonth.Period(l.Zone(), since)
+	it, err := l.Sums(schema.BucketMonth, ledger.SumBySubject, month, schema.Forever)
 	if err != nil {
 		return false, err
 	}
-	for !found && it.Seek(fsm.SumKey{Start: month, Value: stem}) {
+	for !found && it.Seek(ledger.SumKey{Start: month, Value: stem}) {
 		found = strings.HasPrefix(it.Key().Value, stem)
 		month = max(month+1, it.Key().Start)
 	}

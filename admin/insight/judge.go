@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The causes of a miss.
@@ -151,6 +151,6 @@ func (c *call) costWith(lifetime int64, before end, cause string) int64 {
 
 // nanoDollars rounds an amount of one call.
 func nanoDollars(x float64) int64 {
-	const most = float64(fsm.MaxAmount)
+	const most = float64(schema.MaxAmount)
 	return int64(math.Round(max(-most, min(x, most))))
 }

@@ -11,14 +11,15 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // ByCause groups misses by their cause.
-const ByCause fsm.Dimension = "cause"
+const ByCause schema.Dimension = "cause"
 
 // maxGroups bounds the memory of one report.
 const maxGroups = 1 << 18
@@ -29,15 +30,15 @@ const (
 	leastGainShare = 50          // a fiftieth
 )
 
-var groupFields = map[fsm.Dimension]int{
-	ByCause: byCause, fsm.ByMember: byMember, fsm.ByKey: byKey, fsm.ByModel: byModel, fsm.ByProvider: byProvider,
+var groupFields = map[schema.Dimension]int{
+	ByCause: byCause, ledger.ByMember: byMember, ledger.ByKey: byKey, ledger.ByModel: byModel, ledger.ByProvider: byProvider,
 }
 
 // Groups reports whether cache misses can be grouped by a dimension.
-func Groups(by fsm.Dimension) bool {
+func Groups(by schema.Dimension) bool {
 	_, isField := groupFields[by]
 	name, isSubject := by.Subject()
-	isSubject = isSubject && name != fsm.SubjectMember && by.GroupFault() == nil
+	isSubject = isSubject && name != schema.SubjectMember && by.GroupFault() == nil
 	return isField || isSubject
 }
 
@@ -45,7 +46,7 @@ func Groups(by fsm.Dimension) bool {
 type Query struct {
 	Account string
 	Spans   []report.Span // ascending and adjacent
-	GroupBy fsm.Dimension
+	GroupBy schema.Dimension
 	Limit   int // of groups
 	Calls   int // how many of the latest misses are listed
 
@@ -60,7 +61,7 @@ type filter struct {
 	values  []string // of that subject
 }
 
-func newFilter(q *Query, names *fsm.Names) *filter {
+func newFilter(q *Query, names *ledger.Names) *filter {
 	f := &filter{}
 	for field, value := range map[int]string{byModel: q.Model, byProvider: q.Provider, byCause: q.Cause} {
 		if value != "" {
@@ -68,7 +69,7 @@ func newFilter(q *Query, names *fsm.Names) *filter {
 		}
 	}
 	if q.Member != "" {
-		f.equal[byMember] = names.Stored(fsm.SubjectMember, q.Member)
+		f.equal[byMember] = names.Stored(schema.SubjectMember, q.Member)
 	}
 	if q.Entity != "" && q.Entity != q.Account {
 		f.entity = []byte("\n" + q.Entity + "\n")
@@ -89,7 +90,7 @@ func (f *filter) passes(c *storedCell) bool {
 			return false
 		}
 	}
-	hasSubject := f.subject == "" || isAmong(f.values, fsm.Subjects(c[bySubjects]).Get(f.subject))
+	hasSubject := f.subject == "" || isAmong(f.values, schema.Subjects(c[bySubjects]).Get(f.subject))
 	return hasSubject && bytes.Contains(c[byChain], f.entity)
 }
 
@@ -124,7 +125,7 @@ func (c *Cache) Report(q Query) (client.CacheUsage, error) {
 		return out, err
 	}
 	for i := range out.Calls {
-		out.Calls[i].Member = names.Name(fsm.SubjectMember, out.Calls[i].Member)
+		out.Calls[i].Member = names.Name(schema.SubjectMember, out.Calls[i].Member)
 	}
 	var total amounts
 	for _, sum := range groups {
@@ -156,7 +157,7 @@ func addUp(rows *bbolt.Bucket, q *Query, f *filter, groups map[string]*amounts) 
 			}
 			id := c[field]
 			if isSubject {
-				id = fsm.Subjects(c[bySubjects]).Get(subject)
+				id = schema.Subjects(c[bySubjects]).Get(subject)
 			}
 			sum := groups[string(id)]
 			if sum == nil {
@@ -173,10 +174,10 @@ func addUp(rows *bbolt.Bucket, q *Query, f *filter, groups map[string]*amounts) 
 }
 
 // named puts names in the place of pseudonyms. History may have one name in both forms.
-func named(groups map[string]*amounts, by fsm.Dimension, names *fsm.Names) map[string]*amounts {
+func named(groups map[string]*amounts, by schema.Dimension, names *ledger.Names) map[string]*amounts {
 	subject, hasNames := by.Subject()
-	if by == fsm.ByMember {
-		subject, hasNames = fsm.SubjectMember, true
+	if by == ledger.ByMember {
+		subject, hasNames = schema.SubjectMember, true
 	}
 	if !hasNames || !names.Used() {
 		return groups
@@ -238,8 +239,8 @@ func latestMisses(rows *bbolt.Bucket, q *Query, f *filter, zone period.Zone) (al
 	if len(q.Spans) == 0 {
 		return nil
 	}
-	_, from := fsm.BucketHour.Period(zone, q.Spans[0].From-1)
-	_, to := fsm.BucketHour.Period(zone, q.Spans[len(q.Spans)-1].To-1)
+	_, from := schema.BucketHour.Period(zone, q.Spans[0].From-1)
+	_, to := schema.BucketHour.Period(zone, q.Spans[len(q.Spans)-1].To-1)
 	cursor, first := rows.Cursor(), timedKey(tableMisses, from, nil)
 	key, value := lastBefore(cursor, timedKey(tableMisses, to, nil))
 	var c storedCell
@@ -276,7 +277,7 @@ func (c *Cache) Breaks(account string, from, to int64) (all []client.CacheMiss, 
 		for key, value := range between(rows, tableBreaks, from, to) {
 			var fields storedCell
 			x := wireMiss(key, &fields, decodeAmounts(fields.split(value)))
-			x.Member = modelname.Fold(names.Name(fsm.SubjectMember, x.Member))
+			x.Member = modelname.Fold(names.Name(schema.SubjectMember, x.Member))
 			if spender := cmp.Or(x.Member, x.Key); !seen[spender] {
 				seen[spender] = true
 				all = append(all, x)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -23,8 +23,8 @@ const (
 )
 
 // sumTables have a cell → amounts. Most reports need no subjects, and so read far fewer rows.
-var sumTables = map[fsm.Bucket]struct{ plain, withSubjects byte }{
-	fsm.BucketHour: {'h', 'H'}, fsm.BucketDay: {'d', 'D'}, fsm.BucketMonth: {'m', 'M'},
+var sumTables = map[schema.Bucket]struct{ plain, withSubjects byte }{
+	schema.BucketHour: {'h', 'H'}, schema.BucketDay: {'d', 'D'}, schema.BucketMonth: {'m', 'M'},
 }
 
 const (
@@ -50,7 +50,7 @@ const (
 	byModel
 	byProvider
 	byChain    // with a line break before and after each entity
-	bySubjects // as fsm.Subjects
+	bySubjects // as schema.Subjects
 	cellFields
 )
 
@@ -62,12 +62,12 @@ const (
 // cell is all by which reports filter and group calls.
 type cell [cellFields]string
 
-func cellOf(e *fsm.Event) cell {
+func cellOf(e *schema.Event) cell {
 	c := cell{
 		byMember:   modelname.Fold(e.Member),
 		byKey:      keyOf(e),
 		byModel:    e.Model,
-		byProvider: e.Metadata[fsm.MetadataProvider],
+		byProvider: e.Metadata[schema.MetadataProvider],
 		byChain:    "\n" + strings.Join(e.Chain, "\n") + "\n",
 		bySubjects: string(e.Subjects),
 	}

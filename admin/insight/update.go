@@ -12,6 +12,8 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -22,7 +24,7 @@ import (
 type update struct {
 	progress
 	ctx     context.Context
-	ledger  *fsm.Reader
+	ledger  *ledger.Reader
 	prices  pricer
 	anew    bool // the stored rows are of another ledger or time zone
 	threads map[threadID][]call
@@ -32,7 +34,7 @@ type update struct {
 	added   map[string]amounts // to sums, by key
 }
 
-func newUpdate(ctx context.Context, m *fsm.Machine, l *fsm.Reader, p progress) *update {
+func newUpdate(ctx context.Context, m *fsm.Machine, l *ledger.Reader, p progress) *update {
 	return &update{
 		progress: p, ctx: ctx, ledger: l, prices: pricer{m: m},
 		threads: map[threadID][]call{}, changed: map[string][]byte{}, added: map[string]amounts{},
@@ -40,9 +42,9 @@ func newUpdate(ctx context.Context, m *fsm.Machine, l *fsm.Reader, p progress) *
 }
 
 // eachCall visits the calls of threads that pass a filter, from after a line up to the progress.
-func (u *update) eachCall(f fsm.LedgerFilter, after uint64, visit func(threadID, call)) error {
+func (u *update) eachCall(f ledger.Filter, after uint64, visit func(threadID, call)) error {
 	f.MetadataKey, f.SkipWrittenOff = MetadataThread, true
-	return u.ledger.Walk(&f, after, u.Through, readLines, func(l *fsm.Line) error {
+	return u.ledger.Walk(&f, after, u.Through, readLines, func(l *schema.Line) error {
 		if id, ok := threadOf(&l.Event); ok {
 			visit(id, callOf(l))
 		}
@@ -86,7 +88,7 @@ func (u *update) judgeThread(id threadID, calls []call) error {
 	slices.SortFunc(calls, byTime)
 	session, fresh := calls[0].session, map[int64][]call{}
 	for _, c := range calls {
-		hour, _ := fsm.BucketHour.Period(u.ledger.Zone(), c.at)
+		hour, _ := schema.BucketHour.Period(u.ledger.Zone(), c.at)
 		fresh[hour] = append(fresh[hour], c)
 	}
 	var was, is ends // before an hour: as it was judged, and as it is now
@@ -140,8 +142,8 @@ func (u *update) hoursOf(id threadID, hours []int64) []int64 {
 
 // readHour returns all calls of a thread in an hour, in order.
 func (u *update) readHour(id threadID, session string, hour int64) (calls []call, err error) {
-	_, next := fsm.BucketHour.Period(u.ledger.Zone(), hour)
-	err = u.eachCall(fsm.LedgerFilter{Subject: session, From: hour, To: next}, 0, func(of threadID, c call) {
+	_, next := schema.BucketHour.Period(u.ledger.Zone(), hour)
+	err = u.eachCall(ledger.Filter{Subject: session, From: hour, To: next}, 0, func(of threadID, c call) {
 		if of == id {
 			calls = append(calls, c)
 		}

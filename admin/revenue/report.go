@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -34,7 +35,7 @@ func (c *Customer) HasPlan() bool {
 
 // Grant is a grant's month.
 type Grant struct {
-	fsm.GrantStatement
+	ledger.GrantStatement
 	Capability string
 	Assignment string // the budget that has the grant
 }
@@ -48,7 +49,7 @@ type Key struct{ Customer, ID string }
 // Row is the sum of a group.
 type Row struct {
 	Key
-	fsm.GrantStatement
+	ledger.GrantStatement
 	Cost       int64
 	Assignment string // only of a grant's row: the budget that has the grant
 
@@ -60,18 +61,18 @@ type Row struct {
 }
 
 func rowOf(g *Grant) *Row {
-	r := &Row{GrantStatement: g.GrantStatement, capability: g.Capability, hasUnpriced: g.Pricing == fsm.GrantUnpriced}
-	r.hasPriced = !r.hasUnpriced || g.OpeningMoney != 0 || g.Money != fsm.Revenue{}
+	r := &Row{GrantStatement: g.GrantStatement, capability: g.Capability, hasUnpriced: g.Pricing == credit.GrantUnpriced}
+	r.hasPriced = !r.hasUnpriced || g.OpeningMoney != 0 || g.Money != credit.Revenue{}
 	if isOnlyDebt(g) {
 		r.hasUnpriced = false
 	}
-	if g.Grant == fsm.OpenOverageGrant && g.Pricing == fsm.GrantPaid {
+	if g.Grant == credit.OpenOverageGrant && g.Pricing == credit.GrantPaid {
 		r.usedOpen = g.Credits.Used
 	}
 	switch g.Pricing {
-	case fsm.GrantFree:
+	case credit.GrantFree:
 		r.usedFree = g.Credits.Used
-	case fsm.GrantUnpriced:
+	case credit.GrantUnpriced:
 		r.usedUnpriced = g.Credits.Used
 	}
 	return r
@@ -162,7 +163,7 @@ func (c *Customer) eachGrant(by string, add func(Key, *Row)) {
 	}
 	if len(grants) == 0 { // its calls took no credits
 		grants = make([]Grant, 1)
-		grants[0].Pricing = fsm.GrantFree
+		grants[0].Pricing = credit.GrantFree
 	}
 	for i, cost := range split(c.Cost, grants, func(g Grant) int64 { return g.Credits.Used }) {
 		part := rowOf(&grants[i])

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
 )
 
 func randomCustomers(r *rand.Rand) (all []*Customer, earned, cost int64) {
@@ -17,10 +17,10 @@ func randomCustomers(r *rand.Rand) (all []*Customer, earned, cost int64) {
 		c := &Customer{ID: fmt.Sprint("c", i), Cost: some(), Features: map[string]Use{}}
 		for j := range r.IntN(4) {
 			g := Grant{Capability: "credits",
-				GrantAccount: fsm.GrantAccount{Grant: fmt.Sprint("g", j), Plan: fmt.Sprint(r.IntN(3)), Pricing: fsm.GrantPricing(r.IntN(3))}}
-			if g.Credits.Used = some(); g.Pricing == fsm.GrantPaid {
+				GrantAccount: credit.GrantAccount{Grant: fmt.Sprint("g", j), Plan: fmt.Sprint(r.IntN(3)), Pricing: credit.GrantPricing(r.IntN(3))}}
+			if g.Credits.Used = some(); g.Pricing == credit.GrantPaid {
 				g.OpenOverage = some()
-				g.OpeningMoney, g.Money = some(), fsm.Revenue{Sold: some(), Earned: some(), Lapsed: some(), TakenBack: some()}
+				g.OpeningMoney, g.Money = some(), credit.Revenue{Sold: some(), Earned: some(), Lapsed: some(), TakenBack: some()}
 			}
 			c.Grants, earned = append(c.Grants, g), earned+g.Money.Earned
 			c.Features[fmt.Sprint(r.IntN(3))] = Use{some(), some()}

@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // CostUnit names what an invoice's costs and markups are in. Without an exchange rate, that is its currency.
@@ -12,7 +12,7 @@ func CostUnit(i *client.Invoice) string {
 	switch {
 	case i.ExchangeRate == "":
 		return i.Currency
-	case i.Capability == fsm.CapUSD:
+	case i.Capability == schema.CapUSD:
 		return "USD"
 	}
 	return i.Capability

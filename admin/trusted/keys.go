@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
 	"github.com/bursar-dev/bursar/internal/outbound"
@@ -40,7 +41,7 @@ var errFetchedOften = errors.New("the token's key id (kid) is not known, and the
 // issuers has what this node knows of its own fetches, by account and issuer. The keys themselves are replicated.
 type issuers struct {
 	mu    sync.Mutex
-	known map[fsm.EntityID]*issuer
+	known map[schema.EntityID]*issuer
 }
 
 type issuer struct {
@@ -56,7 +57,7 @@ func (v *Verifier) verify(ctx context.Context, x *trust.Trust, token *jwt.Token)
 	if len(x.JWKS) > 0 {
 		return verifyWith(x.JWKS, token)
 	}
-	of := fsm.EntityID{Account: x.Account, ID: x.Issuer}
+	of := schema.EntityID{Account: x.Account, ID: x.Issuer}
 	routine, stale := v.refresh(of)
 	if stale {
 		wait(ctx, routine, staleWait)
@@ -114,7 +115,7 @@ func wait(ctx context.Context, fetch <-chan struct{}, atMost time.Duration) {
 	}
 }
 
-func (v *Verifier) published(of fsm.EntityID) (set []byte) {
+func (v *Verifier) published(of schema.EntityID) (set []byte) {
 	v.c.Machine.View(func(w *fsm.View) {
 		if k := trust.Of(w).Published(of.Account, of.ID); k != nil {
 			set = k.JWKS
@@ -124,10 +125,10 @@ func (v *Verifier) published(of fsm.EntityID) (set []byte) {
 }
 
 // entry returns an issuer. The caller holds mu.
-func (s *issuers) entry(of fsm.EntityID) *issuer {
+func (s *issuers) entry(of schema.EntityID) *issuer {
 	if s.known[of] == nil {
 		if s.known == nil || len(s.known) >= maxIssuers {
-			s.known = map[fsm.EntityID]*issuer{}
+			s.known = map[schema.EntityID]*issuer{}
 		}
 		s.known[of] = new(issuer)
 	}
@@ -138,11 +139,11 @@ func (s *issuers) entry(of fsm.EntityID) *issuer {
 func (v *Verifier) LastError(account, issuer string) error {
 	v.issuers.mu.Lock()
 	defer v.issuers.mu.Unlock()
-	return v.issuers.entry(fsm.EntityID{Account: account, ID: issuer}).err
+	return v.issuers.entry(schema.EntityID{Account: account, ID: issuer}).err
 }
 
 // refresh begins the routine fetch of an issuer's keys if one is due, and returns it.
-func (v *Verifier) refresh(of fsm.EntityID) (fetch <-chan struct{}, stale bool) {
+func (v *Verifier) refresh(of schema.EntityID) (fetch <-chan struct{}, stale bool) {
 	v.issuers.mu.Lock()
 	defer v.issuers.mu.Unlock()
 	i := v.issuers.entry(of)
@@ -155,7 +156,7 @@ func (v *Verifier) refresh(of fsm.EntityID) (fetch <-chan struct{}, stale bool) 
 }
 
 // refetch returns the fetch that is under way, or begins one. It returns nil if there have been too many.
-func (v *Verifier) refetch(of fsm.EntityID) <-chan struct{} {
+func (v *Verifier) refetch(of schema.EntityID) <-chan struct{} {
 	v.issuers.mu.Lock()
 	defer v.issuers.mu.Unlock()
 	i, now := v.issuers.entry(of), v.c.Now()
@@ -170,7 +171,7 @@ func (v *Verifier) refetch(of fsm.EntityID) <-chan struct{} {
 }
 
 // begin starts a fetch unless one is under way. It belongs to no request. The caller holds issuers.mu.
-func (v *Verifier) begin(of fsm.EntityID, i *issuer) <-chan struct{} {
+func (v *Verifier) begin(of schema.EntityID, i *issuer) <-chan struct{} {
 	if i.running != nil {
 		return i.running
 	}
@@ -220,8 +221,8 @@ func (v *Verifier) fetch(ctx context.Context, account, issuer, keysURL string) (
 
 // Publish gives fetched keys to all nodes, unless they have them.
 func (v *Verifier) Publish(ctx context.Context, keys *trust.PublishedKeys) error {
-	if bytes.Equal(keys.JWKS, v.published(fsm.EntityID{Account: keys.Account, ID: keys.Issuer})) {
+	if bytes.Equal(keys.JWKS, v.published(schema.EntityID{Account: keys.Account, ID: keys.Issuer})) {
 		return nil
 	}
-	return v.c.Propose(ctx, fsm.Actor{Type: fsm.ActorNode, ID: "trusts"}, trust.Body(trust.Command{Publish: keys}))
+	return v.c.Propose(ctx, schema.Actor{Type: fsm.ActorNode, ID: "trusts"}, trust.Body(trust.Command{Publish: keys}))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
@@ -56,7 +57,7 @@ func subjectsOf(x *trust.Trust, claims jwt.Claims) (subjects client.Subjects, er
 		if value == "" { // the call would escape the subject's budget
 			return nil, missing(x, claims, s.Value)
 		}
-		if fsm.CheckSubjectValue([]byte(value)) != nil {
+		if schema.CheckSubjectValue([]byte(value)) != nil {
 			sum := sha256.Sum256([]byte(value))
 			value = "sha256:" + hex.EncodeToString(sum[:16])
 		}
@@ -100,7 +101,7 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 	rand.Read(seed[:])
 	command := access.NewSignInKey(x.Account, member, entity, access.IDPrefix+ulid.Make().String(), digest, seed)
 	command.Key.ByTrust = true
-	if err := v.c.Propose(ctx, fsm.Actor{Type: "member", ID: member, Name: "trust " + x.ID}, access.Body(command)); err != nil {
+	if err := v.c.Propose(ctx, schema.Actor{Type: "member", ID: member, Name: "trust " + x.ID}, access.Body(command)); err != nil {
 		return "", fmt.Errorf("making the member's sign-in key: %w", err)
 	}
 	if v.c.Machine.View(read); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
@@ -27,7 +28,7 @@ const (
 type Config struct {
 	Machine *fsm.Machine
 	// Propose commits a command, and returns once this node has applied it.
-	Propose func(ctx context.Context, actor fsm.Actor, body fsm.Body) error
+	Propose func(ctx context.Context, actor schema.Actor, body fsm.Body) error
 	Round   func() uint64 // see Enforcer.TokenRound
 	Refused func(account string, x enforcer.Refusal)
 	Fetcher jwt.Fetcher

@@ -23,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
 	"github.com/bursar-dev/bursar/internal/outbound"
@@ -46,17 +47,19 @@ type rig struct {
 	refused map[string][]string // details by account
 }
 
-func newRig(t *testing.T) *rig { return newRigAt(t, fsm.LatestVersion) }
+func newRig(t *testing.T) *rig { return newRigAt(t, schema.LatestVersion) }
 
-func newRigAt(t *testing.T, version fsm.Version) *rig {
+func newRigAt(t *testing.T, version schema.Version) *rig {
 	r := &rig{t: t, issuer: testissuer.New(t), fs: vfs.NewMem(), refused: map[string][]string{}}
 	r.now.Store(1795341600000)
 	r.issuer.Now = r.clock
 	r.start()
 	t.Cleanup(r.stop)
-	r.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: version}, fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "project"}}})
+	r.must(fsm.Init{
+		ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: version,
+	}, fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "project"}}})
 	for i, account := range []string{"acme", "globex"} {
-		r.must(fsm.PutAccount{ID: account, Name: account}, fsm.PutEntities{Account: account, Items: []fsm.Entity{{ID: "search", Type: "project"}}},
+		r.must(fsm.PutAccount{ID: account, Name: account}, fsm.PutEntities{Account: account, Items: []schema.Entity{{ID: "search", Type: "project"}}},
 			access.Body(access.MakeKey{Key: access.Key{ID: "key_ci", Account: account, Entity: "search", Name: "ci", Secrets: []access.Secret{{Digest: [32]byte{byte(i + 1)}}}}}))
 	}
 	return r
@@ -107,7 +110,7 @@ func (r *rig) stop() {
 	}
 }
 
-func (r *rig) propose(_ context.Context, actor fsm.Actor, b fsm.Body) error {
+func (r *rig) propose(_ context.Context, actor schema.Actor, b fsm.Body) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.index++
@@ -123,7 +126,7 @@ func (r *rig) propose(_ context.Context, actor fsm.Actor, b fsm.Body) error {
 }
 
 func (r *rig) apply(b fsm.Body) error {
-	return r.propose(context.Background(), fsm.Actor{Type: fsm.ActorToken, ID: "t"}, b)
+	return r.propose(context.Background(), schema.Actor{Type: fsm.ActorToken, ID: "t"}, b)
 }
 
 func (r *rig) must(all ...fsm.Body) {
@@ -305,7 +308,8 @@ func TestKeysAreFetchedThroughTheOutboundGuard(t *testing.T) {
 func TestAnAccountGainsNothingByTrustingAnothersIssuer(t *testing.T) {
 	r := newRig(t)
 	r.must(r.put(nil))
-	if err, _ := errors.AsType[*fsm.Error](r.apply(r.put(func(x *trust.Trust) { x.Account = "globex" }))); err == nil || err.Code != fsm.CodeConflict || strings.Contains(err.Message, "acme") {
+	if err, _ := errors.AsType[*schema.Error](r.apply(r.put(func(x *trust.Trust) { x.Account = "globex" }))); err == nil || err.Code != schema.CodeConflict ||
+		strings.Contains(err.Message, "acme") {
 		t.Errorf("the same issuer and audience: %v", err)
 	}
 	own := testissuer.New(t)
@@ -344,7 +348,7 @@ func TestTrustsThatWouldLetAnybodyInAreRefused(t *testing.T) {
 		"subjects": {func(x *trust.Trust) { x.Subjects = []trust.Pair{{Name: "Job", Value: "sub"}} }},
 	} {
 		for i, change := range changes {
-			if err, _ := errors.AsType[*fsm.Error](r.apply(r.put(change))); err == nil || len(err.Fields) != 1 || err.Fields[0].Field != field {
+			if err, _ := errors.AsType[*schema.Error](r.apply(r.put(change))); err == nil || len(err.Fields) != 1 || err.Fields[0].Field != field {
 				t.Errorf("%s %d: %v", field, i, err)
 			}
 		}
@@ -357,7 +361,7 @@ func (r *rig) invite(name, role string, accepts bool) {
 	link := [32]byte{byte(r.index), name[0]}
 	c := people.Invite{
 		By: people.Cluster, Account: "acme", Member: "mem_" + name, Person: people.Person{ID: "per_" + name, Email: name + "@acme.test"},
-		Invitation: people.Invitation{Digest: link, ExpiresAt: fsm.Forever},
+		Invitation: people.Invitation{Digest: link, ExpiresAt: schema.Forever},
 	}
 	if role != "" {
 		c.Grants = []people.Grant{{Role: role, Entity: "search"}}
@@ -422,7 +426,7 @@ func TestAProvisionedMemberNeedNotHaveOpenedTheConsole(t *testing.T) {
 	r.must(r.put(func(x *trust.Trust) { byEmail(x); x.Entity = "search" }), people.Body(people.PutDirectory{By: people.Cluster, Account: "acme", Digest: directory}),
 		people.Body(people.ListMember{
 			Digest: directory, Member: "mem_pia", Person: "per_pia", Fresh: true, Set: people.ListedSet{UserName: new("pia@acme.test")},
-			Invitation: people.Invitation{Digest: [32]byte{8}, ExpiresAt: fsm.Forever},
+			Invitation: people.Invitation{Digest: [32]byte{8}, ExpiresAt: schema.Forever},
 		}))
 	token := r.issuer.Token(claims{"email": "pia@acme.test"})
 	r.accepts(token)
@@ -482,15 +486,15 @@ func TestAKnownTokenIsForgottenWithItsMembersRole(t *testing.T) {
 }
 
 func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {
-	r := newRigAt(t, fsm.Version5)
+	r := newRigAt(t, schema.Version5)
 	const github = "https://token.actions.githubusercontent.com"
 	fromGitHub := func(id, sub string) fsm.Body {
 		return r.put(func(x *trust.Trust) {
 			x.ID, x.Issuer, x.Claims, x.JWKS = id, github, []trust.Pair{{Name: "sub", Value: sub}}, r.issuer.JWKS()
 		})
 	}
-	r.must(fromGitHub("open", "repo:acme*"), fromGitHub("sound", "repo:acme/*"), fsm.Upgrade{To: fsm.Version6})
-	alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventTrustUnsafe}, 0, 10)
+	r.must(fromGitHub("open", "repo:acme*"), fromGitHub("sound", "repo:acme/*"), fsm.Upgrade{To: schema.Version6})
+	alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: schema.EventTrustUnsafe}, 0, 10)
 	if err != nil || len(alerts) != 1 || alerts[0].Target != "open" {
 		t.Errorf("the alerts are %+v, %v", alerts, err)
 	}
@@ -501,7 +505,7 @@ func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {
 		}
 	}
 	strangers := r.issuer.Token(claims{"iss": github, "sub": "repo:acme-other/app"})
-	r.must(childOf("key_old", ""), fsm.Upgrade{To: fsm.Version13})
+	r.must(childOf("key_old", ""), fsm.Upgrade{To: schema.Version13})
 	r.refuses(strangers, "the trust is unsafe")
 	r.wantChildren("after the upgrade")
 	if id := r.accepts(r.issuer.Token(claims{"iss": github, "sub": "repo:acme/app"})); id.Trust != "sound" {
@@ -516,7 +520,7 @@ func TestAnUnsafeTrustRaisesAnAlertAndStopsAtVersion13(t *testing.T) {
 
 // childOf returns the command by which a token of a trust makes a child of key_ci. Without a trust, it is that of version 12.
 func childOf(id, trustID string) fsm.Body {
-	parent := &access.TrustedParent{Account: "acme", Key: "key_ci", Until: fsm.Forever, Token: "fingerprint", Trust: trustID}
+	parent := &access.TrustedParent{Account: "acme", Key: "key_ci", Until: schema.Forever, Token: "fingerprint", Trust: trustID}
 	return access.Body(access.MakeChild{ID: id, Name: id, Digest: sha256.Sum256([]byte(id)), Trusted: parent})
 }
 
@@ -570,7 +574,7 @@ func TestATokenMayHaveAllTheGroupsThatEntraIncludes(t *testing.T) {
 }
 
 func TestAFormerAddressIdentifiesNobody(t *testing.T) {
-	for _, version := range []fsm.Version{fsm.Version9, fsm.LatestVersion} {
+	for _, version := range []schema.Version{schema.Version9, schema.LatestVersion} {
 		r := newRigAt(t, version)
 		r.invite("eve", people.Ordinary, true)
 		directory := [32]byte{9}
@@ -595,7 +599,7 @@ func TestAFormerAddressIdentifiesNobody(t *testing.T) {
 			people.ListMember{Digest: directory, Member: "mem_new", Person: "per_new", Fresh: true, Set: people.ListedSet{UserName: new("Eve@acme.test")}},
 		} {
 			// Entries of version 9 have taken the address for the member, and must still apply so.
-			if err := r.apply(people.Body(newcomer)); (err == nil) != (version == fsm.Version9) {
+			if err := r.apply(people.Body(newcomer)); (err == nil) != (version == schema.Version9) {
 				t.Errorf("%T at version %d: %v", newcomer, version, err)
 			}
 		}

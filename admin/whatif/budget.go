@@ -4,14 +4,14 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // budget is a proposed assignment with what each period has used of it.
 type budget struct {
-	fsm.Assignment
+	schema.Assignment
 	policy string // that it would come with; empty: none
 	zones  period.Rules
 	used   map[int64]int64
@@ -25,12 +25,12 @@ func (b *budget) applies(chain []string) bool {
 // room reports whether an amount fits into the period of a time.
 func (b *budget) room(at, amount int64) bool {
 	start, _ := b.zones.Period(b.Cadence, at)
-	return b.Unlimited || b.Enforcement == fsm.Soft || amount <= b.Limit && b.used[start] <= b.Limit-amount
+	return b.Unlimited || b.Enforcement == schema.Soft || amount <= b.Limit && b.used[start] <= b.Limit-amount
 }
 
 func (b *budget) use(at, amount int64) {
 	start, _ := b.zones.Period(b.Cadence, at)
-	b.used[start] = min(b.used[start]+amount, fsm.MaxAmount) // both are at most that
+	b.used[start] = min(b.used[start]+amount, schema.MaxAmount) // both are at most that
 }
 
 // bucket is a rate limit's level at a time. It may be below zero, by one limit at most: tokens are known afterwards.

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -37,9 +37,9 @@ type spenderPeriod struct {
 
 // NewHistory returns an empty history of the whole periods that overlap [from, to). A budget that never resets has one
 // period, of whole days.
-func NewHistory(zones period.Rules, c fsm.Cadence, from, to int64) (*History, error) {
+func NewHistory(zones period.Rules, c schema.Cadence, from, to int64) (*History, error) {
 	h := &History{used: map[spenderPeriod]int64{}}
-	if c.Every == fsm.EveryNever {
+	if c.Every == schema.EveryNever {
 		start, _ := zones.Zone(c.Timezone).Day(from)
 		_, end := zones.Zone(c.Timezone).Day(to - 1)
 		h.edges = []int64{start, end}
@@ -60,8 +60,8 @@ func (h *History) Span() (from, to int64) { return h.edges[0], h.edges[len(h.edg
 
 // Bucket returns the longest of a zone's buckets of which every period is made. If there is none, it returns hours,
 // and exact is false.
-func (h *History) Bucket(zone period.Zone) (bucket fsm.Bucket, exact bool) {
-	for _, bucket = range []fsm.Bucket{fsm.BucketMonth, fsm.BucketDay, fsm.BucketHour} {
+func (h *History) Bucket(zone period.Zone) (bucket schema.Bucket, exact bool) {
+	for _, bucket = range []schema.Bucket{schema.BucketMonth, schema.BucketDay, schema.BucketHour} {
 		splitsBucket := func(edge int64) bool {
 			start, _ := bucket.Period(zone, edge)
 			return start != edge
@@ -70,7 +70,7 @@ func (h *History) Bucket(zone period.Zone) (bucket fsm.Bucket, exact bool) {
 			return bucket, true
 		}
 	}
-	return fsm.BucketHour, false
+	return schema.BucketHour, false
 }
 
 // periodAt returns the index of the period that has a time.

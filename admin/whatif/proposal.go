@@ -2,16 +2,16 @@ package whatif
 
 import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Proposal is what would have applied.
 type Proposal struct {
 	Zones       period.Rules // the cluster's
-	Assignments []fsm.Assignment
+	Assignments []schema.Assignment
 	Policies    []Policy
 	Book        *price.Book // names of models; nil: there are none
 }
@@ -79,7 +79,7 @@ func (p *Proposal) compile(account string) *Replay {
 	return r
 }
 
-func (r *Replay) budget(a *fsm.Assignment, policy string) {
+func (r *Replay) budget(a *schema.Assignment, policy string) {
 	r.budgets[a.Entity] = append(r.budgets[a.Entity], &budget{
 		Assignment: *a, policy: policy, zones: r.zones, used: map[int64]int64{},
 	})

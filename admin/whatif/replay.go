@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -42,7 +42,7 @@ type group struct{ entity, policy, bound, capability string }
 func New(account string, p Proposal) *Replay { return p.compile(account) }
 
 // Call replays one recorded call. Calls come in the order of the ledger.
-func (r *Replay) Call(e *fsm.Event) {
+func (r *Replay) Call(e *schema.Event) {
 	if len(e.Chain) == 0 {
 		return
 	}
@@ -56,7 +56,7 @@ func (r *Replay) Call(e *fsm.Event) {
 			r.groups[by] = g
 		}
 		g.Calls++
-		g.USD += amountOf(e, fsm.CapUSD)
+		g.USD += amountOf(e, schema.CapUSD)
 		g.FirstAt = min(g.FirstAt, e.At)
 		return
 	}
@@ -64,8 +64,8 @@ func (r *Replay) Call(e *fsm.Event) {
 }
 
 // judge asks in the order in which a check does: lists, rate limits, budgets.
-func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
-	var conditions fsm.Conditions
+func (r *Replay) judge(e *schema.Event) (by group, refused bool) {
+	var conditions schema.Conditions
 	if e.Billing != nil {
 		conditions = e.Billing.Conditions
 	}
@@ -94,7 +94,7 @@ func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
 		for i := range b.rates {
 			l := &b.rates[i]
 			need := int64(1) // of tokens and dollars, which are known afterwards
-			if l.Capability == fsm.CapRequests {
+			if l.Capability == schema.CapRequests {
 				need = amountOf(e, l.Capability)
 			}
 			if l.fill(l.subject(b, e), e.At).level < need {
@@ -113,8 +113,8 @@ func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
 }
 
 // facts returns what policies look at, with one of a call's models.
-func (r *Replay) facts(e *fsm.Event, model string, priceAs []string) policy.Facts {
-	facts := policy.Facts{Model: policy.Fold(model), Member: policy.Fold(e.Member), Provider: e.Metadata[fsm.MetadataProvider]}
+func (r *Replay) facts(e *schema.Event, model string, priceAs []string) policy.Facts {
+	facts := policy.Facts{Model: policy.Fold(model), Member: policy.Fold(e.Member), Provider: e.Metadata[schema.MetadataProvider]}
 	if tool, ok := modelname.Tool(model); ok {
 		facts.Tool, facts.Provider = tool, ""
 		return facts
@@ -124,7 +124,7 @@ func (r *Replay) facts(e *fsm.Event, model string, priceAs []string) policy.Fact
 }
 
 // met returns the policies that a call meets.
-func (r *Replay) met(e *fsm.Event) (all []*bound) {
+func (r *Replay) met(e *schema.Event) (all []*bound) {
 	for _, id := range e.Chain {
 		all = append(all, r.policies[id]...)
 	}
@@ -135,7 +135,7 @@ func (r *Replay) met(e *fsm.Event) (all []*bound) {
 }
 
 // use counts a call that passed.
-func (r *Replay) use(e *fsm.Event) {
+func (r *Replay) use(e *schema.Event) {
 	for _, b := range r.met(e) {
 		for i := range b.rates {
 			l := &b.rates[i]
@@ -152,7 +152,7 @@ func (r *Replay) use(e *fsm.Event) {
 	}
 }
 
-func (r *rate) subject(b *bound, e *fsm.Event) string {
+func (r *rate) subject(b *bound, e *schema.Event) string {
 	switch r.per {
 	case access.PerMember:
 		return policy.Fold(e.Member)
@@ -163,12 +163,12 @@ func (r *rate) subject(b *bound, e *fsm.Event) string {
 }
 
 // charged returns what a call of the budget's entity would charge it.
-func (b *budget) charged(e *fsm.Event) int64 {
+func (b *budget) charged(e *schema.Event) int64 {
 	name, value, _ := strings.Cut(b.Subject, ":")
 	switch {
-	case name == fsm.SubjectMember && policy.Fold(e.Member) != value:
+	case name == schema.SubjectMember && policy.Fold(e.Member) != value:
 		return 0
-	case name != fsm.SubjectMember && fsm.FoldedSubject(string(e.Subjects.Pair(name))) != fsm.FoldedSubject(b.Subject):
+	case name != schema.SubjectMember && schema.FoldedSubject(string(e.Subjects.Pair(name))) != schema.FoldedSubject(b.Subject):
 		return 0
 	case len(b.Models) > 0:
 		return e.Share(b.Capability, b.Models.Lists)
@@ -176,7 +176,7 @@ func (b *budget) charged(e *fsm.Event) int64 {
 	return amountOf(e, b.Capability)
 }
 
-func amountOf(e *fsm.Event, capability string) int64 {
+func amountOf(e *schema.Event, capability string) int64 {
 	for _, q := range e.Usage {
 		if q.Capability == capability {
 			return q.Amount

@@ -5,8 +5,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -15,27 +15,49 @@ const (
 )
 
 // call is one of alice's, some minutes after the start.
-func call(after int64, model string, usd int64) *fsm.Event {
-	return &fsm.Event{At: start + after*minute, Model: model, Chain: []string{"alice", "team", "acme"}, Usage: []fsm.Quantity{{Capability: "requests", Amount: 1}, {Capability: "usd", Amount: usd}}}
+func call(after int64, model string, usd int64) *schema.Event {
+	return &schema.Event{
+		At: start + after*minute, Model: model, Chain: []string{"alice", "team", "acme"}, Usage: []schema.Quantity{
+			{Capability: "requests", Amount: 1}, {Capability: "usd", Amount: usd},
+		},
+	}
 }
 
-func daily(entity string, limit int64) fsm.Assignment {
-	return fsm.Assignment{Entity: entity, Capability: fsm.CapUSD, Limit: limit, Cadence: fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap}
+func daily(entity string, limit int64) schema.Assignment {
+	return schema.Assignment{
+		Entity: entity, Capability: schema.CapUSD, Limit: limit, Cadence: schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}, Enforcement: schema.Hard,
+		Mode: schema.Cap,
+	}
 }
 
 func TestOnlyTheProposalRefusesAndWhatItRefusesUsesNothing(t *testing.T) {
-	calls := []*fsm.Event{call(0, "m", 4), call(1, "gpt-4o", 9), call(2, "m", 4), call(3, "m", 3), call(4, "m", 2), call(24*60, "m", 8)}
+	calls := []*schema.Event{call(0, "m", 4), call(1, "gpt-4o", 9), call(2, "m", 4), call(3, "m", 3), call(4, "m", 2), call(24*60, "m", 8)}
 	for _, tc := range []struct {
 		name     string
 		proposal Proposal
 		want     []Refused
 	}{
 		{"nothing", Proposal{}, []Refused{}},
-		{"a budget", Proposal{Assignments: []fsm.Assignment{daily("team", 10)}}, []Refused{ // 4, then not 9, 4, not 3, 2; another day
+		{"a budget", Proposal{Assignments: []schema.Assignment{daily("team", 10)}}, []Refused{ // 4, then not 9, 4, not 3, 2; another day
 			{Entity: "alice", BoundTo: "team", Capability: "usd", Calls: 2, USD: 12, FirstAt: start + minute}}},
-		{"a scope that no call has", Proposal{Assignments: []fsm.Assignment{func() fsm.Assignment { a := daily("team", 1); a.Scope = []string{"project"}; return a }()}}, []Refused{}},
-		{"a soft budget", Proposal{Assignments: []fsm.Assignment{func() fsm.Assignment { a := daily("team", 1); a.Enforcement = fsm.Soft; return a }()}}, []Refused{}},
-		{"a policy before a budget", Proposal{Assignments: []fsm.Assignment{daily("alice", 8)}, Policies: []Policy{{&access.Policy{ID: "p", Models: access.Lists{Block: []string{"gpt-*"}}}, []string{"team"}}}}, []Refused{
+		{
+			"a scope that no call has", Proposal{Assignments: []schema.Assignment{func() schema.Assignment {
+				a := daily("team",
+					1)
+				a.Scope = []string{"project"}
+				return a
+			}()}}, []Refused{},
+		},
+		{
+			"a soft budget", Proposal{Assignments: []schema.Assignment{func() schema.Assignment {
+				a := daily("team",
+					1)
+				a.Enforcement = schema.Soft
+				return a
+			}()}}, []Refused{},
+		},
+		{"a policy before a budget", Proposal{Assignments: []schema.Assignment{daily("alice",
+			8)}, Policies: []Policy{{&access.Policy{ID: "p", Models: access.Lists{Block: []string{"gpt-*"}}}, []string{"team"}}}}, []Refused{
 			{Entity: "alice", BoundTo: "alice", Capability: "usd", Calls: 2, USD: 5, FirstAt: start + 3*minute},
 			{Entity: "alice", Policy: "p", BoundTo: "team", Calls: 1, USD: 9, FirstAt: start + minute}}},
 		{"a rate", Proposal{Policies: []Policy{{&access.Policy{ID: "slow", Default: true, RateLimits: []access.RateLimit{{Capability: "requests", Limit: 30, Every: "hour", Burst: 1}}}, nil}}}, []Refused{ // one each two minutes
@@ -54,7 +76,9 @@ func TestOnlyTheProposalRefusesAndWhatItRefusesUsesNothing(t *testing.T) {
 
 func TestALongRestFillsAnyBucket(t *testing.T) {
 	for _, l := range []access.RateLimit{
-		{Limit: fsm.MaxAmount, Every: "second", Burst: fsm.MaxAmount}, {Limit: 1, Every: "day", Burst: fsm.MaxAmount}, {Limit: 1, Every: "second", Burst: 1}, {Limit: 0, Every: "day", Burst: 5},
+		{
+			Limit: schema.MaxAmount, Every: "second", Burst: schema.MaxAmount,
+		}, {Limit: 1, Every: "day", Burst: schema.MaxAmount}, {Limit: 1, Every: "second", Burst: 1}, {Limit: 0, Every: "day", Burst: 5},
 	} {
 		r := rate{RateLimit: l, buckets: map[string]*bucket{}}
 		r.fill("x", 0).level = -l.Limit
@@ -63,7 +87,7 @@ func TestALongRestFillsAnyBucket(t *testing.T) {
 				t.Errorf("%+v at %d: %+v", l, at, b)
 			}
 		}
-		if b := r.fill("x", 1<<41); b.level != l.Burst && l.Limit > 0 && l.Burst < fsm.MaxAmount {
+		if b := r.fill("x", 1<<41); b.level != l.Burst && l.Limit > 0 && l.Burst < schema.MaxAmount {
 			t.Errorf("%+v: %+v after years", l, b)
 		}
 	}

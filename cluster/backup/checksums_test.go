@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // sharingRig backs up a cluster with three segments into a directory.
@@ -127,7 +127,7 @@ func TestABackupGoesOnWithoutALostSegmentAndNamesIt(t *testing.T) {
 				t.Errorf("the backup lacks %v, and reports %+v", b.Missing, r.reports)
 			}
 			source := must(SharedSegments(t.Context(), r.Store, b.Name, r.keyFile))
-			if err := source(t.Context(), &r.segments[1], nil); !errors.Is(err, fsm.ErrLostBeforeBackup) {
+			if err := source(t.Context(), &r.segments[1], nil); !errors.Is(err, store.ErrLostBeforeBackup) {
 				t.Errorf("a restore is told: %v", err)
 			}
 		}

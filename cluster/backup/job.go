@@ -14,8 +14,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -36,7 +36,7 @@ type Job struct {
 	// TakeOver names other clusters, or Unmarked, whose backups count towards Keep like the cluster's own.
 	TakeOver []string
 	// Take writes a backup without the segments that it lists, and fails unless it is whole.
-	Take func(ctx context.Context, w io.Writer) (fsm.BackupInfo, error)
+	Take func(ctx context.Context, w io.Writer) (store.BackupInfo, error)
 	// Segment returns the file of an account's segment that ends with a line. Its error may wrap segment.ErrLost.
 	Segment func(ctx context.Context, account string, through uint64) (io.ReadCloser, error)
 	// Report tells the cluster the outcome.
@@ -76,7 +76,7 @@ func (j *Job) Once(ctx context.Context) (Backup, error) {
 // is dated later is of another job, which may be pruning too, or of a wrong clock, and must push no good one out.
 func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	name := newName(time.Now())
-	var info fsm.BackupInfo
+	var info store.BackupInfo
 	var missing []segment.File
 	written, err := putSummed(ctx, j.Store, name, func(w io.Writer) error {
 		sealed, err := age.Encrypt(w, j.Recipients...)

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 const ownCluster = "clu_own"
@@ -29,18 +29,18 @@ type rig struct {
 	t        *testing.T
 	keyFile  string
 	content  []byte
-	origin   fsm.BackupOrigin
+	origin   store.BackupOrigin
 	segments []segment.File
 	failure  error
 	reports  []client.BackupReport
 }
 
 func newRig(t *testing.T, s Store) *rig {
-	r := &rig{t: t, keyFile: filepath.Join(t.TempDir(), "key"), content: []byte("ada@acme.test"), origin: fsm.BackupOrigin{Cluster: ownCluster}}
+	r := &rig{t: t, keyFile: filepath.Join(t.TempDir(), "key"), content: []byte("ada@acme.test"), origin: store.BackupOrigin{Cluster: ownCluster}}
 	r.Job = Job{Store: s, Recipients: must(Recipients([]string{must(NewKey(r.keyFile))})), Keep: 2, Timeout: time.Hour, Log: slog.New(slog.DiscardHandler),
-		Take: func(_ context.Context, w io.Writer) (fsm.BackupInfo, error) {
+		Take: func(_ context.Context, w io.Writer) (store.BackupInfo, error) {
 			_, err := w.Write(r.content)
-			return fsm.BackupInfo{Origin: r.origin, Segments: r.segments}, errors.Join(err, r.failure)
+			return store.BackupInfo{Origin: r.origin, Segments: r.segments}, errors.Join(err, r.failure)
 		},
 		Report: func(_ context.Context, x client.BackupReport) error { r.reports = append(r.reports, x); return nil },
 	}
@@ -135,10 +135,10 @@ func TestTwoJobsAtOnceDoNotDeleteEachOthersBackups(t *testing.T) {
 		r := newRig(t, dir(t.TempDir()))
 		r.Keep = 1
 		other, later := r.Job, Backup{}
-		r.Take = func(ctx context.Context, _ io.Writer) (fsm.BackupInfo, error) {
+		r.Take = func(ctx context.Context, _ io.Writer) (store.BackupInfo, error) {
 			time.Sleep(time.Second)
 			later, _, _ = other.store(ctx)
-			return fsm.BackupInfo{Origin: r.origin}, nil
+			return store.BackupInfo{Origin: r.origin}, nil
 		}
 		b := must(r.Once(t.Context()))
 		r.wantFiles(b.Name, later.Name) // the other job may delete the first now
@@ -215,11 +215,11 @@ func TestTheScheduleContinuesFromTheStoreAndRetriesSoon(t *testing.T) {
 		r.put(newName(began.Add(-4 * time.Hour)))
 		r.put(newName(began.Add(100 * time.Hour))) // by a wrong clock
 		var at []time.Duration
-		r.Take = func(context.Context, io.Writer) (fsm.BackupInfo, error) {
+		r.Take = func(context.Context, io.Writer) (store.BackupInfo, error) {
 			if at = append(at, time.Since(began)); len(at) == 2 {
-				return fsm.BackupInfo{}, errors.New("no leader")
+				return store.BackupInfo{}, errors.New("no leader")
 			}
-			return fsm.BackupInfo{Origin: r.origin}, nil
+			return store.BackupInfo{Origin: r.origin}, nil
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Hour)
 		defer cancel()

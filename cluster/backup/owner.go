@@ -13,13 +13,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // The hazard: two clusters' jobs can be given one location, and neither can decrypt a backup to see whose it is. So each
 // backup has a mark, which is written before the backup has its name:
 //
-//	bursar-20260301T120000.000Z-k3q7.clu_01JB….owner   its cluster; the file has that cluster's fsm.Lineage
+//	bursar-20260301T120000.000Z-k3q7.clu_01JB….owner   its cluster; the file has that cluster's schema.Lineage
 //
 // The invariant: a job deletes only backups that have its cluster's mark, or that of a cluster which it was told to take over.
 
@@ -47,7 +48,7 @@ func parseMark(name string) (backup, cluster string, ok bool) {
 	return m[1] + ".age", m[2], ok
 }
 
-func (j *Job) mark(ctx context.Context, backup string, origin *fsm.BackupOrigin) error {
+func (j *Job) mark(ctx context.Context, backup string, origin *store.BackupOrigin) error {
 	name := markOf(backup, origin.Cluster)
 	if _, cluster, _ := parseMark(name); cluster == "" || cluster != origin.Cluster {
 		return fmt.Errorf("the cluster's ID %.64q cannot be part of a file's name", origin.Cluster)
@@ -65,7 +66,7 @@ func (j *Job) owns(cluster, owner string) bool {
 
 // claim marks a backup that is under way, and those without a mark that its cluster's audit trail names. It refuses a
 // location that only unrelated clusters have used, because a restore could no longer tell which backup is the newest.
-func (j *Job) claim(ctx context.Context, backup string, origin *fsm.BackupOrigin) error {
+func (j *Job) claim(ctx context.Context, backup string, origin *store.BackupOrigin) error {
 	all, err := List(ctx, j.Store)
 	if err != nil {
 		return err
@@ -129,7 +130,7 @@ func checkSuccession(ctx context.Context, s Store, all []Backup) error {
 		return err
 	}
 	for _, b := range all[first:] {
-		if fsm.Lineage(lineage).Has(b.Cluster) {
+		if schema.Lineage(lineage).Has(b.Cluster) {
 			continue
 		}
 		if b.Cluster == all[0].Cluster { // the two have run side by side

@@ -14,14 +14,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // as returns the job of another cluster, with the same store and keys.
-func (r *rig) as(cluster string, lineage fsm.Lineage) *rig {
+func (r *rig) as(cluster string, lineage schema.Lineage) *rig {
 	other := newRig(r.t, r.Store)
-	other.keyFile, other.Recipients, other.origin = r.keyFile, r.Recipients, fsm.BackupOrigin{Cluster: cluster, Lineage: lineage}
+	other.keyFile, other.Recipients, other.origin = r.keyFile, r.Recipients, store.BackupOrigin{Cluster: cluster, Lineage: lineage}
 	other.Segment = func(_ context.Context, _ string, through uint64) (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader(fmt.Sprint(through))), nil
 	}

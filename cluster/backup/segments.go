@@ -17,8 +17,8 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // The ledger's segments never change, so all backups in a store share one copy of each:
@@ -99,7 +99,7 @@ func (j *Job) storeSegment(ctx context.Context, name string, f *segment.File) (*
 		if err != nil {
 			return err
 		}
-		return errors.Join(fsm.CompressSegment(sealed, f, r), sealed.Close())
+		return errors.Join(store.CompressSegment(sealed, f, r), sealed.Close())
 	})
 }
 
@@ -197,7 +197,7 @@ func SharedSegments(ctx context.Context, s Store, backup, keyFile string) (segme
 				return err
 			}
 			defer r.Close()
-			if err := fsm.DecompressSegment(r, receive); err != nil {
+			if err := store.DecompressSegment(r, receive); err != nil {
 				return fmt.Errorf("%s: %w", s.Location(folder+sharedName(f)), err)
 			}
 			return nil
@@ -207,7 +207,7 @@ func SharedSegments(ctx context.Context, s Store, backup, keyFile string) (segme
 	return func(ctx context.Context, f *segment.File, receive func(io.Reader) error) error {
 		err := segment.FirstOf(sources...)(ctx, f, receive) // a later backup may have copied a lost one
 		if err != nil && lost[sharedName(f)] {
-			return fsm.ErrLostBeforeBackup
+			return store.ErrLostBeforeBackup
 		}
 		return err
 	}, err

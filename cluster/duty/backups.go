@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/backup"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -52,7 +53,7 @@ func (b Backups) alert(now time.Time) (alert fsm.Body) {
 			return
 		}
 		details, _ := json.Marshal(map[string]time.Time{"last_report_at": last}) // a time of the log can be written
-		alert = notice.Announce(v, fsm.Alert{Event: fsm.EventBackupFailed, Details: details}, now)
+		alert = notice.Announce(v, schema.Alert{Event: schema.EventBackupFailed, Details: details}, now)
 	})
 	return alert
 }

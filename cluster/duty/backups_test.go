@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/backup"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestABackupJobThatHasStoppedIsAnnouncedDaily(t *testing.T) {
@@ -36,9 +37,9 @@ func TestABackupJobThatHasStoppedIsAnnouncedDaily(t *testing.T) {
 				t.Fatal(out, err)
 			}
 		}
-		apply(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
+		apply(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 		apply(fsm.PutAccount{ID: "acme"})
-		apply(fsm.PutToken{Token: fsm.Token{ID: "tok_root", Role: fsm.RoleRoot, Digest: [32]byte{1}}})
+		apply(fsm.PutToken{Token: schema.Token{ID: "tok_root", Role: schema.RoleRoot, Digest: [32]byte{1}}})
 		apply(people.Body(people.FirstOwner{
 			Token: "tok_root", Account: "acme", Member: "mem_ada", Person: people.Person{ID: "per_ada", Email: "ada@acme.test", Password: "hash"},
 			SignIn: people.SignIn{Session: people.Session{ID: "ses_1", Digest: [32]byte{2}, ExpiresAt: time.Now().Add(time.Hour).UnixMilli()}},

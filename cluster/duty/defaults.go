@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -82,7 +83,7 @@ func (d Defaults) finishCounts(ctx context.Context, propose func(context.Context
 			return
 		}
 		var uncounted []fsm.ApplyDefaults
-		d.Machine.View(func(v *fsm.View) { uncounted = v.Uncounted(0, fsm.BackfillRunning) })
+		d.Machine.View(func(v *fsm.View) { uncounted = v.Uncounted(0, schema.BackfillRunning) })
 		for _, c := range uncounted {
 			err := d.Machine.Backfill(ctx, c, func(b fsm.Body) error { return propose(ctx, b) })
 			if err != nil && ctx.Err() == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -32,7 +33,7 @@ func (d Leases) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 		d.Wall = time.Time.UnixMilli
 	}
 	// An entry replaces a node that it changes. So the pointers also show a change that was undone between two looks.
-	var seen, served []*fsm.Node
+	var seen, served []*schema.Node
 	for pause.ForTick(ctx, leasesPoll) {
 		before := seen
 		d.Machine.View(func(v *fsm.View) { seen = slices.Clone(v.Nodes()) })

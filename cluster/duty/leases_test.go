@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestEachRestartInATermIsFollowedByOneTopUp(t *testing.T) {
@@ -32,13 +33,13 @@ func TestEachRestartInATermIsFollowedByOneTopUp(t *testing.T) {
 				t.Errorf("%T: %+v, %v", body, out, err)
 			}
 		}
-		apply(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
+		apply(fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 		apply(fsm.AdmitNode{Name: "n1"})
 		apply(fsm.BootNode{Node: 1, Boot: 1})
 		apply(fsm.PutAccount{ID: "acme"})
-		apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-			ID: "asg_1", Entity: "acme", Capability: fsm.CapRequests, Limit: 1000,
-			Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+		apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+			ID: "asg_1", Entity: "acme", Capability: schema.CapRequests, Limit: 1000,
+			Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
 		}}}})
 		var topUps atomic.Uint64
 		go Leases{Machine: m, Log: log}.Run(t.Context(), func(_ context.Context, body fsm.Body) error {

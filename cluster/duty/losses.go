@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -35,8 +36,8 @@ func (d Losses) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 func (d Losses) due(now time.Time) (alerts []fsm.Body) {
 	d.Machine.View(func(v *fsm.View) {
 		for _, loss := range v.Losses(now) {
-			a := fsm.Alert{Event: fsm.EventNodeLost, Target: fmt.Sprint(loss.Node, "/", loss.Num)} // a name can be lost twice
-			a.Details, _ = json.Marshal(loss)                                                      // so near a time can be written
+			a := schema.Alert{Event: schema.EventNodeLost, Target: fmt.Sprint(loss.Node, "/", loss.Num)} // a name can be lost twice
+			a.Details, _ = json.Marshal(loss)                                                            // so near a time can be written
 			if alert := notice.Announce(v, a, now); alert != nil {
 				alerts = append(alerts, alert)
 			}

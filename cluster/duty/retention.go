@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -57,7 +58,7 @@ func (r Retention) Run(ctx context.Context, propose func(context.Context, fsm.Bo
 // someoneAway reports whether a node of the cluster does not answer.
 func (r Retention) someoneAway() (away bool) {
 	r.Machine.View(func(v *fsm.View) {
-		away = slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Dead && n.RemovedAt == 0 })
+		away = slices.ContainsFunc(v.Nodes(), func(n *schema.Node) bool { return n.Dead && n.RemovedAt == 0 })
 	})
 	return away
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -28,7 +29,7 @@ type StandIns struct {
 func (s StandIns) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
 	type changes struct{ versions, revisions uint64 }
 	var seen changes
-	resting := map[fsm.StandInGroup]time.Time{} // until when, unless the price book changes
+	resting := map[ledger.StandInGroup]time.Time{} // until when, unless the price book changes
 	for pause.ForTick(ctx, standInsPoll) {
 		var now changes
 		s.Machine.View(func(v *fsm.View) { now = changes{uint64(len(v.PriceVersions())), v.PriceEditionAt(0).Revision} })
@@ -36,7 +37,7 @@ func (s StandIns) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 			seen = now
 			clear(resting)
 		}
-		for _, first := range []fsm.StandInGroup{{}, {Unpriced: true}} {
+		for _, first := range []ledger.StandInGroup{{}, {Unpriced: true}} {
 			if err := s.visitGroups(ctx, propose, resting, first); err != nil && ctx.Err() == nil {
 				s.Log.Warn("the lines that wait for a price cannot be listed", "error", err)
 			}
@@ -45,7 +46,7 @@ func (s StandIns) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 }
 
 func (s StandIns) visitGroups(
-	ctx context.Context, propose func(context.Context, fsm.Body) error, resting map[fsm.StandInGroup]time.Time, after fsm.StandInGroup,
+	ctx context.Context, propose func(context.Context, fsm.Body) error, resting map[ledger.StandInGroup]time.Time, after ledger.StandInGroup,
 ) error {
 	for ctx.Err() == nil {
 		group, found, err := s.Machine.NextStandInGroup(after)

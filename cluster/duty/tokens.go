@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -49,13 +50,13 @@ func (t Tokens) announce(ctx context.Context, propose func(context.Context, fsm.
 }
 
 // alertOf returns nil if none is due.
-func (t Tokens) alertOf(k *fsm.Token, now time.Time) (alert fsm.Body) {
+func (t Tokens) alertOf(k *schema.Token, now time.Time) (alert fsm.Body) {
 	if !notice.IsTokenExpiring(time.UnixMilli(k.CreatedAt), time.UnixMilli(k.ExpiresAt), now) {
 		return nil
 	}
 	expiry := notice.Expiry{Name: k.Name, ExpiresAt: time.UnixMilli(k.ExpiresAt)}
 	t.Machine.View(func(v *fsm.View) {
-		alert = expiry.Announce(v, fsm.Alert{Event: fsm.EventTokenExpiring, Account: k.Account, Target: k.ID}, now)
+		alert = expiry.Announce(v, schema.Alert{Event: schema.EventTokenExpiring, Account: k.Account, Target: k.ID}, now)
 	})
 	return alert
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // All integers are little endian. As in the journal of reservations, a CRC-32C frames each record.
@@ -109,7 +109,7 @@ func recordAt(file []byte, at int, s salt) (r record, isWhole bool) {
 	return r, binary.LittleEndian.Uint32(b) == crc32.Checksum(b[4:], castagnoli)
 }
 
-// parseHeader returns a file's salt. Errors: ErrDamaged, fsm.ErrFormat.
+// parseHeader returns a file's salt. Errors: ErrDamaged, schema.ErrFormat.
 func parseHeader(file []byte) (s salt, _ error) {
 	const family = len(magic) - 1
 	isIntact := len(file) >= headerBytes && bytes.HasPrefix(file, []byte(magic[:family])) &&
@@ -118,7 +118,7 @@ func parseHeader(file []byte) (s salt, _ error) {
 	case !isIntact:
 		return s, fmt.Errorf("its header: %w", ErrDamaged)
 	case file[family] != magic[family]:
-		return s, fsm.UnknownFormat("it", string(file[family:len(magic)]))
+		return s, schema.UnknownFormat("it", string(file[family:len(magic)]))
 	}
 	return salt(file[len(magic):]), nil
 }

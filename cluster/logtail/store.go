@@ -47,7 +47,7 @@ type Store struct {
 }
 
 // Open moves what a crash has left in a directory's file into the stores. Those must be locked against other processes,
-// and stay open after an error. Errors: ErrDamaged, fsm.ErrFormat, the file system's and the stores'.
+// and stay open after an error. Errors: ErrDamaged, schema.ErrFormat, the file system's and the stores'.
 func Open(fs vfs.FS, dir string, stores Stores) (*Store, error) {
 	return open(place{fs, dir, fileBytes}, stores)
 }

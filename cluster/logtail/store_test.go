@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -426,7 +426,7 @@ func FuzzParse(f *testing.F) {
 	record := appendRecord(nil, salt{1}, 0, drawEntries(dice, 5, 1)[:1])
 	f.Add(slices.Concat(file, record), record[recordHead:recordHead+entryHead])
 	f.Fuzz(func(t *testing.T, file, inRecord []byte) {
-		if _, err := parseHeader(file); err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, fsm.ErrFormat) {
+		if _, err := parseHeader(file); err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, schema.ErrFormat) {
 			t.Fatal(err)
 		}
 		if _, err := parse(file, salt{1}); err != nil && !errors.Is(err, ErrDamaged) {

@@ -74,7 +74,7 @@ func NewClient(lane func(Method) Purpose, dial func(context.Context, Purpose, Ta
 
 // Call sends a request and decodes its answer into reply; nil drops it. If the call failed before
 // it was sent, the error wraps enforcer.ErrUnreachable; if after, enforcer.ErrUnknownOutcome. An
-// error in the answer is a remoteError or an *fsm.Error.
+// error in the answer is a remoteError or an *schema.Error.
 func (c *Client) Call(ctx context.Context, to Target, m Method, req, reply any) error {
 	body, err := msgpack.Marshal(req)
 	if err != nil {

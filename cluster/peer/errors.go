@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Errors of a node that answers, for its own callers and for other nodes.
@@ -67,13 +67,13 @@ var sentinels = []struct {
 
 // wireError is an error on its way to the caller.
 type wireError struct {
-	Code      wireCode   `msgpack:"c"`
-	Message   string     `msgpack:"m"`
-	Rejection *fsm.Error `msgpack:"r,omitempty"`
+	Code      wireCode      `msgpack:"c"`
+	Message   string        `msgpack:"m"`
+	Rejection *schema.Error `msgpack:"r,omitempty"`
 }
 
 func toWire(err error) *wireError {
-	if rejection, ok := errors.AsType[*fsm.Error](err); ok {
+	if rejection, ok := errors.AsType[*schema.Error](err); ok {
 		return &wireError{Code: codeRejected, Message: rejection.Message, Rejection: rejection}
 	}
 	for _, s := range sentinels {

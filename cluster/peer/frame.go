@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The request protocol is a sequence of frames in each direction of a connection:
@@ -25,7 +25,7 @@ const (
 	frameLengthBytes = 4
 	frameHeaderBytes = frameLengthBytes + 8 + 1 + 1 + 4
 	// maxPayloadBytes bounds a frame's payload. The largest command fits, with what goes with it.
-	maxPayloadBytes = fsm.MaxCommandBytes + 64<<10
+	maxPayloadBytes = schema.MaxCommandBytes + 64<<10
 	// maxFrameTimeout bounds how long a caller may let another node work on one request.
 	maxFrameTimeout = 2 * time.Minute
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestFramesSurviveTheWire(t *testing.T) {
@@ -139,8 +139,10 @@ func TestErrorsMeanTheSameOnBothSides(t *testing.T) {
 			t.Errorf("the reason %s arrives as %q", reason, enforcer.UnavailableReason(got))
 		}
 	}
-	rejection := &fsm.Error{Code: fsm.CodeConflict, Message: "m", Fields: []fsm.FieldError{{Field: "f", Message: "x"}}, Numbers: map[string]int64{"limit": 7}}
-	var got *fsm.Error
+	rejection := &schema.Error{
+		Code: schema.CodeConflict, Message: "m", Fields: []schema.FieldError{{Field: "f", Message: "x"}}, Numbers: map[string]int64{"limit": 7},
+	}
+	var got *schema.Error
 	if !errors.As(toWire(rejection).fromWire("n1"), &got) || !cmp.Equal(got, rejection) {
 		t.Errorf("a rejection arrives as %v", got)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -59,7 +59,7 @@ type Hello struct {
 	Want    string `msgpack:"w,omitempty"` // the name that it expects to reach; empty: any
 	Reads   uint8  `msgpack:"v,omitempty"` // tells releases apart that cannot be in one cluster
 
-	Number fsm.NodeNum `msgpack:"u,omitempty"` // tells nodes with one name apart; 0: it knows none yet, or its program tells none
+	Number lease.NodeNum `msgpack:"u,omitempty"` // tells nodes with one name apart; 0: it knows none yet, or its program tells none
 }
 
 // Welcome is the listener's answer.
@@ -70,7 +70,7 @@ type Welcome struct {
 	Refusal string `msgpack:"e,omitempty"` // why, if refused
 	Reads   uint8  `msgpack:"v,omitempty"` // as in hello
 
-	Number fsm.NodeNum `msgpack:"u,omitempty"` // as in hello
+	Number lease.NodeNum `msgpack:"u,omitempty"` // as in hello
 }
 
 // ErrHello says that the other end is no node, or one of another version.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 const (
@@ -38,7 +38,7 @@ type Port struct {
 	Self       func() Hello                                       // returns this node's introduction, without Want
 	Admit      func(p Purpose, h Hello) error                     // returns why a caller is refused, or nil
 	Compatible func(name string, reads uint8) error               // returns why the other end of a connection is refused; may be nil
-	Current    func(name string, number fsm.NodeNum) error        // returns why raft must not dial a node; may be nil
+	Current    func(name string, number lease.NodeNum) error      // returns why raft must not dial a node; may be nil
 	Welcome    func(h Hello)                                      // is called for every accepted caller
 	Foreign    func(h Hello)                                      // is called for a refused caller of another cluster; may be nil
 	Serve      func(ctx context.Context, c net.Conn, from Caller) // handles a request connection

@@ -11,7 +11,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 const (
@@ -31,7 +31,7 @@ type Caller struct {
 	Run  string
 	Addr string // where it says that it can be dialed
 
-	Number fsm.NodeNum // as in its Hello
+	Number lease.NodeNum // as in its Hello
 
 	lane Purpose // what its connection is for
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // exported is an export of n lines, oldest first; every fifth voids the one before.
@@ -173,11 +174,12 @@ func stoppedNode(t *testing.T) (dir string) {
 			t.Fatal(err)
 		}
 	}
-	apply(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000})
+	apply(fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000})
 	apply(fsm.PutAccount{ID: "acme", Name: "Acme"})
 	for i := range 70 {
-		apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{{
-			Account: "acme", ID: fmt.Sprintf("evt-%d", i), Chain: []string{"acme"}, Usage: []fsm.Quantity{{Capability: "tokens", Amount: int64(i)}}, At: 1_795_341_600_000,
+		apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{{
+			Account: "acme", ID: fmt.Sprintf("evt-%d", i), Chain: []string{"acme"}, Usage: []schema.Quantity{{Capability: "tokens", Amount: int64(i)}},
+			At: 1_795_341_600_000,
 		}}}}})
 	}
 	if err := m.Close(); err != nil {

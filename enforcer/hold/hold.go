@@ -2,15 +2,15 @@ package hold
 
 import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Placed is an amount of one budget that is set aside for a reservation, unless that is a
 // row, on the lease of one node. Only a journal of release 0.2.0 or earlier names another node than the one that made it.
 type Placed struct {
-	Budget fsm.BudgetKey
+	Budget lease.BudgetKey
 	Amount int64
-	On     fsm.NodeNum
+	On     lease.NodeNum
 }
 
 // Tie is what a reservation has taken from a rate limit. It is a permit, which comes back when the

@@ -5,13 +5,13 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // ID identifies a reservation. It says which node made the reservation, and in which of its
 // boots. Rnd makes the id hard to guess.
 type ID struct {
-	Node fsm.NodeNum
+	Node lease.NodeNum
 	Boot uint32
 	Seq  uint64
 	Rnd  uint32
@@ -41,7 +41,7 @@ func ParseID(text []byte) (id ID, ok bool) {
 		return ID{}, false
 	}
 	return ID{
-		Node: fsm.NodeNum(binary.BigEndian.Uint16(raw[0:])),
+		Node: lease.NodeNum(binary.BigEndian.Uint16(raw[0:])),
 		Boot: binary.BigEndian.Uint32(raw[2:]),
 		Seq:  binary.BigEndian.Uint64(raw[6:]),
 		Rnd:  binary.BigEndian.Uint32(raw[14:]),

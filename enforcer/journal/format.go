@@ -7,10 +7,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// CheckDir reads a journal's files without changing them. Its error wraps fsm.ErrFormat if a newer
+// CheckDir reads a journal's files without changing them. Its error wraps schema.ErrFormat if a newer
 // program wrote one.
 func CheckDir(fs vfs.FS, dir string) error {
 	j := &Journal{fs: fs, dir: dir}
@@ -29,7 +29,7 @@ func checkFormat(name string, data []byte) error {
 		return nil
 	}
 	if v := data[family]; v > segmentMagic[family] && v <= '9' {
-		return fsm.UnknownFormat(name, fmt.Sprintf("%c", v))
+		return schema.UnknownFormat(name, fmt.Sprintf("%c", v))
 	}
 	for rest := data[min(len(data), segmentHeaderBytes):]; len(rest) >= recordHeaderBytes; {
 		size := recordHeaderBytes + int(binary.LittleEndian.Uint16(rest[4:]))
@@ -37,7 +37,7 @@ func checkFormat(name string, data []byte) error {
 			break
 		}
 		if kind := recordKind(rest[6]); kind > lastRecord {
-			return fsm.UnknownFormat("a record of "+name, uint8(kind))
+			return schema.UnknownFormat("a record of "+name, uint8(kind))
 		}
 		rest = rest[size:]
 	}

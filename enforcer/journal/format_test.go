@@ -11,7 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -24,10 +25,10 @@ func TestAFileOfALaterVersionIsRefusedAlsoAfterACrashOfTheMachine(t *testing.T) 
 		if err := errors.Join(fs.MkdirAll("j", 0o700), durable.WriteFile(fs, "j/"+file{seq: 1}.name(), data)); err != nil {
 			t.Fatal(err)
 		}
-		if err := CheckDir(fs, "j"); !errors.Is(err, fsm.ErrFormat) {
+		if err := CheckDir(fs, "j"); !errors.Is(err, schema.ErrFormat) {
 			t.Errorf("%s: CheckDir: %v", name, err)
 		}
-		if _, _, err := Open(fs, "j", slog.New(slog.DiscardHandler), KernelBoot{1}, func() int64 { return 1 }); !errors.Is(err, fsm.ErrFormat) {
+		if _, _, err := Open(fs, "j", slog.New(slog.DiscardHandler), KernelBoot{1}, func() int64 { return 1 }); !errors.Is(err, schema.ErrFormat) {
 			t.Errorf("%s: Open: %v", name, err)
 		}
 	}
@@ -35,7 +36,7 @@ func TestAFileOfALaterVersionIsRefusedAlsoAfterACrashOfTheMachine(t *testing.T) 
 
 func TestReservationsAndDrawsOfTheFirstReleaseAreRead(t *testing.T) {
 	le := binary.LittleEndian
-	id, budget := hold.ID{Node: 1, Boot: 2, Seq: 3, Rnd: 4}, fsm.BudgetKey{Assignment: 5, Start: 6}
+	id, budget := hold.ID{Node: 1, Boot: 2, Seq: 3, Rnd: 4}, lease.BudgetKey{Assignment: 5, Start: 6}
 	b, start := beginRecord(nil, recordReserve)
 	b = append(le.AppendUint64(appendID(b, id), 99), 1, 'a')
 	b = endRecord(le.AppendUint16(appendHold(le.AppendUint16(b, 1), budget, 7), 1), start)

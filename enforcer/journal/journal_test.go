@@ -22,7 +22,8 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -62,7 +63,7 @@ func testID(n int) hold.ID { return hold.ID{Node: 3, Boot: 7, Seq: uint64(n), Rn
 func testHolds(n int) []hold.Placed {
 	h := make([]hold.Placed, n)
 	for i := range h {
-		h[i] = hold.Placed{Budget: fsm.BudgetKey{Assignment: uint64(i + 1), Start: 1000}, Amount: int64(100 + i), On: 3}
+		h[i] = hold.Placed{Budget: lease.BudgetKey{Assignment: uint64(i + 1), Start: 1000}, Amount: int64(100 + i), On: 3}
 	}
 	return h
 }
@@ -309,7 +310,7 @@ func TestJournalWithoutItsWatermarkAssumesTheLongestLife(t *testing.T) {
 	j, _ := jt.open()
 	j.Crash()
 	mustDo(t, os.Remove(filepath.Join(jt.dir, markName)))
-	if _, s := jt.open(); !s.Rebooted || s.Watermark != jt.now.Load()+fsm.MaxLeasedTTL.Milliseconds() {
+	if _, s := jt.open(); !s.Rebooted || s.Watermark != jt.now.Load()+schema.MaxLeasedTTL.Milliseconds() {
 		t.Fatalf("%+v", s)
 	}
 }
@@ -337,8 +338,8 @@ func TestWatermarkIsDurableBeforeAReservationIsAnswered(t *testing.T) {
 func TestJournalStaysBounded(t *testing.T) {
 	jt := newRig(t, vfs.Default)
 	j, _ := jt.open()
-	holds := testHolds(fsm.MaxCallAssignments) // 13 KB a record
-	const n, keep = 12_000, 100                // 160 MB, of which 1.3 MB stand
+	holds := testHolds(schema.MaxCallAssignments) // 13 KB a record
+	const n, keep = 12_000, 100                   // 160 MB, of which 1.3 MB stand
 	for i := range n {
 		mustDo(t, holdIn(j, testID(i), "acme", jt.now.Load()+1000, holds))
 		if i >= keep {
@@ -696,7 +697,7 @@ func TestReservationsDoNotWaitForCompacting(t *testing.T) {
 	gate := make(chan struct{})
 	defer close(gate) // before the journal is closed, which waits
 	fs.gate.Store(&gate)
-	expires, holds := jt.now.Load()+60_000, testHolds(fsm.MaxCallAssignments)
+	expires, holds := jt.now.Load()+60_000, testHolds(schema.MaxCallAssignments)
 	n := 0
 	for compacting := false; !compacting; n++ {
 		mustDo(t, holdIn(j, testID(n), "acme", expires, holds))

@@ -5,7 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/rate"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -97,7 +97,7 @@ func (r liveReservation) decode(id hold.ID) Reservation {
 	n, logged := readHolds(&c)
 	d.Holds, d.Logged = make([]hold.Placed, n), logged
 	for i := range d.Holds {
-		d.Holds[i] = hold.Placed{Budget: readBudget(&c), Amount: c.Int64(), On: fsm.NodeNum(c.Uint16())}
+		d.Holds[i] = hold.Placed{Budget: readBudget(&c), Amount: c.Int64(), On: lease.NodeNum(c.Uint16())}
 	}
 	if n := readCount(&c, tieBytes); n > 0 {
 		d.Ties = make([]hold.Tie, n)
@@ -132,11 +132,11 @@ func (l *liveRecords) sorted() (reservations []Reservation) {
 // readID, readBudget and readCount read what records are made of.
 
 func readID(c *unpack.Reader) hold.ID {
-	return hold.ID{Node: fsm.NodeNum(c.Uint16()), Boot: c.Uint32(), Seq: uint64(c.Int64()), Rnd: c.Uint32()}
+	return hold.ID{Node: lease.NodeNum(c.Uint16()), Boot: c.Uint32(), Seq: uint64(c.Int64()), Rnd: c.Uint32()}
 }
 
-func readBudget(c *unpack.Reader) fsm.BudgetKey {
-	return fsm.BudgetKey{Assignment: uint64(c.Int64()), Start: c.Int64()}
+func readBudget(c *unpack.Reader) lease.BudgetKey {
+	return lease.BudgetKey{Assignment: uint64(c.Int64()), Start: c.Int64()}
 }
 
 // readCount reads the number of items that follow, each size bytes long.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -96,7 +96,7 @@ func (j *Journal) restore() (*liveRecords, State, error) {
 		if !marked {
 			// The watermark itself is lost. No reservation lives longer than this unless a running
 			// node extends it.
-			mark = j.now() + fsm.MaxLeasedTTL.Milliseconds()
+			mark = j.now() + schema.MaxLeasedTTL.Milliseconds()
 		}
 		j.doubt = max(j.doubt, mark)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestJournalKnowsWhichReservationsAreRows(t *testing.T) {
@@ -34,7 +34,7 @@ func TestARowDoesNotMoveTheWatermark(t *testing.T) {
 	jt := newRig(t, vfs.NewMem())
 	j, _ := jt.open()
 	leased := jt.now.Load() + 60_000
-	row := Reservation{ID: testID(2), Account: "acme", Expires: jt.now.Load() + fsm.MaxReserveTTL.Milliseconds(), Logged: true}
+	row := Reservation{ID: testID(2), Account: "acme", Expires: jt.now.Load() + schema.MaxReserveTTL.Milliseconds(), Logged: true}
 	mustDo(t, holdIn(j, testID(1), "acme", leased, nil), j.Reserve(&row), j.Grow(&row))
 	j.Crash()
 	jt.kernel = KernelBoot{2}
@@ -63,7 +63,7 @@ func TestRowsMayBeMissingUntilTheyAreRemembered(t *testing.T) {
 	jt.kernel = KernelBoot{2}
 	start("after a crash of the machine", true)
 	mustDo(t, j.Close())
-	jt.now.Add(fsm.MaxLeasedTTL.Milliseconds())
+	jt.now.Add(schema.MaxLeasedTTL.Milliseconds())
 	start("after the watermark and an orderly stop", true)
 	mustDo(t, j.Remembered(), j.Remembered())
 	j.Crash()

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // The journal's directory:
@@ -189,7 +189,7 @@ func appendID(b []byte, id hold.ID) []byte {
 	return binary.LittleEndian.AppendUint32(b, id.Rnd)
 }
 
-func appendHold(b []byte, budget fsm.BudgetKey, amount int64) []byte {
+func appendHold(b []byte, budget lease.BudgetKey, amount int64) []byte {
 	b = binary.LittleEndian.AppendUint64(b, budget.Assignment)
 	b = binary.LittleEndian.AppendUint64(b, uint64(budget.Start))
 	return binary.LittleEndian.AppendUint64(b, uint64(amount))

@@ -7,9 +7,9 @@ import (
 
 	"github.com/gaissmai/bart"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -45,7 +45,7 @@ func Advise(p *access.Policy, book *price.Book) (warnings []string) {
 		}
 	}
 	for _, b := range p.Budgets {
-		if b.Limit == 0 && !b.Unlimited && b.Enforcement == fsm.Hard {
+		if b.Limit == 0 && !b.Unlimited && b.Enforcement == schema.Hard {
 			warn("A budget's limit is 0, so calls that use %s are refused.", message.Metric(b.Capability))
 		}
 	}

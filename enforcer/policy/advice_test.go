@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAnAuthorIsToldWhatAPolicyDoes(t *testing.T) {
@@ -38,8 +38,8 @@ func TestAnAuthorIsToldWhatAPolicyDoes(t *testing.T) {
 		{ips("", "0.0.0.0/0 ::/0"), []string{"Every allowed IP address is also blocked"}},
 		{ips("10.1.2.3/8", ""), []string{"The IP range 10.1.2.3/8 covers all of 10.0.0.0/8"}},
 		{access.Policy{Observe: true, Concurrent: 1}, nil},
-		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}}, nil},
-		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}, Default: true}, []string{"The whole account shares"}},
+		{access.Policy{Budgets: []schema.Assignment{{Limit: 20}}}, nil},
+		{access.Policy{Budgets: []schema.Assignment{{Limit: 20}}, Default: true}, []string{"The whole account shares"}},
 		{access.Policy{Observe: true, Models: access.Lists{Block: []string{"claude"}}}, nil},
 		{access.Policy{RateLimits: []access.RateLimit{{Capability: "requests", Every: "day"}}}, []string{"The rate limit on requests is 0, so calls are refused."}},
 	} {

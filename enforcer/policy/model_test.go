@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/price/catalog"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func builtinBook(t *testing.T) *price.Book {
@@ -33,7 +33,7 @@ func factsOf(book *price.Book, model string, priceAs ...string) *Facts {
 func rulesOn(item string, f *Facts) (blocked, counted, allowed bool) {
 	blocked = Compile(&access.Policy{Models: access.Lists{Block: []string{item}}}).Judge(f) == ModelBlocked
 	allowed = Compile(&access.Policy{Models: access.Lists{Allow: []string{item}}}).Judge(f) == Passes
-	return blocked, f.AnyName(fsm.NewModels([]string{item}).Has), allowed
+	return blocked, f.AnyName(schema.NewModels([]string{item}).Has), allowed
 }
 
 func TestRulesAndPricesAgreeOnEveryBuiltinModel(t *testing.T) {
@@ -120,7 +120,7 @@ func TestAForbiddenProviderIsNamedBeforeItsModel(t *testing.T) {
 }
 
 func TestNamingAndMatchingAModelAllocatesNothing(t *testing.T) {
-	book, namer, budget := builtinBook(t), new(Namer), fsm.NewModels([]string{"claude-opus-4.6"})
+	book, namer, budget := builtinBook(t), new(Namer), schema.NewModels([]string{"claude-opus-4.6"})
 	p := Compile(&access.Policy{Models: access.Lists{Block: budget, Allow: []string{"claude-sonnet-*"}}})
 	model, priceAs := []byte("Prod"), [][]byte{[]byte("us.anthropic.claude-sonnet-4-5-20250929-v1:0")}
 	if n := testing.AllocsPerRun(10, func() {

@@ -3,7 +3,7 @@ package rate
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // bucket is one limit in the leader's memory.
@@ -24,7 +24,7 @@ type bucket struct {
 
 // account is what one node has of a bucket: got − used − back.
 type account struct {
-	node            fsm.NodeNum
+	node            lease.NodeNum
 	process         uint64
 	got, used, back int64
 	unused          int64
@@ -83,7 +83,7 @@ func (b *bucket) trim() {
 	b.level = max(b.level, -b.limit.Amount-b.out)
 }
 
-func (b *bucket) account(node fsm.NodeNum) *account {
+func (b *bucket) account(node lease.NodeNum) *account {
 	for i := range b.accounts {
 		if b.accounts[i].node == node {
 			return &b.accounts[i]
@@ -115,7 +115,7 @@ func (l *Leader) bucket(now int64, key Key, limit *Limit) *bucket {
 }
 
 // take takes in one item of a node's report.
-func (l *Leader) take(now int64, m *reporter, node fsm.NodeNum, it *Item) {
+func (l *Leader) take(now int64, m *reporter, node lease.NodeNum, it *Item) {
 	b := l.bucket(now, it.Key, &it.Limit)
 	if b == nil {
 		return
@@ -168,7 +168,7 @@ func (a *account) move(b *bucket, n int64) {
 
 // grant answers an item. First it grants what calls wait for, and then a share of the rest if the
 // node would like more.
-func (l *Leader) grant(now int64, node fsm.NodeNum, it *Item, all bool) (g Grant, granted bool) {
+func (l *Leader) grant(now int64, node lease.NodeNum, it *Item, all bool) (g Grant, granted bool) {
 	b := l.buckets[it.Key]
 	if b == nil {
 		return Grant{Got: it.Got}, false

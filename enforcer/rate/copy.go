@@ -2,7 +2,7 @@
 
 package rate
 
-import "github.com/bursar-dev/bursar/fsm"
+import "github.com/bursar-dev/bursar/fsm/lease"
 
 // A leader's memory ends with its process. Without it, the next leader could exceed a limit, or
 // refuse calls of a daily one for a day. So the nodes keep copies of all buckets that are not full,
@@ -29,7 +29,7 @@ type Copy struct {
 type Held struct {
 	_msgpack struct{} `msgpack:",as_array"`
 
-	Node fsm.NodeNum
+	Node lease.NodeNum
 	Out  int64
 	Life int64
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -34,7 +34,7 @@ func FuzzReport(f *testing.F) {
 		pool := n.Pool(Key{}, perMinute(60))
 		for now := int64(1); now < 5_000; now += 900 {
 			r.Seq++
-			a := l.Answer(now, []fsm.NodeNum{2}, &r)
+			a := l.Answer(now, []lease.NodeNum{2}, &r)
 			if r.Term == 1 && len(a.Items) != len(r.Items) {
 				t.Fatalf("%d items are answered with %d", len(r.Items), len(a.Items))
 			}

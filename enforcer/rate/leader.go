@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 const (
@@ -32,7 +32,7 @@ type Leader struct {
 	swept    int64
 	stamp    uint64 // of the last copy
 	lastNews int64  // when a node that has not reported everything yet last reported something
-	known    map[fsm.NodeNum]*reporter
+	known    map[lease.NodeNum]*reporter
 	buckets  map[Key]*bucket
 	stops    []Stop
 	misses   bool // see SetMissesReports
@@ -54,7 +54,7 @@ type reporter struct {
 func NewLeader(term uint64, now int64) *Leader {
 	return &Leader{
 		term: term, began: now, swept: now,
-		known: make(map[fsm.NodeNum]*reporter), buckets: make(map[Key]*bucket),
+		known: make(map[lease.NodeNum]*reporter), buckets: make(map[Key]*bucket),
 	}
 }
 
@@ -64,7 +64,7 @@ func (l *Leader) SetRoundTrip(ms int64) { l.far = 4 * ms }
 
 // Answer takes in a report and returns the answer. live has the nodes that are not known to be
 // dead.
-func (l *Leader) Answer(now int64, live []fsm.NodeNum, r *Report) *Answer {
+func (l *Leader) Answer(now int64, live []lease.NodeNum, r *Report) *Answer {
 	a := &Answer{Term: l.term, Seq: r.Seq}
 	if r.Term != l.term {
 		return a
@@ -107,7 +107,7 @@ func (l *Leader) Answer(now int64, live []fsm.NodeNum, r *Report) *Answer {
 
 // reporter returns what is known of a node's process. A process that is new to the leader gets a
 // copy of every bucket.
-func (l *Leader) reporter(node fsm.NodeNum, process uint64) *reporter {
+func (l *Leader) reporter(node lease.NodeNum, process uint64) *reporter {
 	m := l.known[node]
 	if m != nil && m.process == process {
 		return m
@@ -136,7 +136,7 @@ func (l *Leader) open(now int64) {
 }
 
 // allKnown reports whether every live node has reported everything that it has.
-func (l *Leader) allKnown(live []fsm.NodeNum) bool {
+func (l *Leader) allKnown(live []lease.NodeNum) bool {
 	for _, num := range live {
 		if m := l.known[num]; m == nil || !m.whole {
 			return false
@@ -171,7 +171,7 @@ func (l *Leader) sweep(now int64) {
 
 // endProcesses drops the accounts of a node's earlier processes, once the node has reported what is
 // left of them.
-func (l *Leader) endProcesses(node fsm.NodeNum, process uint64) {
+func (l *Leader) endProcesses(node lease.NodeNum, process uint64) {
 	for _, b := range l.buckets {
 		b.lapse(func(a *account) bool { return a.node == node && a.process != process })
 	}

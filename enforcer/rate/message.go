@@ -2,13 +2,13 @@
 
 package rate
 
-import "github.com/bursar-dev/bursar/fsm"
+import "github.com/bursar-dev/bursar/fsm/lease"
 
 // Report is what a node tells the leader. A node has one report on its way at a time.
 type Report struct {
 	_msgpack struct{} `msgpack:",as_array"`
 
-	Node    fsm.NodeNum
+	Node    lease.NodeNum
 	Process uint64 // the node's process
 	Term    uint64 // of the leader that knows the node's pools; another leader answers with its own term
 	Seq     uint64 // rises with each report of a process

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Times of the protocol, in milliseconds.
@@ -44,7 +44,7 @@ const (
 // Node is a node's half: its pools, what to ask the leader for, and what to give back. Take and the
 // methods of Pool may run at the same time as everything else.
 type Node struct {
-	num     fsm.NodeNum
+	num     lease.NodeNum
 	process uint64
 
 	trust   atomic.Int64  // the pools may be used until this time (R4)
@@ -85,7 +85,7 @@ type flight struct {
 
 // NewNode makes the half of one process. process distinguishes it from earlier ones of the same
 // node.
-func NewNode(num fsm.NodeNum, process uint64) *Node {
+func NewNode(num lease.NodeNum, process uint64) *Node {
 	return &Node{num: num, process: process, nodes: 1, telling: true, copies: make(map[Key]copied), buckets: make(map[[8]byte]int)}
 }
 

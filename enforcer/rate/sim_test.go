@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // world is a cluster in virtual time: hosts with a node's half each, one of them with the leader's,
@@ -32,7 +32,7 @@ type world struct {
 }
 
 type host struct {
-	num     fsm.NodeNum
+	num     lease.NodeNum
 	node    *Node
 	alive   bool
 	cut     bool // reaches nobody
@@ -82,7 +82,7 @@ func newWorld(t testing.TB, seed uint64, nodes int, limits ...Limit) *world {
 		admitted: map[int][]int64{}, live: map[int]int{}, peak: map[int]int{}, results: map[string]int{},
 	}
 	for i := range nodes {
-		w.hosts = append(w.hosts, &host{num: fsm.NodeNum(i + 1)})
+		w.hosts = append(w.hosts, &host{num: lease.NodeNum(i + 1)})
 		w.start(i)
 	}
 	w.elect(0)
@@ -112,7 +112,7 @@ func (w *world) crash(i int) {
 	}
 }
 
-func (w *world) live0() (all []fsm.NodeNum) {
+func (w *world) live0() (all []lease.NodeNum) {
 	for _, h := range w.hosts {
 		if h.alive && !h.cut {
 			all = append(all, h.num)

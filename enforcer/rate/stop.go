@@ -1,13 +1,13 @@
 package rate
 
-import "github.com/bursar-dev/bursar/fsm"
+import "github.com/bursar-dev/bursar/fsm/lease"
 
 // Only the node that has taken a permit gives it back, and a stopped node gives back nothing. But it has left its running calls in
 // the log, each with its permits, where any node ends them (R12).
 
 // Stop is a node that has left its permits in the log.
 type Stop struct {
-	Node fsm.NodeNum
+	Node lease.NodeNum
 	// IsBack: it has just started again. It may have taken new permits, and may not have reported the old ones' end.
 	IsBack bool
 	// Held returns how many permits of a bucket the calls that it has left still hold.

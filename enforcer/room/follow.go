@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Change is what a batch of log entries does to one room.
 type Change struct {
-	Budget   *fsm.Budget // as it is now; nil: as before
-	Lost     int64       // what charges and rows have taken off this node's lease
-	Released int64       // releases seen applied
+	Budget   *lease.Budget // as it is now; nil: as before
+	Lost     int64         // what charges and rows have taken off this node's lease
+	Released int64         // releases seen applied
 
 	freed   int64
 	pending Pending
@@ -31,7 +32,7 @@ func (c *Change) Settle(p *Pending) {
 
 // Follow makes a change in one step. So nobody sees a hold freed while the lease still has what its event has
 // spent. drained says that this node's DrainNode is applied.
-func (r *Room) Follow(w fsm.Witness, c *Change, roster *fsm.Roster, drained bool) {
+func (r *Room) Follow(w fsm.Witness, c *Change, roster *lease.Roster, drained bool) {
 	r.pending -= c.pending.drawn
 	r.overdraft -= c.pending.overdraft
 	r.releasing -= c.Released
@@ -53,11 +54,11 @@ func (r *Room) Follow(w fsm.Witness, c *Change, roster *fsm.Roster, drained bool
 	}
 }
 
-func (r *Room) setRoster(roster *fsm.Roster) {
+func (r *Room) setRoster(roster *lease.Roster) {
 	r.doubt = r.b.InDoubt(roster.Live, r.me)
 	r.tight = IsTight(&r.b)
 	r.awaits = r.b.AwaitsHolds(roster.Live)
 }
 
 // IsTight reports whether a node has to give its lease of a budget back.
-func IsTight(b *fsm.Budget) bool { return b.Leased && b.Tight() }
+func IsTight(b *lease.Budget) bool { return b.Leased && b.Tight() }

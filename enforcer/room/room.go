@@ -5,7 +5,8 @@ import (
 	"math"
 	"sync/atomic"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Room is one node's account of one budget. For a hard budget, which nodes lease,
@@ -42,7 +43,7 @@ type Room struct {
 	dated atomic.Bool
 
 	// me is this node's number.
-	me fsm.NodeNum
+	me lease.NodeNum
 
 	// limit, raised and used are copies of the budget's numbers for readers that take no lock. They may be a moment apart.
 	limit, raised, used atomic.Int64
@@ -50,7 +51,7 @@ type Room struct {
 	expires atomic.Int64
 
 	// b is the budget as the replica last showed it, and index is the log index at which it did.
-	b     fsm.Budget
+	b     lease.Budget
 	index uint64
 	// doubt is the sum of the leases of nodes that are not live. Nobody knows how much of them is spent.
 	doubt int64
@@ -106,7 +107,7 @@ const (
 )
 
 // Open begins the account of a budget as a replica has it at an index. r must be the zero Room.
-func (r *Room) Open(me fsm.NodeNum, b fsm.Budget, index uint64, roster *fsm.Roster) {
+func (r *Room) Open(me lease.NodeNum, b lease.Budget, index uint64, roster *lease.Roster) {
 	r.me = me
 	r.b = b
 	r.index = index
@@ -148,7 +149,7 @@ func (r *Room) Shown() (limit, raised, used int64) {
 func (r *Room) CreditsExpired(now int64) bool { return r.dated.Load() && now >= r.expires.Load() }
 
 // Budget returns the budget as last seen. Do not change it.
-func (r *Room) Budget() *fsm.Budget { return &r.b }
+func (r *Room) Budget() *lease.Budget { return &r.b }
 
 // Index returns the log index at which the budget was last seen.
 func (r *Room) Index() uint64 { return r.index }
@@ -199,7 +200,7 @@ func (r *Room) terms() int64 {
 	if r.b.Leased {
 		return r.b.LeaseOf(r.me) + r.creditSum() - r.pending - r.releasing - r.Excess()
 	}
-	return r.shownLimit() - r.b.Used - min(r.b.Held, fsm.MaxAmount) - r.overdraft - r.pending
+	return r.shownLimit() - r.b.Used - min(r.b.Held, schema.MaxAmount) - r.overdraft - r.pending
 }
 
 func (r *Room) shownLimit() int64 {

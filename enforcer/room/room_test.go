@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // seenAt stands in for the witness of a Machine.
@@ -15,7 +17,7 @@ type seenAt struct {
 
 func (w seenAt) Index() uint64 { return w.index }
 
-var roster = &fsm.Roster{Shares: 5, Live: []fsm.NodeNum{1, 2}, Version: uint8(fsm.Version4)}
+var roster = &lease.Roster{Shares: 5, Live: []lease.NodeNum{1, 2}, Version: uint8(schema.Version4)}
 
 // open returns node 1's room of a budget of 100, with a lease.
 func open(lease int64) *Room {
@@ -24,8 +26,8 @@ func open(lease int64) *Room {
 	return r
 }
 
-func leased(lease int64) *fsm.Budget {
-	return &fsm.Budget{Limit: 100, Leased: true, Leases: []fsm.Lease{{Node: 1, Amount: lease}}}
+func leased(held int64) *lease.Budget {
+	return &lease.Budget{Limit: 100, Leased: true, Leases: []lease.Lease{{Node: 1, Amount: held}}}
 }
 
 // TestTheBooksOfARoomAddUp drives one room through everything that changes its terms, as a node would, and
@@ -39,13 +41,13 @@ func TestTheBooksOfARoomAddUp(t *testing.T) {
 			events                                                  []Pending
 			held, pending, overdraft, releasing, credit, used, rows int64
 		)
-		lease, limit, index := int64(300), int64(1_000), uint64(1)
-		budget := func() *fsm.Budget {
-			return &fsm.Budget{Limit: limit, Used: used, Held: rows, Leased: true, Leases: []fsm.Lease{{Node: 1, Amount: lease}, {Node: 2, Amount: 300}}}
+		leased, limit, index := int64(300), int64(1_000), uint64(1)
+		budget := func() *lease.Budget {
+			return &lease.Budget{Limit: limit, Used: used, Held: rows, Leased: true, Leases: []lease.Lease{{Node: 1, Amount: leased}, {Node: 2, Amount: 300}}}
 		}
 		r.Open(1, *budget(), index, roster)
 		apply := func(c Change) {
-			index, lease, credit = index+1, lease+credit-c.Lost-c.Released, 0
+			index, leased, credit = index+1, leased+credit-c.Lost-c.Released, 0
 			c.Budget = budget()
 			r.Follow(seenAt{index: index}, &c, roster, false)
 		}
@@ -89,7 +91,7 @@ func TestTheBooksOfARoomAddUp(t *testing.T) {
 				c.Released = min(n, releasing)
 				releasing -= c.Released
 				apply(c)
-			case op == 8 && limit-used-rows-lease-credit-300 > n:
+			case op == 8 && limit-used-rows-leased-credit-300 > n:
 				r.Credit(n, index) // the replica shows that one already
 				r.Credit(n, index+1)
 				credit += n
@@ -97,8 +99,8 @@ func TestTheBooksOfARoomAddUp(t *testing.T) {
 				limit = 800 + rng.Int64N(400)
 				apply(c)
 			}
-			excess := max(0, used+rows+lease+300+overdraft-limit) // as the replica shows it: without credits
-			if want := lease + credit - pending - held - releasing - excess; r.Avail() != want || r.Held() != held || !r.Sound() {
+			excess := max(0, used+rows+leased+300+overdraft-limit) // as the replica shows it: without credits
+			if want := leased + credit - pending - held - releasing - excess; r.Avail() != want || r.Held() != held || !r.Sound() {
 				t.Fatalf("seed %d: %v; want avail %d, held %d", seed, &r, want, held)
 			}
 		}

@@ -15,7 +15,9 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	requests "github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A gateway asks here, about once a second, for each call that waits for approval. The answer follows from the
@@ -47,7 +49,7 @@ func (s *server) approval(r *request) *problem {
 	if missing != nil {
 		// Without a leader the call waits all the same, and the next question files the request.
 		err := s.e.Propose(context.Background(), requests.Body(requests.Command{File: missing}))
-		if _, rejected := errors.AsType[*fsm.Error](err); rejected {
+		if _, rejected := errors.AsType[*schema.Error](err); rejected {
 			out = nodeapi.ApprovalState{}
 		}
 	}
@@ -89,7 +91,7 @@ func approvalState(v *fsm.View, q *nodeapi.ApprovalQuery, now int64) (out nodeap
 		}
 		return out, nil
 	}
-	if end == fsm.Forever {
+	if end == schema.Forever {
 		end = now + lifetimeRaise.Milliseconds()
 	} else if end-now <= resetsSoon.Milliseconds() {
 		return out, nil
@@ -126,29 +128,29 @@ func raisable(v *fsm.View, key *access.Key, d *client.Denial) bool {
 	if of := access.Of(v).Key(key.Account, d.Entity); of != nil && of.Parent != "" {
 		return false
 	}
-	ofMember := fsm.Spender{Subject: d.Subject}.SubjectName() == fsm.SubjectMember
+	ofMember := schema.Spender{Subject: d.Subject}.SubjectName() == schema.SubjectMember
 	return (d.Subject == "" || ofMember) && v.Within(key.Account, key.ID, d.Entity)
 }
 
 // amountToRequest returns a quarter of the budget, or what the call lacks if that is more. With only what it lacks,
 // the agent's next call would have to ask again.
-func amountToRequest(a *fsm.Assignment, b *fsm.Budget, needs int64) int64 {
-	lacks := min(needs, fsm.MaxAmount) - max(b.Unheld(), -fsm.MaxAmount)
+func amountToRequest(a *schema.Assignment, b *lease.Budget, needs int64) int64 {
+	lacks := min(needs, schema.MaxAmount) - max(b.Unheld(), -schema.MaxAmount)
 	amount := max(a.Limit/4, lacks)
-	if a.Capability == fsm.CapUSD {
+	if a.Capability == schema.CapUSD {
 		amount = (amount + cent - 1) / cent * cent
 	}
-	return min(amount, fsm.MaxAmount)
+	return min(amount, schema.MaxAmount)
 }
 
 // RefusedBy returns the assignment that a refused call's denied_by describes, or nil. If a policy's budget looks the
 // same as one of the entity's own, it is the one with the refusal's limit, or else the entity's own.
-func RefusedBy(v *fsm.View, account string, d *client.Denial) (found *fsm.Assignment) {
-	cadence := fsm.Cadence{Every: fsm.Every(d.Cadence.Every), Count: int32(d.Cadence.Count), Timezone: cmp.Or(d.Cadence.Timezone, "UTC")}
+func RefusedBy(v *fsm.View, account string, d *client.Denial) (found *schema.Assignment) {
+	cadence := schema.Cadence{Every: schema.Every(d.Cadence.Every), Count: int32(d.Cadence.Count), Timezone: cmp.Or(d.Cadence.Timezone, "UTC")}
 	if d.Cadence.Anchor != nil {
 		cadence.Anchor, cadence.Anchored = d.Cadence.Anchor.UnixMilli(), true
 	}
-	rank := func(x *fsm.Assignment) (n int) {
+	rank := func(x *schema.Assignment) (n int) {
 		if v.LimitOf(x) == d.Limit {
 			n = 2
 		}
@@ -157,7 +159,7 @@ func RefusedBy(v *fsm.View, account string, d *client.Denial) (found *fsm.Assign
 		}
 		return n
 	}
-	for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: d.Entity, Subject: d.Subject}) {
+	for _, x := range v.BudgetsOf(account, schema.Spender{Entity: d.Entity, Subject: d.Subject}) {
 		alike := x.Capability == d.Capability && slices.Equal(x.Models, d.Models) && x.Cadence == cadence.Normal() && slices.Equal(x.Scope, d.Scope)
 		if alike && x.RestOf == 0 && (found == nil || rank(x) > rank(found)) {
 			found = x

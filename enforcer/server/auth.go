@@ -5,29 +5,29 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var bearer = []byte("bearer ")
 
 // token returns the token that a request presents, expired or not.
-func (s *server) token(h *fasthttp.RequestHeader) (fsm.Token, *problem) {
+func (s *server) token(h *fasthttp.RequestHeader) (schema.Token, *problem) {
 	header := h.Peek(fasthttp.HeaderAuthorization)
 	if len(header) <= len(bearer) || !bytes.EqualFold(header[:len(bearer)], bearer) {
-		return fsm.Token{}, newProblem(codeNoToken, "The request has no token. Send a service token in the header Authorization, after the word Bearer.")
+		return schema.Token{}, newProblem(codeNoToken, "The request has no token. Send a service token in the header Authorization, after the word Bearer.")
 	}
 	return s.tokenOf(header[len(bearer):])
 }
 
 // tokenOf returns the token with a secret, expired or not.
-func (s *server) tokenOf(secret []byte) (fsm.Token, *problem) {
+func (s *server) tokenOf(secret []byte) (schema.Token, *problem) {
 	t, ok := s.e.Token(secret)
 	if !ok {
 		// A node that is behind may not know the token yet.
 		if err := s.e.Ready(); err != nil {
-			return fsm.Token{}, problemOf(err, "")
+			return schema.Token{}, problemOf(err, "")
 		}
-		return fsm.Token{}, newProblem(codeNoToken, "The token is unknown. Check it, or create a new service token.")
+		return schema.Token{}, newProblem(codeNoToken, "The token is unknown. Check it, or create a new service token.")
 	}
 	return t, nil
 }
@@ -51,11 +51,11 @@ func (s *server) authenticateSecret(secret []byte, now int64) (account string, p
 }
 
 // dataPlane returns the account that a token covers, if the data plane is open to it.
-func dataPlane(t *fsm.Token, now int64) (account string, p *problem) {
+func dataPlane(t *schema.Token, now int64) (account string, p *problem) {
 	if t.ExpiresAt != 0 && now >= t.ExpiresAt {
 		return "", newProblem(codeNoToken, "The token has expired. Create a new service token.")
 	}
-	if t.Role != fsm.RoleService && t.Role != fsm.RoleRoot {
+	if t.Role != schema.RoleService && t.Role != schema.RoleRoot {
 		return "", newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot make this request. Use a service token.")
 	}
 	return t.Account, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Proxies ask here whether a request may pass: nginx's auth_request, Envoy's ext_authz, Traefik's forwardAuth. They
@@ -183,7 +183,7 @@ func (p *requestParser) usageHeader(text []byte) []enforcer.Usage {
 		item, text, more = bytes.Cut(text, []byte(","))
 		name, amount, ok := bytes.Cut(bytes.TrimSpace(item), []byte("="))
 		n, err := strconv.ParseInt(string(amount), 10, 64)
-		if !ok || err != nil || n < 0 || n > fsm.MaxAmount || textProblem(name, fsm.MaxIDBytes) != "" || len(p.amounts) == fsm.MaxCallUsage {
+		if !ok || err != nil || n < 0 || n > schema.MaxAmount || textProblem(name, schema.MaxIDBytes) != "" || len(p.amounts) == schema.MaxCallUsage {
 			p.problem(headerUsage, "The header %s must list amounts by metric, such as requests=1,tokens=1200.")
 			return nil
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A proxy sends no event, so a check alone would never use a budget up. With X-Bursar-Charge the node
@@ -36,13 +36,13 @@ func (p *requestParser) chargeHeader(text []byte) string {
 }
 
 // chargedEvent returns the event of an allowed call. It outlives the request, so it shares no memory with c or d.
-func chargedEvent(c *enforcer.Call, d *enforcer.Decision, id string, now int64) *fsm.Event {
-	e := &fsm.Event{
+func chargedEvent(c *enforcer.Call, d *enforcer.Decision, id string, now int64) *schema.Event {
+	e := &schema.Event{
 		ID: id, Account: string(d.Account), Key: string(d.Key), Member: string(c.Member), Model: string(c.Model), Subjects: slices.Clone(c.Subjects),
 		Reservation: string(d.Reservation[:d.ReservationN]), At: now, ReceivedAt: now,
 	}
 	for _, u := range c.Usage {
-		e.Usage = append(e.Usage, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
+		e.Usage = append(e.Usage, schema.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 	}
 	e.Hash = enforcer.CanonicalHash(e, false)
 	return e
@@ -55,7 +55,7 @@ func (s *server) charge(r *request, c *enforcer.Call, id string) *problem {
 	items := []enforcer.IngestItem{{Event: e, SentID: id}}
 	err := s.e.Ingest(context.Background(), items, false)
 	it := &items[0]
-	if reservation, ok := hold.ParseID(d.Reservation[:d.ReservationN]); ok && (err != nil || it.Code != "" || it.Outcome == fsm.Duplicate) {
+	if reservation, ok := hold.ParseID(d.Reservation[:d.ReservationN]); ok && (err != nil || it.Code != "" || it.Outcome == schema.Duplicate) {
 		s.e.Undo(reservation)
 	}
 	d.ReservationN, d.ExpiresAt = 0, 0 // it is not the caller's
@@ -63,7 +63,9 @@ func (s *server) charge(r *request, c *enforcer.Call, id string) *problem {
 	case err != nil:
 		return s.problem(err, "")
 	case it.Code != "" && it.Code != enforcer.RejectConflict: // a conflict: the first time of asking has charged it
-		return invalidFields([]fsm.FieldError{{Field: headerUsage, Message: "The amounts in the header " + headerUsage + " cannot be charged. " + it.Detail}})
+		return invalidFields([]schema.FieldError{{
+			Field: headerUsage, Message: "The amounts in the header " + headerUsage + " cannot be charged. " + it.Detail,
+		}})
 	}
 	s.metrics.ingested(items)
 	return nil

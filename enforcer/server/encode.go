@@ -6,7 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/wire"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // encoder writes an answer in JSON or msgpack, by the same calls. It is pooled with its buffer. The
@@ -425,7 +425,7 @@ func (w *encoder) part(key string, amount int64) {
 }
 
 // origin writes the fields that only some budgets have.
-func (w *encoder) origin(a *fsm.Assignment) {
+func (w *encoder) origin(a *schema.Assignment) {
 	if a.Subject != "" {
 		w.stringField("subject", a.Subject)
 	}
@@ -456,7 +456,7 @@ func (w *encoder) scope(ids []string) {
 	w.end(false)
 }
 
-func (w *encoder) cadence(c fsm.Cadence) {
+func (w *encoder) cadence(c schema.Cadence) {
 	w.key("cadence")
 	w.begin(true)
 	w.stringField("every", string(c.Every))
@@ -483,7 +483,7 @@ func (w *encoder) limited(name string, n int64, unlimited bool) {
 
 func (w *encoder) resetsAt(end int64) {
 	w.key("resets_at")
-	if end == fsm.Forever {
+	if end == schema.Forever {
 		w.null()
 	} else {
 		w.time(end)
@@ -498,7 +498,7 @@ func (w *encoder) ingested(items []enforcer.IngestItem) (quorum bool) {
 		switch it := &items[i]; {
 		case it.Code != "":
 			continue
-		case it.Outcome == fsm.Duplicate:
+		case it.Outcome == schema.Duplicate:
 			duplicates++
 		default:
 			accepted++
@@ -533,7 +533,7 @@ func (w *encoder) eventWarnings(items []enforcer.IngestItem) {
 	hasBegun := false
 	for i := range items {
 		it := &items[i]
-		if it.Foreign == "" || it.Code != "" || it.Outcome == fsm.Duplicate {
+		if it.Foreign == "" || it.Code != "" || it.Outcome == schema.Duplicate {
 			continue
 		}
 		if !hasBegun {
@@ -561,7 +561,7 @@ func durability(quorum bool) string {
 }
 
 // released writes the answer of a release.
-func (w *encoder) released(amounts []fsm.Quantity) {
+func (w *encoder) released(amounts []schema.Quantity) {
 	w.begin(true)
 	w.key("released")
 	w.begin(true)

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	alerts "github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/vault"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
@@ -66,7 +67,7 @@ func (s *server) query(r *request, read func(*fsm.View, nodeapi.Query) any) *pro
 
 func (s *server) answerFor(r *request, account string, ids []string, read func(*fsm.View) any) *problem {
 	if len(ids) > maxQueryIDs {
-		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("The field ids must have at most %d items.", maxQueryIDs)}})
+		return invalidFields([]schema.FieldError{{Field: "ids", Message: fmt.Sprintf("The field ids must have at most %d items.", maxQueryIDs)}})
 	}
 	if err := s.e.Ready(); err != nil {
 		return s.problem(err, "")
@@ -112,17 +113,19 @@ func (s *server) failing(r *request) *problem {
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
-	if len(q.IDs) != 1 || len(q.IDs[0]) > fsm.MaxIDBytes {
-		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("The field ids must name one provider, in at most %d bytes.", fsm.MaxIDBytes)}})
+	if len(q.IDs) != 1 || len(q.IDs[0]) > schema.MaxIDBytes {
+		return invalidFields([]schema.FieldError{{
+			Field: "ids", Message: fmt.Sprintf("The field ids must name one provider, in at most %d bytes.", schema.MaxIDBytes),
+		}})
 	}
-	alert := fsm.Alert{Event: fsm.EventProvider, Account: q.Account, Target: q.IDs[0]}
+	alert := schema.Alert{Event: schema.EventProvider, Account: q.Account, Target: q.IDs[0]}
 	return s.commit(r, alerts.Body(alerts.Command{Report: &alerts.Report{Alert: alert}}))
 }
 
 // commit proposes a command that has been checked. Only an unknown account can have it rejected.
 func (s *server) commit(r *request, body fsm.Body) *problem {
 	err := s.e.Propose(context.Background(), body)
-	if _, rejected := errors.AsType[*fsm.Error](err); rejected {
+	if _, rejected := errors.AsType[*schema.Error](err); rejected {
 		return errNotCovered
 	}
 	if err != nil {

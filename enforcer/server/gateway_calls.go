@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A gateway asks here how to treat an account's calls, and reports those that it has refused by itself.
@@ -26,7 +27,7 @@ func (s *server) settings(r *request) *problem {
 			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
 			Help: stored.Help(),
 
-			LimitsProviders: slices.Contains(v.SubjectNames(q.Account, q.Account), fsm.SubjectProvider),
+			LimitsProviders: slices.Contains(v.SubjectNames(q.Account, q.Account), schema.SubjectProvider),
 			Pseudonymized:   v.Account(q.Account).Pseudonyms.Covered(),
 			GatewayURL:      s.gatewayURL,
 		}
@@ -48,17 +49,17 @@ func (s *server) refused(r *request) *problem {
 	if x.Response {
 		return s.refusalSent(r, &x)
 	}
-	var wrong []fsm.FieldError
+	var wrong []schema.FieldError
 	if !slices.Contains(gatewayCodes, x.Code) {
-		wrong = append(wrong, fsm.FieldError{Field: "code", Message: fmt.Sprintf("The field code must be one of %v.", gatewayCodes)})
+		wrong = append(wrong, schema.FieldError{Field: "code", Message: fmt.Sprintf("The field code must be one of %v.", gatewayCodes)})
 	}
 	for _, f := range []struct {
 		name, text string
 		limit      int
-	}{{"key", x.Key, fsm.MaxIDBytes}, {"model", x.Model, maxModelBytes}, {"detail", x.Detail, nodeapi.MaxRefusalDetailBytes},
-		{"request_id", cmp.Or(x.RequestID, "-"), fsm.MaxIDBytes}, {"provider", cmp.Or(x.Provider, "-"), fsm.MaxIDBytes}} { // those may be left out
+	}{{"key", x.Key, schema.MaxIDBytes}, {"model", x.Model, maxModelBytes}, {"detail", x.Detail, nodeapi.MaxRefusalDetailBytes},
+		{"request_id", cmp.Or(x.RequestID, "-"), schema.MaxIDBytes}, {"provider", cmp.Or(x.Provider, "-"), schema.MaxIDBytes}} { // those may be left out
 		if fault := textProblem([]byte(f.text), f.limit); fault != "" {
-			wrong = append(wrong, fsm.FieldError{Field: f.name, Message: fmt.Sprintf(fault, f.name)})
+			wrong = append(wrong, schema.FieldError{Field: f.name, Message: fmt.Sprintf(fault, f.name)})
 		}
 	}
 	if len(wrong) > 0 {
@@ -94,16 +95,16 @@ func (s *server) refusalSent(r *request, x *nodeapi.Refusal) *problem {
 		name, text string
 		limit      int
 	}{
-		{"key", x.Key, fsm.MaxIDBytes},
-		{"code", string(x.Code), fsm.MaxIDBytes},
-		{"request_id", x.RequestID, fsm.MaxIDBytes},
+		{"key", x.Key, schema.MaxIDBytes},
+		{"code", string(x.Code), schema.MaxIDBytes},
+		{"request_id", x.RequestID, schema.MaxIDBytes},
 		{"model", cmp.Or(x.Model, "-"), maxModelBytes}, // this and the following may be left out
 		{"detail", cmp.Or(x.Detail, "-"), nodeapi.MaxRefusalDetailBytes},
-		{"policy", cmp.Or(x.Policy, "-"), fsm.MaxIDBytes},
-		{"bound_to", cmp.Or(x.BoundTo, "-"), fsm.MaxIDBytes},
+		{"policy", cmp.Or(x.Policy, "-"), schema.MaxIDBytes},
+		{"bound_to", cmp.Or(x.BoundTo, "-"), schema.MaxIDBytes},
 	} {
 		if fault := textProblem([]byte(f.text), f.limit); fault != "" {
-			return invalidFields([]fsm.FieldError{{Field: f.name, Message: fmt.Sprintf(fault, f.name)}})
+			return invalidFields([]schema.FieldError{{Field: f.name, Message: fmt.Sprintf(fault, f.name)}})
 		}
 	}
 	sent := reportedRefusal(x)
@@ -113,7 +114,7 @@ func (s *server) refusalSent(r *request, x *nodeapi.Refusal) *problem {
 		s.e.View(func(v *fsm.View) { sent.DeniedBy = deniedOf(v, x.Account, x.DeniedBy) })
 	}
 	if by := sent.DeniedBy; by != nil {
-		sent.Requested = []fsm.Quantity{{Capability: by.Assignment.Capability, Amount: by.Requested}}
+		sent.Requested = []schema.Quantity{{Capability: by.Assignment.Capability, Amount: by.Requested}}
 	}
 	if !r.covers([]byte(x.Account)) || !s.e.KeepSentRefusal(x.Account, sent) {
 		return newProblem(codeNotFound, "There is no such key in this account.")
@@ -132,7 +133,7 @@ func deniedOf(v *fsm.View, account string, d *client.Denial) *enforcer.Denied {
 		return nil
 	}
 	by := &enforcer.Denied{
-		Assignment: *budget, EntityType: holder.Type, ResetsAt: fsm.Forever,
+		Assignment: *budget, EntityType: holder.Type, ResetsAt: schema.Forever,
 		Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
 		HasBookings: d.HasBookings,
 	}
@@ -143,7 +144,7 @@ func deniedOf(v *fsm.View, account string, d *client.Denial) *enforcer.Denied {
 		by.ResetsAt = d.ResetsAt.UnixMilli()
 	}
 	if d.CreditRemaining != nil {
-		by.Credits = &enforcer.CreditBalance{Remaining: *d.CreditRemaining, ExpiresAt: fsm.Forever, RenewsAt: fsm.Forever}
+		by.Credits = &enforcer.CreditBalance{Remaining: *d.CreditRemaining, ExpiresAt: schema.Forever, RenewsAt: schema.Forever}
 		by.Credits.PlanPaused = d.PlanPaused
 		if d.Overdraft != nil {
 			by.Credits.Overdraft = *d.Overdraft

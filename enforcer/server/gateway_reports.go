@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -84,7 +85,7 @@ func (s *server) exposed(r *request) *problem {
 	}
 	digest, err := hex.DecodeString(in.Digest)
 	if err != nil || len(digest) != sha256.Size {
-		return invalidFields([]fsm.FieldError{{Field: "digest", Message: "The field digest must be a SHA-256 hash in hex."}})
+		return invalidFields([]schema.FieldError{{Field: "digest", Message: "The field digest must be a SHA-256 hash in hex."}})
 	}
 	if err := s.e.Ready(); err != nil {
 		return s.problem(err, "")
@@ -93,7 +94,7 @@ func (s *server) exposed(r *request) *problem {
 	s.e.View(func(v *fsm.View) { x = exposure(v, [sha256.Size]byte(digest), s.e.Wall(r.at)) })
 	if x != nil && r.covers([]byte(x.Account)) {
 		err := s.e.Propose(context.Background(), gateway.Body(gateway.Command{Expose: x}))
-		if _, rejected := errors.AsType[*fsm.Error](err); err != nil && !rejected {
+		if _, rejected := errors.AsType[*schema.Error](err); err != nil && !rejected {
 			return newProblem(codeUnavailable, err.Error())
 		}
 		if err == nil && s.onExposed != nil {
@@ -128,17 +129,17 @@ func (s *server) providerHealth(r *request) *problem {
 		x.Own = true
 	}
 	if len(in.Items) > maxReports || slices.ContainsFunc(in.Items, func(x nodeapi.ProviderReport) bool {
-		return max(len(x.Account), len(x.Provider)) > fsm.MaxIDBytes || len(x.Cause) > maxReportCause || len(x.LatenciesMS) > maxReportSamples ||
+		return max(len(x.Account), len(x.Provider)) > schema.MaxIDBytes || len(x.Cause) > maxReportCause || len(x.LatenciesMS) > maxReportSamples ||
 			x.Errors < 0 || x.Errors > x.Requests || x.Requests > maxReportRequests
 	}) {
-		return invalidFields([]fsm.FieldError{{Field: "items", Message: fmt.Sprintf(
+		return invalidFields([]schema.FieldError{{Field: "items", Message: fmt.Sprintf(
 			"Send at most %d items. Each may have IDs of up to %d bytes, a cause of up to %d bytes, up to %d latencies, and no more errors than requests.",
-			maxReports, fsm.MaxIDBytes, maxReportCause, maxReportSamples)}})
+			maxReports, schema.MaxIDBytes, maxReportCause, maxReportSamples)}})
 	}
 	if slices.ContainsFunc(in.Items, func(x nodeapi.ProviderReport) bool {
 		return !slices.Contains([]string{"", client.ServiceMCPServer, client.ServiceGuardrail, client.ServiceSink}, x.Service)
 	}) {
-		return invalidFields([]fsm.FieldError{{Field: "items", Message: "An item's service must be mcp_server, guardrail or sink, or be left out."}})
+		return invalidFields([]schema.FieldError{{Field: "items", Message: "An item's service must be mcp_server, guardrail or sink, or be left out."}})
 	}
 	now := s.e.Wall(time.Now())
 	for _, x := range in.Items {

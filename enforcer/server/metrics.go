@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // metrics holds the data plane's figures. Counters with labels are looked up once, here. Figures of
@@ -135,7 +135,7 @@ func (m *metrics) ingested(items []enforcer.IngestItem) (rejected int) {
 		case items[i].Code != "":
 			n[eventRejected]++
 			m.rejected(items[i].Code)
-		case items[i].Outcome == fsm.Duplicate:
+		case items[i].Outcome == schema.Duplicate:
 			n[eventDuplicate]++
 		default:
 			n[eventAccepted]++

@@ -15,7 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const pathDocument = "/openapi.json"
@@ -27,39 +27,39 @@ var documentSource string
 
 // documentLimits fills in the document's ${names}.
 var documentLimits = map[string]any{
-	"amount":            fsm.MaxAmount,
+	"amount":            schema.MaxAmount,
 	"bodyKiB":           maxBodyBytes >> 10,
-	"capabilities":      fsm.MaxCallUsage,
+	"capabilities":      schema.MaxCallUsage,
 	"chargeIDBytes":     maxChargeIDBytes,
 	"checks":            maxChecks,
 	"conditionBytes":    client.MaxConditionBytes,
 	"defaultWait":       enforcer.DefaultWait.Milliseconds(),
-	"entities":          fsm.MaxCallEntities,
+	"entities":          schema.MaxCallEntities,
 	"events":            enforcer.MaxIngestEvents,
-	"futureMinutes":     int(fsm.MaxFuture / time.Minute),
+	"futureMinutes":     int(schema.MaxFuture / time.Minute),
 	"headerKiB":         maxHeaderBytes >> 10,
-	"idBytes":           fsm.MaxIDBytes,
+	"idBytes":           schema.MaxIDBytes,
 	"keyBytes":          maxKeyBytes,
 	"listBodyKiB":       maxListBodyBytes >> 10,
 	"memberBytes":       maxMemberBytes,
-	"metadataBytes":     fsm.MaxMetadataBytes,
-	"metadataPairs":     fsm.MaxMetadataPairs,
+	"metadataBytes":     schema.MaxMetadataBytes,
+	"metadataPairs":     schema.MaxMetadataPairs,
 	"minChargeIDBytes":  minChargeIDBytes,
-	"minTTL":            fsm.MinReserveTTL.Milliseconds(),
+	"minTTL":            schema.MinReserveTTL.Milliseconds(),
 	"modelBytes":        maxModelBytes,
 	"parts":             client.MaxParts,
-	"pastDays":          int(fsm.MaxPast / (24 * time.Hour)),
+	"pastDays":          int(schema.MaxPast / (24 * time.Hour)),
 	"priceNames":        client.MaxPriceNames,
 	"problems":          maxProblems,
 	"providerNameBytes": client.MaxProviderNameBytes,
 	"providerUsage":     client.MaxProviderUsage,
 	"readSeconds":       int(readTimeout / time.Second),
 	"step":              maxStep,
-	"subjectNameBytes":  fsm.MaxSubjectNameBytes,
-	"subjectValueBytes": fsm.MaxSubjectValueBytes,
-	"subjects":          fsm.MaxSubjects,
+	"subjectNameBytes":  schema.MaxSubjectNameBytes,
+	"subjectValueBytes": schema.MaxSubjectValueBytes,
+	"subjects":          schema.MaxSubjects,
 	"timeHeader":        client.HeaderTime,
-	"ttl":               fsm.MaxReserveTTL.Milliseconds(),
+	"ttl":               schema.MaxReserveTTL.Milliseconds(),
 	"uncertain":         client.MaxUncertain,
 	"wait":              enforcer.MaxWait.Milliseconds(),
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // These tests hold the document to the parsers and the encoder. cmd/bursar/e2e/reference holds it to a running node.
@@ -310,7 +310,7 @@ func fillAll(v reflect.Value) {
 }
 
 func TestDecisionsHaveTheDocumentsFieldsAndNoOthers(t *testing.T) {
-	schema := loadDocument(t).Components.Schemas["Decision"].Value
+	shape := loadDocument(t).Components.Schemas["Decision"].Value
 	written, documented := map[string]bool{}, map[string]bool{}
 	var note func(path string, s *openapi3.Schema, v any)
 	note = func(path string, s *openapi3.Schema, v any) {
@@ -335,16 +335,16 @@ func TestDecisionsHaveTheDocumentsFieldsAndNoOthers(t *testing.T) {
 		d.WouldRefuse = new(d)
 		d.WouldRefuse.Allowed = false
 		for _, r := range []*enforcer.Row{&d.Denied, &d.Chain[0]} {
-			r.Assignment.Cadence.Every, r.Assignment.Enforcement, r.Assignment.Unlimited = fsm.EveryMonth, fsm.Hard, allowed
+			r.Assignment.Cadence.Every, r.Assignment.Enforcement, r.Assignment.Unlimited = schema.EveryMonth, schema.Hard, allowed
 			r.Assignment.Cadence.Count = 3
 			if allowed { // every null
-				r.Parent, r.End = "", fsm.Forever
+				r.Parent, r.End = "", schema.Forever
 			}
 		}
 		var w encoder
 		w.decision(&d, true)
-		mustDo(t, schema.VisitJSON(decoded(t, w.b)))
-		note("", schema, decoded(t, w.b))
+		mustDo(t, shape.VisitJSON(decoded(t, w.b)))
+		note("", shape, decoded(t, w.b))
 	}
 	if diff := cmp.Diff(written, documented); diff != "" {
 		t.Errorf("-encoder +document:\n%s", diff)

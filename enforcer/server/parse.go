@@ -11,7 +11,7 @@ import (
 	"github.com/valyala/fastjson"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
 
@@ -33,10 +33,10 @@ type requestParser struct {
 	amounts  []enforcer.Usage    // of all calls, in order
 	parts    []enforcer.CallPart // of all calls, in order
 	subjects []byte              // of all calls, in order
-	subject  fsm.Subjects        // scratch: those of one call
+	subject  schema.Subjects     // scratch: those of one call
 	number   []byte              // scratch
 
-	problems []fsm.FieldError
+	problems []schema.FieldError
 	place    place
 	inner    place // within place: a part of a call
 
@@ -128,7 +128,7 @@ func (p *requestParser) problem(field, format string, args ...any) {
 	}
 	name := p.place.of(p.inner.of(field))
 	text := fmt.Sprintf(format, append([]any{name}, args...)...)
-	p.problems = append(p.problems, fsm.FieldError{Field: name, Message: text})
+	p.problems = append(p.problems, schema.FieldError{Field: name, Message: text})
 }
 
 // of returns the whole name of a field at the place.
@@ -204,7 +204,7 @@ func textProblem(s []byte, limit int) string {
 	return ""
 }
 
-// amount reads an integer from 0 to fsm.MaxAmount.
+// amount reads an integer from 0 to schema.MaxAmount.
 func (v value) amount(scratch *[]byte) (n int64, wrong string) {
 	n, whole := v.integer(scratch)
 	switch {
@@ -214,7 +214,7 @@ func (v value) amount(scratch *[]byte) (n int64, wrong string) {
 		return 0, "The value of %s must be an integer of at most 10^18, without a fraction or an exponent."
 	case n < 0:
 		return 0, "The value of %s must not be negative."
-	case n > fsm.MaxAmount:
+	case n > schema.MaxAmount:
 		return 0, "The value of %s must be at most 10^18."
 	}
 	return n, ""

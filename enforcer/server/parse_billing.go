@@ -10,12 +10,12 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // sentBilling is what an event says about its bill, while it is being read.
 type sentBilling struct {
-	fsm.Billing
+	schema.Billing
 	conditions enforcer.Conditions
 	parts      []enforcer.CallPart
 	served     []byte
@@ -64,8 +64,8 @@ func (p *requestParser) join(it *enforcer.IngestItem, b *sentBilling) {
 	billing.Conditions.Served = string(b.served)
 	ev.Model = cmp.Or(ev.Model, string(b.served))
 	p.rejecting(it, enforcer.RejectModel, func() { p.needModel([]byte(ev.Model), &b.conditions, b.parts) })
-	hasUSD := func(usage []fsm.Quantity) bool {
-		return slices.ContainsFunc(usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
+	hasUSD := func(usage []schema.Quantity) bool {
+		return slices.ContainsFunc(usage, func(q schema.Quantity) bool { return q.Capability == schema.CapUSD })
 	}
 	if b.Stated && !hasUSD(ev.Usage) {
 		it.Reject(enforcer.RejectBilling, "The field cost_stated needs usage.usd. Set usage.usd to the cost that the provider reported, or leave cost_stated out.")
@@ -96,12 +96,12 @@ func (p *requestParser) uncertain(f value) (reasons []string) {
 }
 
 // reported reads a provider's usage object, and sorts it.
-func (p *requestParser) reported(f value) (numbers []fsm.ReportedNumber) {
+func (p *requestParser) reported(f value) (numbers []schema.ReportedNumber) {
 	if f.kind() != kindObject || f.len() > client.MaxProviderUsage {
 		p.problem("provider_usage", "The field %s must be an object of at most %d numbers.", client.MaxProviderUsage)
 		return nil
 	}
-	numbers = make([]fsm.ReportedNumber, 0, f.len())
+	numbers = make([]schema.ReportedNumber, 0, f.len())
 	f.fields(func(name []byte, v value) {
 		text := v.numberText()
 		if textProblem(name, client.MaxProviderNameBytes) != "" {
@@ -109,9 +109,9 @@ func (p *requestParser) reported(f value) (numbers []fsm.ReportedNumber) {
 		} else if text == "" {
 			p.problem("provider_usage."+printable(name), "The field %s must be a number, at most %d characters long. If you sent an object, send each of its numbers as a separate field, such as \"details.cached_tokens\": 120.", client.MaxNumberBytes)
 		}
-		numbers = append(numbers, fsm.ReportedNumber{Name: string(name), Value: text})
+		numbers = append(numbers, schema.ReportedNumber{Name: string(name), Value: text})
 	})
-	slices.SortFunc(numbers, func(a, b fsm.ReportedNumber) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(numbers, func(a, b schema.ReportedNumber) int { return cmp.Compare(a.Name, b.Name) })
 	for i := 1; i < len(numbers); i++ {
 		if numbers[i].Name == numbers[i-1].Name {
 			p.problem("provider_usage."+printable([]byte(numbers[i].Name)), "The field %s is given twice. Send it only once.")
@@ -150,6 +150,6 @@ func (v value) numberText() string {
 // without usage of its own is one request.
 func (b *sentBilling) countsRequests() bool {
 	return slices.ContainsFunc(b.parts, func(p enforcer.CallPart) bool {
-		return slices.ContainsFunc(p.Usage, func(u enforcer.Usage) bool { return string(u.Capability) == fsm.CapRequests })
+		return slices.ContainsFunc(p.Usage, func(u enforcer.Usage) bool { return string(u.Capability) == schema.CapRequests })
 	})
 }

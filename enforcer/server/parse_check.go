@@ -7,8 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/origin"
 )
 
@@ -132,14 +132,14 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	case len(c.Account) == 0:
 		p.problem("account", "The field %s is required, unless key is set.")
 	case len(c.Entities) == 0:
-		p.problem("entities", "The field %s is required, unless key is set. Name 1 to %d entities.", fsm.MaxCallEntities)
+		p.problem("entities", "The field %s is required, unless key is set. Name 1 to %d entities.", schema.MaxCallEntities)
 	}
 }
 
 func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	switch bit {
 	case checkAccount:
-		c.Account = p.text("account", f, fsm.MaxIDBytes)
+		c.Account = p.text("account", f, schema.MaxIDBytes)
 	case checkEntities:
 		c.Entities = p.entities(f)
 	case checkKey:
@@ -153,7 +153,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkAlias:
 		c.Alias = p.text("alias", f, maxModelBytes)
 	case checkProvider:
-		c.Provider = p.text("provider", f, fsm.MaxIDBytes)
+		c.Provider = p.text("provider", f, schema.MaxIDBytes)
 	case checkTool:
 		c.Tool = p.text("tool", f, maxModelBytes)
 	case checkIP:
@@ -179,11 +179,11 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkRepeated:
 		c.Repeated = p.flag("repeated", f)
 	case checkRequestID:
-		c.RequestID = p.text("request_id", f, fsm.MaxIDBytes)
+		c.RequestID = p.text("request_id", f, schema.MaxIDBytes)
 	case checkQuiet:
 		c.Quiet = p.flag("quiet", f)
 	case checkStanding:
-		c.Standing = p.text("standing", f, fsm.MaxIDBytes)
+		c.Standing = p.text("standing", f, schema.MaxIDBytes)
 	case checkOutputLimit:
 		c.OutputLimit = p.outputLimit(f)
 	default:
@@ -214,7 +214,7 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 			p.problem("on_expiry."+printable(name), "The name %s is not a known field, or is given twice. Send only event_id and, optionally, estimate, once each.")
 			return
 		}
-		event = p.text("on_expiry.event_id", id, fsm.MaxIDBytes)
+		event = p.text("on_expiry.event_id", id, schema.MaxIDBytes)
 	})
 	if event == nil && len(p.problems) == 0 {
 		p.problem("on_expiry.event_id", "The field %s is required.")
@@ -224,8 +224,8 @@ func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 
 // estimate reads what a call probably uses.
 func (p *requestParser) estimate(field string, f value) []byte {
-	text := p.text(field, f, fsm.MaxEstimateBytes)
-	if text != nil && !fsm.ValidEstimate(unsafe.String(unsafe.SliceData(text), len(text))) {
+	text := p.text(field, f, schema.MaxEstimateBytes)
+	if text != nil && !schema.ValidEstimate(unsafe.String(unsafe.SliceData(text), len(text))) {
 		p.problem(field, "The field %s must be a string with at least two metric=amount pairs, such as input_tokens=1200,output_tokens=300.")
 	}
 	return text
@@ -311,7 +311,7 @@ func parseIP(s []byte) (a netip.Addr, ok bool) {
 
 // ttl reads a reservation's life in milliseconds.
 func (p *requestParser) ttl(field string, f value, zero bool) int64 {
-	lowest, highest := fsm.MinReserveTTL.Milliseconds(), fsm.MaxReserveTTL.Milliseconds()
+	lowest, highest := schema.MinReserveTTL.Milliseconds(), schema.MaxReserveTTL.Milliseconds()
 	n, whole := f.integer(&p.number)
 	switch {
 	case whole && (n >= lowest && n <= highest || zero && n == 0):
@@ -324,19 +324,19 @@ func (p *requestParser) ttl(field string, f value, zero bool) int64 {
 	return 0
 }
 
-// entities reads the list of 1 to fsm.MaxCallEntities ids.
+// entities reads the list of 1 to schema.MaxCallEntities ids.
 func (p *requestParser) entities(f value) [][]byte {
 	if f.kind() != kindArray {
 		p.problem("entities", "The field %s must be a list of IDs.")
 		return nil
 	}
-	if n := f.len(); n == 0 || n > fsm.MaxCallEntities {
-		p.problem("entities", "The field %s has %d IDs. Name 1 to %d entities.", n, fsm.MaxCallEntities)
+	if n := f.len(); n == 0 || n > schema.MaxCallEntities {
+		p.problem("entities", "The field %s has %d IDs. Name 1 to %d entities.", n, schema.MaxCallEntities)
 		return nil
 	}
 	start := len(p.ids)
 	f.items(func(i int, item value) {
-		id, wrong := item.text(fsm.MaxIDBytes)
+		id, wrong := item.text(schema.MaxIDBytes)
 		if _, secret := access.Digest(id); secret {
 			wrong = secretAsEntity
 		}
@@ -359,14 +359,15 @@ func (p *requestParser) usage(field string, f value) []enforcer.Usage {
 		p.problem(field, "The field %s must be an object that maps each metric to an amount, such as {\"input_tokens\":1200}.")
 		return nil
 	}
-	if n := f.len(); n > fsm.MaxCallUsage {
-		p.problem(field, "The field %s has %d metrics. Send at most %d.", n, fsm.MaxCallUsage)
+	if n := f.len(); n > schema.MaxCallUsage {
+		p.problem(field, "The field %s has %d metrics. Send at most %d.", n, schema.MaxCallUsage)
 		return nil
 	}
 	start := len(p.amounts)
 	f.fields(func(name []byte, amount value) {
-		if textProblem(name, fsm.MaxIDBytes) != "" {
-			p.problem(field+"."+printable(name), "The field %s has an invalid name. Use a metric ID of 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
+		if textProblem(name, schema.MaxIDBytes) != "" {
+			p.problem(field+"."+printable(name), "The field %s has an invalid name. Use a metric ID of 1 to %d bytes, without control characters.",
+				schema.MaxIDBytes)
 			return
 		}
 		n, wrong := amount.amount(&p.number)

@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxStep bounds the number that a caller gives a growth.
@@ -47,11 +47,11 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 			req.TTLMS = p.ttl("ttl_ms", f, false)
 		case extendAdd:
 			for _, u := range p.usage("add", f) {
-				req.Add = append(req.Add, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
+				req.Add = append(req.Add, schema.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 			}
 		case extendRemove:
 			for _, u := range p.usage("remove", f) {
-				req.Remove = append(req.Remove, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
+				req.Remove = append(req.Remove, schema.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 			}
 		case extendAs:
 			p.inner = place{list: "as", index: -1}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The fields of an event.
@@ -121,7 +121,7 @@ func (p *requestParser) events(body []byte, msgpack bool, now int64) ([]enforcer
 }
 
 func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
-	ev := &fsm.Event{ReceivedAt: now}
+	ev := &schema.Event{ReceivedAt: now}
 	it := enforcer.IngestItem{Event: ev}
 	if v.kind() != kindObject {
 		p.problem("", "The value of %s must be an object.")
@@ -142,15 +142,15 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 	})
 	switch {
 	case ev.ID == "":
-		it.Reject(enforcer.RejectID, "The field id is required. Send a string of 1 to %d bytes.", fsm.MaxIDBytes)
+		it.Reject(enforcer.RejectID, "The field id is required. Send a string of 1 to %d bytes.", schema.MaxIDBytes)
 	case it.Keyed: // a key has an account and an entity
 	case ev.Account == "":
 		it.Reject(enforcer.RejectAccount, "The field account is required, unless key is set.")
 	case len(ev.Entities) == 0 && ev.Key == "":
-		it.Reject(enforcer.RejectEntities, "The field entities is required, unless key is set. Name 1 to %d entities.", fsm.MaxCallEntities)
+		it.Reject(enforcer.RejectEntities, "The field entities is required, unless key is set. Name 1 to %d entities.", schema.MaxCallEntities)
 	}
 	if len(ev.Usage) == 0 && !billing.countsRequests() {
-		ev.Usage = []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}
+		ev.Usage = []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}
 	}
 	if seen&billingFields != 0 {
 		p.join(&it, &billing)
@@ -167,12 +167,12 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 	ev := it.Event
 	switch bit {
 	case eventID:
-		ev.ID = readText(it, enforcer.RejectID, "id", f, fsm.MaxIDBytes)
+		ev.ID = readText(it, enforcer.RejectID, "id", f, schema.MaxIDBytes)
 		if it.SentID = ev.ID; f.kind() == kindString && ev.ID == "" {
 			it.SentID = printable(f.bytes())
 		}
 	case eventAccount:
-		ev.Account = readText(it, enforcer.RejectAccount, "account", f, fsm.MaxIDBytes)
+		ev.Account = readText(it, enforcer.RejectAccount, "account", f, schema.MaxIDBytes)
 	case eventEntities:
 		readEntities(it, f)
 	case eventKeyField:
@@ -196,13 +196,13 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 	case eventAt:
 		readTime(it, f)
 	case eventReservation:
-		ev.Reservation = readText(it, enforcer.RejectReservation, "reservation", f, fsm.MaxIDBytes)
+		ev.Reservation = readText(it, enforcer.RejectReservation, "reservation", f, schema.MaxIDBytes)
 	case eventMetadata:
 		p.eventMetadata(it, f)
 	case eventBasis:
 		var ok bool
 		s, wrong := f.text(maxTierBytes)
-		if it.Event.Basis, ok = fsm.BasisOf(string(s)); !ok || wrong != "" {
+		if it.Event.Basis, ok = schema.BasisOf(string(s)); !ok || wrong != "" {
 			it.Reject(enforcer.RejectBasis, "The field basis must be \"told\" (the provider reported the usage), \"counted\" (the usage is estimated) or \"held\" (the reserved amount was used).")
 		}
 	case eventTier:
@@ -225,12 +225,12 @@ func readEntities(it *enforcer.IngestItem, f value) {
 		it.Reject(enforcer.RejectEntities, "The field entities must be a list of IDs.")
 		return
 	}
-	if n := f.len(); n == 0 || n > fsm.MaxCallEntities {
-		it.Reject(enforcer.RejectEntities, "The field entities has %d IDs. Name 1 to %d entities.", n, fsm.MaxCallEntities)
+	if n := f.len(); n == 0 || n > schema.MaxCallEntities {
+		it.Reject(enforcer.RejectEntities, "The field entities has %d IDs. Name 1 to %d entities.", n, schema.MaxCallEntities)
 		return
 	}
 	f.items(func(i int, item value) {
-		id := readText(it, enforcer.RejectEntities, indexed("entities", i), item, fsm.MaxIDBytes)
+		id := readText(it, enforcer.RejectEntities, indexed("entities", i), item, schema.MaxIDBytes)
 		if _, secret := access.Digest([]byte(id)); secret {
 			it.Reject(enforcer.RejectEntities, secretAsEntity, indexed("entities", i))
 		} else if id != "" {
@@ -245,14 +245,14 @@ func (p *requestParser) eventUsage(it *enforcer.IngestItem, f value) {
 		it.Reject(enforcer.RejectUsage, "The field usage must be an object that maps each metric to an amount, such as {\"input_tokens\":1200}.")
 		return
 	}
-	if n := f.len(); n > fsm.MaxCallUsage {
-		it.Reject(enforcer.RejectUsage, "The field usage has %d metrics. Send at most %d.", n, fsm.MaxCallUsage)
+	if n := f.len(); n > schema.MaxCallUsage {
+		it.Reject(enforcer.RejectUsage, "The field usage has %d metrics. Send at most %d.", n, schema.MaxCallUsage)
 		return
 	}
 	it.Event.Usage = slices.Grow(it.Event.Usage, f.len())
 	f.fields(func(name []byte, amount value) {
-		if textProblem(name, fsm.MaxIDBytes) != "" {
-			it.Reject(enforcer.RejectUsage, "Each metric's ID in usage must have 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
+		if textProblem(name, schema.MaxIDBytes) != "" {
+			it.Reject(enforcer.RejectUsage, "Each metric's ID in usage must have 1 to %d bytes, without control characters.", schema.MaxIDBytes)
 			return
 		}
 		n, wrong := amount.amount(&p.number)
@@ -268,9 +268,9 @@ func (p *requestParser) eventUsage(it *enforcer.IngestItem, f value) {
 			p.problem("usage."+printable(name), "The field %s is given twice. Send it only once.")
 			return
 		}
-		it.Event.Usage = append(it.Event.Usage, fsm.Quantity{})
+		it.Event.Usage = append(it.Event.Usage, schema.Quantity{})
 		copy(it.Event.Usage[i+1:], it.Event.Usage[i:])
-		it.Event.Usage[i] = fsm.Quantity{Capability: string(name), Amount: n}
+		it.Event.Usage[i] = schema.Quantity{Capability: string(name), Amount: n}
 	})
 }
 
@@ -285,10 +285,10 @@ func readTime(it *enforcer.IngestItem, f value) {
 	now := it.Event.ReceivedAt
 	switch {
 	case wrong != "":
-	case ms > now+fsm.MaxFuture.Milliseconds():
-		wrong = fmt.Sprintf("The time in the field %%s is more than %v ahead of this node's clock. Check the sender's clock.", fsm.MaxFuture)
-	case ms < now-fsm.MaxPast.Milliseconds():
-		wrong = fmt.Sprintf("The time in the field %%s is more than %d days in the past, which is too old to record.", int(fsm.MaxPast.Hours()/24))
+	case ms > now+schema.MaxFuture.Milliseconds():
+		wrong = fmt.Sprintf("The time in the field %%s is more than %v ahead of this node's clock. Check the sender's clock.", schema.MaxFuture)
+	case ms < now-schema.MaxPast.Milliseconds():
+		wrong = fmt.Sprintf("The time in the field %%s is more than %d days in the past, which is too old to record.", int(schema.MaxPast.Hours()/24))
 	}
 	if wrong != "" {
 		it.Reject(enforcer.RejectTime, wrong, "at")
@@ -314,15 +314,15 @@ func (p *requestParser) eventMetadata(it *enforcer.IngestItem, f value) {
 		it.Reject(enforcer.RejectMetadata, "The field metadata must be an object of strings.")
 		return
 	}
-	if n := f.len(); n > fsm.MaxMetadataPairs {
-		it.Reject(enforcer.RejectMetadata, "The field metadata has %d pairs. Send at most %d.", n, fsm.MaxMetadataPairs)
+	if n := f.len(); n > schema.MaxMetadataPairs {
+		it.Reject(enforcer.RejectMetadata, "The field metadata has %d pairs. Send at most %d.", n, schema.MaxMetadataPairs)
 		return
 	}
 	size := 0
 	m := make(map[string]string, f.len())
 	f.fields(func(name []byte, v value) {
-		if textProblem(name, fsm.MaxIDBytes) != "" {
-			it.Reject(enforcer.RejectMetadata, "Each key in metadata must have 1 to %d bytes, without control characters.", fsm.MaxIDBytes)
+		if textProblem(name, schema.MaxIDBytes) != "" {
+			it.Reject(enforcer.RejectMetadata, "Each key in metadata must have 1 to %d bytes, without control characters.", schema.MaxIDBytes)
 			return
 		}
 		if v.kind() != kindString {
@@ -333,14 +333,14 @@ func (p *requestParser) eventMetadata(it *enforcer.IngestItem, f value) {
 			p.problem("metadata."+printable(name), "The field %s is given twice. Send it only once.")
 			return
 		}
-		if bytes.HasPrefix(name, []byte(fsm.MetadataRate)) {
+		if bytes.HasPrefix(name, []byte(schema.MetadataRate)) {
 			return // only a node writes rates; to reject the event instead would leave its call unbilled
 		}
 		m[string(name)] = string(v.bytes())
 		size += len(name) + len(v.bytes())
 	})
-	if size > fsm.MaxMetadataBytes {
-		it.Reject(enforcer.RejectMetadata, "The field metadata has %d bytes. Send at most %d.", size, fsm.MaxMetadataBytes)
+	if size > schema.MaxMetadataBytes {
+		it.Reject(enforcer.RejectMetadata, "The field metadata has %d bytes. Send at most %d.", size, schema.MaxMetadataBytes)
 	}
 	it.Event.Metadata = m
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/valyala/fastjson"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
@@ -52,7 +52,7 @@ func (p *requestParser) parseJSON(body []byte, list itemList) (value, error) {
 		return value{}, malformedJSON(body)
 	}
 	if list.isExceededBy(body, shape.Longest) {
-		return value{}, invalidFields([]fsm.FieldError{{Field: list.name, Message: fmt.Sprintf(wrongLength, list.name, shape.Longest.Items, list.limit)}})
+		return value{}, invalidFields([]schema.FieldError{{Field: list.name, Message: fmt.Sprintf(wrongLength, list.name, shape.Longest.Items, list.limit)}})
 	}
 	if err := p.admitValues(shape.Values); err != nil {
 		return value{}, err

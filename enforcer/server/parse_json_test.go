@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
 )
 
@@ -50,7 +50,8 @@ func TestARefusedBodyIsNotBuilt(t *testing.T) {
 
 func TestTheDensestValidBodyIsRead(t *testing.T) {
 	part := `{"price_as":[` + repeated(`"a"`, client.MaxPriceNames) + `],"usage":{"a":0}}`
-	event := `{"id":"e","account":"a","model":"m","entities":[` + repeated(`"a"`, fsm.MaxCallEntities) + `],"parts":[` + repeated(part, client.MaxParts) + `]}`
+	event := `{"id":"e","account":"a","model":"m","entities":[` + repeated(`"a"`, schema.MaxCallEntities) + `],"parts":[` + repeated(part,
+		client.MaxParts) + `]}`
 	events := (maxListBodyBytes - 20) / (len(event) + 1)
 	p := &requestParser{trees: &bodies.Pool{Bytes: treeMemoryBytes}}
 	items, err := p.events([]byte(`{"events":[`+repeated(event, events)+`]}`), false, 1e12)

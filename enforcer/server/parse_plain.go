@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // plainCheck reads the JSON body of a check in one pass, if it is written as clients usually write
@@ -45,7 +45,7 @@ const maxFieldBytes = 16
 func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldSet) (ok bool) {
 	switch bit {
 	case checkAccount:
-		c.Account = s.text(fsm.MaxIDBytes)
+		c.Account = s.text(schema.MaxIDBytes)
 		return c.Account != nil
 	case checkEntities:
 		c.Entities, ok = p.plainEntities(s)
@@ -63,7 +63,7 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 		c.Alias = s.text(maxModelBytes)
 		return c.Alias != nil
 	case checkProvider:
-		c.Provider = s.text(fsm.MaxIDBytes)
+		c.Provider = s.text(schema.MaxIDBytes)
 		return c.Provider != nil
 	case checkTool:
 		c.Tool = s.text(maxModelBytes)
@@ -84,13 +84,13 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 		return ok && text != nil
 	case checkReserve:
 		c.ReserveTTL, ok = s.number()
-		return ok && (c.ReserveTTL == 0 || c.ReserveTTL >= fsm.MinReserveTTL.Milliseconds() && c.ReserveTTL <= fsm.MaxReserveTTL.Milliseconds())
+		return ok && (c.ReserveTTL == 0 || c.ReserveTTL >= schema.MinReserveTTL.Milliseconds() && c.ReserveTTL <= schema.MaxReserveTTL.Milliseconds())
 	case checkWait:
 		ms, whole := s.number()
 		c.Wait, ok = waitOf(ms)
 		return ok && whole
 	case checkRequestID:
-		c.RequestID = s.text(fsm.MaxIDBytes)
+		c.RequestID = s.text(schema.MaxIDBytes)
 		return c.RequestID != nil
 	case checkQuiet:
 		c.Quiet = s.word("true")
@@ -105,15 +105,15 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 	return false
 }
 
-// plainEntities reads the list of 1 to fsm.MaxCallEntities ids.
+// plainEntities reads the list of 1 to schema.MaxCallEntities ids.
 func (p *requestParser) plainEntities(s *plainScanner) ([][]byte, bool) {
 	if !s.take('[') {
 		return nil, false
 	}
 	start := len(p.ids)
 	for {
-		id := s.text(fsm.MaxIDBytes)
-		if _, secret := access.Digest(id); secret || id == nil || len(p.ids)-start == fsm.MaxCallEntities {
+		id := s.text(schema.MaxIDBytes)
+		if _, secret := access.Digest(id); secret || id == nil || len(p.ids)-start == schema.MaxCallEntities {
 			return nil, false
 		}
 		p.ids = append(p.ids, id)
@@ -131,8 +131,8 @@ func (p *requestParser) plainUsage(s *plainScanner) ([]enforcer.Usage, bool) {
 	}
 	start := len(p.amounts)
 	for {
-		u := enforcer.Usage{Capability: s.text(fsm.MaxIDBytes)}
-		if u.Capability == nil || len(p.amounts)-start == fsm.MaxCallUsage || !s.take(':') {
+		u := enforcer.Usage{Capability: s.text(schema.MaxIDBytes)}
+		if u.Capability == nil || len(p.amounts)-start == schema.MaxCallUsage || !s.take(':') {
 			return nil, false
 		}
 		var ok bool

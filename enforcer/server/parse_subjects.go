@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const fieldSubjects = "subjects"
@@ -36,7 +36,7 @@ func (p *requestParser) readSubjects(f value) (ok bool) {
 }
 
 // keepSubjects returns a copy of p.subject that lasts as long as the request.
-func (p *requestParser) keepSubjects() fsm.Subjects {
+func (p *requestParser) keepSubjects() schema.Subjects {
 	if len(p.subject) == 0 {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (p *requestParser) keepSubjects() fsm.Subjects {
 	return slices.Clip(p.subjects[start:])
 }
 
-func (p *requestParser) callSubjects(f value) fsm.Subjects {
+func (p *requestParser) callSubjects(f value) schema.Subjects {
 	if !p.readSubjects(f) {
 		return nil
 	}
@@ -61,15 +61,15 @@ func (p *requestParser) eventSubjects(it *enforcer.IngestItem, f value) {
 }
 
 // plainSubjects reads the subjects of a plain check.
-func (p *requestParser) plainSubjects(s *plainScanner) (fsm.Subjects, bool) {
+func (p *requestParser) plainSubjects(s *plainScanner) (schema.Subjects, bool) {
 	p.subject = p.subject[:0]
 	for more := s.take('{'); more; more = s.take(',') {
-		name := s.text(fsm.MaxSubjectNameBytes)
+		name := s.text(schema.MaxSubjectNameBytes)
 		if !s.take(':') {
 			return nil, false
 		}
 		var err error
-		if p.subject, err = p.subject.With(name, s.text(fsm.MaxSubjectValueBytes)); err != nil {
+		if p.subject, err = p.subject.With(name, s.text(schema.MaxSubjectValueBytes)); err != nil {
 			return nil, false
 		}
 	}
@@ -78,7 +78,7 @@ func (p *requestParser) plainSubjects(s *plainScanner) (fsm.Subjects, bool) {
 
 // subjectsHeader reads subjects as a proxy writes them: end_user=u-17,task=42, with percent-encoded
 // values. A subject without a value is left out, because that is how a proxy writes an unset variable.
-func (p *requestParser) subjectsHeader(text []byte) fsm.Subjects {
+func (p *requestParser) subjectsHeader(text []byte) schema.Subjects {
 	p.subject = p.subject[:0]
 	for len(text) > 0 {
 		var item []byte

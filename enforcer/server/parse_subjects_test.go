@@ -10,7 +10,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // encodings returns a JSON document, and the same in msgpack.
@@ -129,7 +129,7 @@ func FuzzSubjectsHeader(f *testing.F) {
 			t.Fatalf("%q is read as %q", text, s)
 		}
 		got := p.subjectsHeader([]byte("a=" + url.PathEscape(text))).Get("a")
-		if (fsm.CheckSubjectValue([]byte(text)) == nil) != (got != nil) || got != nil && string(got) != text {
+		if (schema.CheckSubjectValue([]byte(text)) == nil) != (got != nil) || got != nil && string(got) != text {
 			t.Fatalf("%q comes back as %q", text, got)
 		}
 	})

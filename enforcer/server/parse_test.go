@@ -10,7 +10,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // summary is what a schema made of a body, for comparing encodings.
@@ -244,15 +244,15 @@ func FuzzIngestJSON(f *testing.F) {
 				t.Fatalf("accepted: %+v", ev)
 			}
 			for i, q := range ev.Usage {
-				if q.Amount < 0 || q.Amount > fsm.MaxAmount || i > 0 && ev.Usage[i-1].Capability >= q.Capability {
+				if q.Amount < 0 || q.Amount > schema.MaxAmount || i > 0 && ev.Usage[i-1].Capability >= q.Capability {
 					t.Fatalf("usage %+v", ev.Usage)
 				}
 			}
 			if ev.Reservation != "" && !maySettle(body, false) {
 				t.Fatalf("%q would lose its precedence", body)
 			}
-			packed := fsm.AppendEvents(nil, []*fsm.Event{ev})
-			again, err := fsm.DecodeEvents(packed)
+			packed := schema.AppendEvents(nil, []*schema.Event{ev})
+			again, err := schema.DecodeEvents(packed)
 			if err != nil || enforcer.CanonicalHash(&again[0], it.Timed) != ev.Hash {
 				t.Fatalf("%q is not the same event once it has been stored: %v", body, err)
 			}

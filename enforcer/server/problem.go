@@ -11,7 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // problem is an answer that reports an error (RFC 9457). It is always JSON, whatever the encoding
@@ -21,7 +21,7 @@ type problem struct {
 	code   string
 	detail string
 	reason string // tells problems of one code apart; see enforcer.UnavailableReason
-	fields []fsm.FieldError
+	fields []schema.FieldError
 }
 
 func (p *problem) Error() string { return p.code + ": " + p.detail }
@@ -58,12 +58,12 @@ var problemStatus = map[string]int{
 	codeUnavailable:                 fasthttp.StatusServiceUnavailable,
 }
 
-func newProblem(code, detail string, fields ...fsm.FieldError) *problem {
+func newProblem(code, detail string, fields ...schema.FieldError) *problem {
 	return &problem{status: problemStatus[code], code: code, detail: detail, fields: fields}
 }
 
 // invalidFields is the problem of a request with wrong fields. There is at least one.
-func invalidFields(fields []fsm.FieldError) *problem {
+func invalidFields(fields []schema.FieldError) *problem {
 	return newProblem(codeInvalid, fields[0].Message, fields...)
 }
 
@@ -72,7 +72,7 @@ func invalidBody(err error) *problem {
 	if !errors.Is(err, errMalformed) {
 		err = fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	return invalidFields([]fsm.FieldError{{Field: "body", Message: sentence(err)}})
+	return invalidFields([]schema.FieldError{{Field: "body", Message: sentence(err)}})
 }
 
 // sentence returns an error of Go's style as a detail.
@@ -98,11 +98,11 @@ func problemOf(err error, field string) *problem {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &bad):
-		wrong := fsm.FieldError{Field: field + bad.Field, Message: bad.Message}
+		wrong := schema.FieldError{Field: field + bad.Field, Message: bad.Message}
 		if field != "" { // the message does not say which item of the list it is about
 			wrong.Message += " See " + wrong.Field + "."
 		}
-		return invalidFields([]fsm.FieldError{wrong})
+		return invalidFields([]schema.FieldError{wrong})
 	case errors.Is(err, enforcer.ErrAccountNotFound):
 		return noSuchAccount()
 	case errors.Is(err, enforcer.ErrOverloaded):

@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A gateway asks here as which key a trusted token acts. Each of its checks then presents the token and that
@@ -103,7 +103,7 @@ func actsAs(c *enforcer.Call, key []byte, id *nodeapi.TokenIdentity) bool {
 	}
 	for name, value := range id.Subjects {
 		isGateways := name == client.SubjectProvider
-		if !isGateways && fsm.FoldedValue(name, string(c.Subjects.Get(name))) != fsm.FoldedValue(name, value) {
+		if !isGateways && schema.FoldedValue(name, string(c.Subjects.Get(name))) != schema.FoldedValue(name, value) {
 			return false
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A node's own gateway hands over its checks and quotes as Go values, and gets the usual responses as Go values. They pass
@@ -93,18 +93,18 @@ func (t *typedRequest) require(valid bool) { t.declined = t.declined || !valid }
 func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	c := &t.call
 	t.readPriced(client.Part{Model: r.Model, ServiceTier: r.ServiceTier, Conditions: r.Conditions, Usage: r.Usage}, r.Parts, r.Alternatives)
-	c.Account, c.Key = t.optional(r.Account, fsm.MaxIDBytes), t.optional(r.Key, maxCredentialBytes)
+	c.Account, c.Key = t.optional(r.Account, schema.MaxIDBytes), t.optional(r.Key, maxCredentialBytes)
 	c.Alias, c.Tool = t.optional(r.Alias, maxModelBytes), t.optional(r.Tool, maxModelBytes)
-	c.Provider = t.optional(r.Provider, fsm.MaxIDBytes)
+	c.Provider = t.optional(r.Provider, schema.MaxIDBytes)
 	c.Member, c.ReserveTTL, c.Explain, c.Repeated = t.optional(r.Member, maxMemberBytes), r.ReserveTTLMS, r.Explain, r.Repeated
-	c.Entities = t.list(r.Entities, fsm.MaxCallEntities, fsm.MaxIDBytes)
+	c.Entities = t.list(r.Entities, schema.MaxCallEntities, schema.MaxIDBytes)
 	for _, id := range c.Entities {
 		_, secret := access.Digest(id)
 		t.require(!secret)
 	}
 	t.require(!isTooLong(c.Key))
 	t.require(r.Key != "" || r.Account != "" && len(r.Entities) > 0)
-	t.require(c.ReserveTTL == 0 || c.ReserveTTL >= fsm.MinReserveTTL.Milliseconds() && c.ReserveTTL <= fsm.MaxReserveTTL.Milliseconds())
+	t.require(c.ReserveTTL == 0 || c.ReserveTTL >= schema.MinReserveTTL.Milliseconds() && c.ReserveTTL <= schema.MaxReserveTTL.Milliseconds())
 	var ok bool
 	if r.IP != "" {
 		c.IP, c.Forwarded, ok = parseIPList(t.required(r.IP, maxIPListBytes))
@@ -115,14 +115,14 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 		t.require(ok)
 	}
 	if r.OnExpiry != nil {
-		c.OnExpiry = t.required(r.OnExpiry.EventID, fsm.MaxIDBytes)
+		c.OnExpiry = t.required(r.OnExpiry.EventID, schema.MaxIDBytes)
 		t.require(c.ReserveTTL != 0)
-		c.Estimate = t.optional(r.OnExpiry.Estimate, fsm.MaxEstimateBytes)
-		t.require(r.OnExpiry.Estimate == "" || fsm.ValidEstimate(r.OnExpiry.Estimate))
+		c.Estimate = t.optional(r.OnExpiry.Estimate, schema.MaxEstimateBytes)
+		t.require(r.OnExpiry.Estimate == "" || schema.ValidEstimate(r.OnExpiry.Estimate))
 	}
-	c.Standing = t.optional(r.Standing, fsm.MaxIDBytes)
+	c.Standing = t.optional(r.Standing, schema.MaxIDBytes)
 	t.require(r.Standing == "" || c.ReserveTTL != 0)
-	c.RequestID = t.optional(r.RequestID, fsm.MaxIDBytes)
+	c.RequestID = t.optional(r.RequestID, schema.MaxIDBytes)
 	c.Quiet = r.Quiet
 	t.require(!c.Quiet || c.ReserveTTL == 0)
 	c.OutputLimit = r.OutputLimit
@@ -133,7 +133,7 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	t.subject = t.subject[:0]
 	for name, value := range r.Subjects {
 		var err error
-		t.subject, err = t.subject.With(t.required(name, fsm.MaxSubjectNameBytes), t.required(value, fsm.MaxSubjectValueBytes))
+		t.subject, err = t.subject.With(t.required(name, schema.MaxSubjectNameBytes), t.required(value, schema.MaxSubjectValueBytes))
 		t.require(err == nil)
 	}
 	c.Subjects = t.keepSubjects()
@@ -176,13 +176,13 @@ func (t *typedRequest) part(p *client.Part, withUsage bool) (part enforcer.CallP
 		t.require(err == nil)
 	}
 	hasUsage := len(p.Usage) > 0
-	if t.require(hasUsage == withUsage && len(p.Usage) <= fsm.MaxCallUsage); t.declined || !hasUsage {
+	if t.require(hasUsage == withUsage && len(p.Usage) <= schema.MaxCallUsage); t.declined || !hasUsage {
 		return part
 	}
 	start := len(t.amounts)
 	for capability, amount := range p.Usage {
-		t.require(amount >= 0 && amount <= fsm.MaxAmount)
-		t.amounts = append(t.amounts, enforcer.Usage{Capability: t.required(capability, fsm.MaxIDBytes), Amount: amount})
+		t.require(amount >= 0 && amount <= schema.MaxAmount)
+		t.amounts = append(t.amounts, enforcer.Usage{Capability: t.required(capability, schema.MaxIDBytes), Amount: amount})
 	}
 	part.Usage = slices.Clip(t.amounts[start:])
 	slices.SortFunc(part.Usage, enforcer.CompareUsage)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var (
@@ -19,7 +19,7 @@ var (
 		"a", "end_user", "flex", "0.85", "10.1.2.3", "::ffff:10.1.2.3", "fe80::1%eth0", "é<\"", "", "a\nb", "\xff", "bk_" + strings.Repeat("0", 49),
 		strings.Repeat("x", 64), strings.Repeat("x", 65), strings.Repeat("x", 128), strings.Repeat("x", 129), strings.Repeat("x", 256), strings.Repeat("x", 257),
 	}
-	someNumbers = []int64{0, 1, -1, 999, 1000, 10_000, 10_001, 172_800_000, 172_800_001, fsm.MaxAmount, fsm.MaxAmount + 1}
+	someNumbers = []int64{0, 1, -1, 999, 1000, 10_000, 10_001, 172_800_000, 172_800_001, schema.MaxAmount, schema.MaxAmount + 1}
 	someLengths = []int{0, 1, 1, 1, 2, 2, 8, 9, 16, 17, 32, 33, 65}
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Verdict converts whether a call is allowed and, if not, why. It leaves out what only an allowed call has, and the chain.
@@ -67,14 +67,14 @@ func denial(d *enforcer.Decision) *client.Denial {
 		HasBookings:   row.HasBookings,
 		CreditBalance: CreditBalance(row.Credits),
 	}
-	if row.End != fsm.Forever {
+	if row.End != schema.Forever {
 		out.ResetsAt = new(time.UnixMilli(row.End).UTC())
 	}
 	return out
 }
 
 // Cadence converts a cadence, which on the wire always has a time zone.
-func Cadence(x fsm.Cadence) client.Cadence {
+func Cadence(x schema.Cadence) client.Cadence {
 	c := client.Cadence{Every: string(x.Every), Count: int(x.Count), Timezone: cmp.Or(x.Timezone, "UTC")}
 	if x.Anchored {
 		c.Anchor = new(time.UnixMilli(x.Anchor).UTC())

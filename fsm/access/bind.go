@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -23,13 +24,13 @@ type BindPolicy struct {
 
 func (BindPolicy) kind() kind { return kindBindPolicy }
 
-func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.findPolicy(c.Account, c.ID)
 	if err != nil {
 		return plan, err
 	}
 	want := map[string]bool{}
-	var f fsm.Faults
+	var f schema.Faults
 	if n := len(c.Keys) + len(c.Entities); n > MaxBindings && v.Old(replay.BindingsAreBounded) {
 		f.Add("entities", "The policy would apply to %[1]d keys, teams and customers, and the limit is %[2]d. Instead, apply it once to a team or project that contains them.", n, MaxBindings)
 		return plan, f.Err()
@@ -84,7 +85,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 		return plan, err
 	}
 	plan.Do = func(t *fsm.Txn) {
-		before := len(s.bindings[fsm.EntityID{Account: c.Account, ID: c.ID}])
+		before := len(s.bindings[schema.EntityID{Account: c.Account, ID: c.ID}])
 		b.do(t)
 		if deferred {
 			next := *p
@@ -93,7 +94,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 			t.Put(policyRow(p.Account, p.ID), &next)
 			t.Defer(p.Account)
 		}
-		after := len(s.bindings[fsm.EntityID{Account: c.Account, ID: c.ID}])
+		after := len(s.bindings[schema.EntityID{Account: c.Account, ID: c.ID}])
 		t.Audit("policy.bind", c.Account, c.ID, bindingsDocument{Count: before, Unbound: b.unbound}, bindingsDocument{Count: after, Bound: b.bound})
 	}
 	return plan, nil
@@ -103,7 +104,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 const numberRemoved = "removed"
 
 // RemovesTooMuch reports whether a BindPolicy or a DeletePolicy can pass after UnbindInParts. refusal may be nil.
-func RemovesTooMuch(refusal *fsm.Error) bool {
+func RemovesTooMuch(refusal *schema.Error) bool {
 	return refusal != nil && refusal.Numbers[numberRemoved] > 0
 }
 
@@ -152,7 +153,7 @@ type binder struct {
 }
 
 // room refuses one policy more for an entity that has as many as it can have.
-func (b *binder) room(p *Policy, entity string) *fsm.Error {
+func (b *binder) room(p *Policy, entity string) *schema.Error {
 	n := len(b.s.Bound(p.Account, entity))
 	if _, found := b.s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); found || n < MaxBound {
 		return nil
@@ -193,8 +194,8 @@ func (b *binder) unbind(p *Policy, entity string) {
 }
 
 // rebind plans that exactly these policies are bound to a key or to another entity.
-func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
-	var f fsm.Faults
+func (b *binder) rebind(account, key string, policies []string) *schema.Error {
+	var f schema.Faults
 	for i, id := range policies {
 		if b.s.Policy(account, id) == nil {
 			f.Add(fmt.Sprintf("policies[%d]", i), "There is no policy with the ID %[1]q. Check the ID, or create the policy first.", id, account)

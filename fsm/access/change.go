@@ -2,6 +2,7 @@ package access
 
 import (
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -16,8 +17,8 @@ type ChangeKey struct {
 
 	LeadsRotate *bool `msgpack:"r,omitempty"`
 
-	Budgets []fsm.Assignment `msgpack:"b,omitempty"` // made or changed; the key's other budgets stay
-	Seed    Seed             `msgpack:"s"`
+	Budgets []schema.Assignment `msgpack:"b,omitempty"` // made or changed; the key's other budgets stay
+	Seed    Seed                `msgpack:"s"`
 
 	Policies *[]string `msgpack:"p,omitempty"` // all policies that are bound to the key from now on
 	Borrowed []string  `msgpack:"w,omitempty"` // policies whose new bindings are borrowed; see Binding
@@ -26,7 +27,7 @@ type ChangeKey struct {
 
 func (ChangeKey) kind() kind { return kindChangeKey }
 
-func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.find(c.Account, c.ID)
 	if err != nil {
 		return p, err
@@ -41,7 +42,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, conflict("The key %s has stopped working, because its owner has no role in %s. To use the key again, give the owner a role there, or give the key a new owner.", message.Entity(old.ID), message.Entity(old.Entity))
 	}
 	k, action := *old, "key.put"
-	var f fsm.Faults
+	var f schema.Faults
 	if c.Name != nil {
 		k.Name = *c.Name
 		f.Name("name", "key's name", k.Name)
@@ -86,7 +87,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}
 	k.UpdatedAt = v.Now()
 	if k.Name != old.Name {
-		p.Entities = []fsm.Entity{{ID: k.ID, Type: fsm.TypeKey, Name: k.Name}}
+		p.Entities = []schema.Entity{{ID: k.ID, Type: schema.TypeKey, Name: k.Name}}
 	}
 	p.Do = func(t *fsm.Txn) {
 		from := old.document(s)
@@ -98,7 +99,7 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 
 // setDisabled disables or enables a key. A lead undoes only what a lead has done, and cannot make an admin's pause
 // theirs by repeating it. An admin who repeats a lead's pause does make it an admin's.
-func (k *Key) setDisabled(disabled, asLead bool) *fsm.Error {
+func (k *Key) setDisabled(disabled, asLead bool) *schema.Error {
 	byAdmin := k.Disabled && !k.ByLead
 	if asLead && byAdmin && !disabled {
 		return forbidden("You do not have permission to enable this key, because an admin disabled it. Ask an admin to enable it.")
@@ -107,7 +108,7 @@ func (k *Key) setDisabled(disabled, asLead bool) *fsm.Error {
 	return nil
 }
 
-func revoked(k *Key) *fsm.Error {
+func revoked(k *Key) *schema.Error {
 	return conflict("The key %s is permanently revoked. Create another key for %s.", message.Entity(k.ID), message.Entity(k.Entity))
 }
 
@@ -120,7 +121,7 @@ type RevokeKey struct {
 
 func (RevokeKey) kind() kind { return kindRevokeKey }
 
-func (c RevokeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c RevokeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.find(c.Account, c.ID)
 	if err != nil || old.RevokedAt != 0 {
 		return p, err
@@ -134,6 +135,6 @@ func (s *State) revoke(t *fsm.Txn, k Key) {
 	s.store(t, &k, "key.revoke")
 	s.revokeChildren(t, &k, k.RevokedAt)
 	if k.Parent == "" { // child keys come and go by the thousand
-		t.Alert(k.alert(fsm.EventKeyRevoked), k.document(s))
+		t.Alert(k.alert(schema.EventKeyRevoked), k.document(s))
 	}
 }

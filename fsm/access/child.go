@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -29,14 +30,14 @@ const (
 
 // MakeChild makes a key below the key whose secret asks for it.
 type MakeChild struct {
-	Parent  [32]byte         `msgpack:"p"` // digest of that secret
-	ID      string           `msgpack:"i"`
-	Name    string           `msgpack:"n"`
-	Digest  [32]byte         `msgpack:"d"`
-	Hint    string           `msgpack:"h"`
-	TTLMS   int64            `msgpack:"t,omitempty"` // 0: DefaultChildTTL
-	Budgets []fsm.Assignment `msgpack:"b,omitempty"`
-	Seed    Seed             `msgpack:"s"`
+	Parent  [32]byte            `msgpack:"p"` // digest of that secret
+	ID      string              `msgpack:"i"`
+	Name    string              `msgpack:"n"`
+	Digest  [32]byte            `msgpack:"d"`
+	Hint    string              `msgpack:"h"`
+	TTLMS   int64               `msgpack:"t,omitempty"` // 0: DefaultChildTTL
+	Budgets []schema.Assignment `msgpack:"b,omitempty"`
+	Seed    Seed                `msgpack:"s"`
 
 	Trusted *TrustedParent `msgpack:"v,omitempty"` // in place of Parent
 }
@@ -63,7 +64,7 @@ func (c *MakeChild) parent(s *State, now int64) *Key {
 
 func (MakeChild) kind() kind { return kindMakeChild }
 
-func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	now := v.Now()
 	parent := c.parent(s, now)
 	if parent == nil {
@@ -102,7 +103,7 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}
 	return fsm.Plan{
 		Account: k.Account, List: "budgets", Remove: idsOf(swept),
-		Entities:    []fsm.Entity{{ID: k.ID, Type: fsm.TypeKey, Parent: parent.ID, Name: k.Name}},
+		Entities:    []schema.Entity{{ID: k.ID, Type: schema.TypeKey, Parent: parent.ID, Name: k.Name}},
 		Assignments: c.Seed.budgets(now, k.ID, c.Budgets),
 		Do: func(t *fsm.Txn) {
 			s.forget(t, swept)
@@ -112,8 +113,8 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}, nil
 }
 
-func (c *MakeChild) check() *fsm.Error {
-	var f fsm.Faults
+func (c *MakeChild) check() *schema.Error {
+	var f schema.Faults
 	f.ID("id", "key's ID", c.ID)
 	f.Name("name", "key's name", c.Name)
 	if c.TTLMS != 0 && (c.TTLMS < MinChildTTL.Milliseconds() || c.TTLMS > MaxChildTTL.Milliseconds()) {
@@ -146,7 +147,7 @@ func (c *MakeChild) expiry(s *State, parent *Key, now int64) int64 {
 	return at
 }
 
-func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
+func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *schema.Error {
 	for p := range s.Enforced(v, parent.Account, parent.ID) {
 		if p.ForbidChildKeys {
 			return forbidden("The policy %s does not allow child keys. Use the key itself, or ask an admin to change the policy.", message.Policy(p.ID))
@@ -165,12 +166,12 @@ func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
 	return nil
 }
 
-func forbidden(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeForbid, format, args...)
+func forbidden(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeForbid, format, args...)
 }
 
 // fixed refuses a change that a child key does not take.
-func fixed(k *Key, what string) *fsm.Error {
+func fixed(k *Key, what string) *schema.Error {
 	return conflict("The key %s is a child key, so its %s cannot be changed. Revoke this key, and create a new one.", message.Entity(k.ID), what)
 }
 
@@ -236,7 +237,7 @@ func (s *State) revokeChildren(t *fsm.Txn, k *Key, now int64) {
 }
 
 // AllowsUnpriced implements fsm.UnpricedJudge. With a key, only the policies of the key's own part of the tree count.
-func (s *State) AllowsUnpriced(v fsm.ModuleView, e *fsm.Event) bool {
+func (s *State) AllowsUnpriced(v fsm.ModuleView, e *schema.Event) bool {
 	key := s.Key(e.Account, e.Key)
 	for _, id := range e.Chain {
 		isBesideKey := key != nil && s.Key(e.Account, id) == nil && v.Within(e.Account, id, key.Entity)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // childDigest is that of the secret of child n.
@@ -19,7 +20,7 @@ func childDigest(n int) (d [32]byte) {
 
 func childID(n int) string { return fmt.Sprintf("key_c%04d", n) }
 
-func newChild(parent [32]byte, n int, ttl time.Duration, budgets ...fsm.Assignment) fsm.Body {
+func newChild(parent [32]byte, n int, ttl time.Duration, budgets ...schema.Assignment) fsm.Body {
 	d := childDigest(n)
 	return Body(MakeChild{Parent: parent, ID: childID(n), Name: "child", Digest: d, TTLMS: ttl.Milliseconds(), Budgets: budgets, Seed: Seed(d[:16])})
 }
@@ -29,7 +30,7 @@ func newFamily(t *testing.T, generations int) *rig {
 	r := newRig(t)
 	r.must(Body(newKey("key_1", 1)))
 	for n, parent := 1, digest(1); n <= generations; n, parent = n+1, childDigest(n) {
-		r.must(newChild(parent, n, time.Hour, monthly(fsm.CapUSD, 5)))
+		r.must(newChild(parent, n, time.Hour, monthly(schema.CapUSD, 5)))
 	}
 	return r
 }
@@ -56,7 +57,7 @@ func TestAChildStopsWithEveryKeyAboveIt(t *testing.T) {
 			if r.now++; r.opens(childDigest(3)) {
 				t.Error("the child still works")
 			}
-			if err := r.apply(newChild(childDigest(3), 4, 0)); err == nil || err.Code != fsm.CodeForbid {
+			if err := r.apply(newChild(childDigest(3), 4, 0)); err == nil || err.Code != schema.CodeForbid {
 				t.Errorf("it makes a child: %v", err)
 			}
 			r.apply(Body(ChangeKey{Account: "acme", ID: "key_1", Disabled: new(false)}))
@@ -86,12 +87,12 @@ func TestWhatAChildMayNotBeOrDo(t *testing.T) {
 	for want, b := range map[string]fsm.Body{
 		"at most 4 levels deep":              newChild(childDigest(MaxChildDepth), 9, 0),
 		"ttl_ms":                             newChild(digest(1), 9, MaxChildTTL+time.Millisecond),
-		"at most 8":                          newChild(digest(1), 9, 0, make([]fsm.Assignment, MaxChildBudgets+1)...),
+		"at most 8":                          newChild(digest(1), 9, 0, make([]schema.Assignment, MaxChildBudgets+1)...),
 		`no metric "nothing"`:                newChild(digest(1), 9, 0, monthly("nothing", 1)),
 		"secret cannot":                      Body(RotateKey{Account: "acme", ID: childID(1), Digest: digest(9)}),
 		"expiry and policies":                Body(ChangeKey{Account: "acme", ID: childID(1), ExpiresAt: new(int64(0))}),
 		"Apply the policy to":                Body(BindPolicy{Account: "acme", ID: "p", Entities: []string{childID(1)}}),
-		"nothing can be created under a key": fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "x", Type: "user", Parent: childID(1)}}},
+		"nothing can be created under a key": fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "x", Type: "user", Parent: childID(1)}}},
 	} {
 		if err := r.apply(b); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
@@ -155,7 +156,7 @@ func TestChildrenThatHaveEndedLeaveNothingInMemory(t *testing.T) {
 		t.Errorf("above %v: %v, %v; want %v", id, above, err, want)
 	}
 	for _, kept := range []bool{true, false} {
-		r.now += fsm.MaxPast.Milliseconds() * 2 / 3
+		r.now += schema.MaxPast.Milliseconds() * 2 / 3
 		r.must(fsm.PruneRows{})
 		above, _ := GoneAbove(r.m, "acme", childID(3))
 		if _, known, _ := GoneByDigest(r.m, childDigest(3)); known != kept || (above != nil) != kept {

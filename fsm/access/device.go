@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -106,7 +107,7 @@ type RequestLogin struct {
 
 func (RequestLogin) kind() kind { return kindRequestLogin }
 
-func (c RequestLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c RequestLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	r := c.Request
 	r.CreatedAt, r.Denied, r.Approval = v.Now(), false, nil
 	switch {
@@ -134,7 +135,7 @@ type DecideLogin struct {
 
 func (DecideLogin) kind() kind { return kindDecideLogin }
 
-func (c DecideLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c DecideLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old := s.Undecided(c.UserCode, v.Now())
 	if old == nil {
 		return p, notFound("No login is waiting for this code. It may have expired or been used. Check the code, or log in again to get a new one.")
@@ -155,7 +156,7 @@ func (c DecideLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Erro
 }
 
 // CheckApproval refuses an approval that its member could not give now.
-func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *fsm.Error {
+func (s *State) CheckApproval(v fsm.ModuleView, r *LoginRequest) *schema.Error {
 	a, ps := r.Approval, people.Of(v)
 	m := ps.Member(a.Account, a.Member)
 	switch {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // keyDocument is a key in the audit trail. It has no digest, because a digest is what a caller's
@@ -112,16 +113,16 @@ type limitDocument struct {
 }
 
 type budgetDocument struct {
-	Capability  string          `json:"capability"`
-	Limit       *int64          `json:"limit"`
-	Every       fsm.Every       `json:"every"`
-	Count       int32           `json:"count,omitempty"`
-	Timezone    string          `json:"timezone"`
-	Anchor      *string         `json:"anchor,omitempty"`
-	Enforcement fsm.Enforcement `json:"enforcement"`
-	Models      []string        `json:"models,omitempty"`
+	Capability  string             `json:"capability"`
+	Limit       *int64             `json:"limit"`
+	Every       schema.Every       `json:"every"`
+	Count       int32              `json:"count,omitempty"`
+	Timezone    string             `json:"timezone"`
+	Anchor      *string            `json:"anchor,omitempty"`
+	Enforcement schema.Enforcement `json:"enforcement"`
+	Models      []string           `json:"models,omitempty"`
 
-	CarryOver *fsm.CarryDocument `json:"carry_over,omitempty"`
+	CarryOver *schema.CarryDocument `json:"carry_over,omitempty"`
 }
 
 func (p *Policy) document() any {

@@ -6,12 +6,13 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var _ fsm.Eraser = (*State)(nil)
 
 // PlanErasure implements fsm.Eraser. A member's own keys lose their names, and policies no longer list the member.
-func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	owner := people.Of(v).MemberByAnyAddress(x.Account, x.Email())
 	var keys []Key
 	for id, k := range s.keys {
@@ -20,7 +21,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 		}
 		next := *k
 		if next.Name = x.Redact(k.Name); owner != nil && k.Member == owner.ID {
-			next.Name = fsm.ErasedText
+			next.Name = schema.ErasedText
 			x.Rename(k.ID)
 		}
 		if next.Name != k.Name {
@@ -49,7 +50,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 func (l Lists) without(x *fsm.Erasure) Lists {
 	next := Lists{Allow: slices.DeleteFunc(slices.Clone(l.Allow), x.Is), Block: slices.DeleteFunc(slices.Clone(l.Block), x.Is)}
 	if len(l.Allow) > 0 && len(next.Allow) == 0 {
-		next.Allow = []string{fsm.ErasedText}
+		next.Allow = []string{schema.ErasedText}
 	}
 	return next
 }

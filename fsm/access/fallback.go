@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // MaxFallbacks bounds the fallbacks of one policy.
@@ -18,7 +18,7 @@ type Fallback struct {
 	To   string `msgpack:"t" json:"to"`
 }
 
-func checkFallbacks(f *fsm.Faults, all []Fallback) {
+func checkFallbacks(f *schema.Faults, all []Fallback) {
 	if len(all) > MaxFallbacks {
 		f.Add("fallbacks", "The policy has %d fallbacks. Keep at most %d, or use patterns such as claude-opus-*.", len(all), MaxFallbacks)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -51,7 +52,7 @@ func (s *State) MaxDaysOfNew(v fsm.ModuleView, k *Key, toBind []string) int {
 }
 
 // orForever makes a time comparable of which 0 means never.
-func orForever(at int64) int64 { return cmp.Or(at, fsm.Forever) }
+func orForever(at int64) int64 { return cmp.Or(at, schema.Forever) }
 
 // secretSince returns when the present secret was made.
 func (k *Key) secretSince() int64 { return cmp.Or(k.RotatedAt, k.CreatedAt) }
@@ -85,7 +86,7 @@ func (k *Key) beginLife(life int64) {
 }
 
 // changeExpiry sets another expiry. A key from before the policy may keep more than it allows, but gains nothing.
-func (k *Key) changeExpiry(f *fsm.Faults, at, life int64) {
+func (k *Key) changeExpiry(f *schema.Faults, at, life int64) {
 	if life != 0 && at != 0 && at == k.ChosenExpiry { // as when a file is applied again
 		return
 	}
@@ -120,7 +121,7 @@ type AnnounceExpiry struct {
 
 func (AnnounceExpiry) kind() kind { return kindAnnounceExpiry }
 
-func (c AnnounceExpiry) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Error) {
+func (c AnnounceExpiry) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *schema.Error) {
 	old := s.Key(c.Account, c.ID)
 	if old == nil || !old.needsAnnouncing(v.Now()) {
 		return p, nil
@@ -129,7 +130,7 @@ func (c AnnounceExpiry) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Err
 	k.AnnouncedAt = v.Now()
 	p.Do = func(t *fsm.Txn) {
 		s.writeQuietly(t, &k)
-		t.Alert(k.alert(fsm.EventKeyExpiring), k.document(s))
+		t.Alert(k.alert(schema.EventKeyExpiring), k.document(s))
 	}
 	return p, nil
 }

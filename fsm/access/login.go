@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -76,7 +77,7 @@ func (l *Login) digests() [][32]byte {
 
 // Shown returns what the session that approved a login had proved. A sign-out deletes the login, so it is never out of date.
 func (l *Login) Shown(p *people.Person) people.Shown {
-	return people.Shown{Factors: l.Factors, At: fsm.Forever, Epoch: p.Epoch}
+	return people.Shown{Factors: l.Factors, At: schema.Forever, Epoch: p.Epoch}
 }
 
 // TooQuick reports whether a login is being refreshed in a loop.
@@ -92,7 +93,8 @@ func (s *State) ended(l *Login, now int64) bool {
 
 // Logins returns a member's logins that have not ended, oldest first.
 func (s *State) Logins(account, member string, now int64) []*Login {
-	return slices.DeleteFunc(slices.Clone(s.logins[fsm.EntityID{Account: account, ID: member}]), func(l *Login) bool { return s.ended(l, now) })
+	return slices.DeleteFunc(slices.Clone(s.logins[schema.EntityID{Account: account, ID: member}]),
+		func(l *Login) bool { return s.ended(l, now) })
 }
 
 // LoginByRefresh returns the login of a refresh token, or nil if there is none or it has ended.
@@ -125,7 +127,7 @@ func (s *State) LoginByControl(digest [32]byte, now int64) *Login {
 }
 
 // MayRefresh returns why a login gets no new tokens now, or nil.
-func (s *State) MayRefresh(v fsm.ModuleView, l *Login, now int64) *fsm.Error {
+func (s *State) MayRefresh(v fsm.ModuleView, l *Login, now int64) *schema.Error {
 	m, k := people.Of(v).Member(l.Account, l.Member), s.Key(l.Account, l.Key)
 	switch {
 	case m.Status != people.Active || m.Removed:
@@ -142,7 +144,7 @@ func loginRow(l *Login) string { return rowLogin + l.Account + "\x00" + l.ID }
 
 // keepLogin files a login that is not there.
 func (s *State) keepLogin(l *Login) {
-	of := fsm.EntityID{Account: l.Account, ID: l.Member}
+	of := schema.EntityID{Account: l.Account, ID: l.Member}
 	at, _ := slices.BinarySearchFunc(s.logins[of], l, func(a, b *Login) int { return cmp.Compare(a.ID, b.ID) })
 	s.logins[of] = slices.Insert(s.logins[of], at, l)
 	for _, digest := range l.digests() {
@@ -151,7 +153,7 @@ func (s *State) keepLogin(l *Login) {
 }
 
 func (s *State) forgetLogin(l *Login) {
-	of := fsm.EntityID{Account: l.Account, ID: l.Member}
+	of := schema.EntityID{Account: l.Account, ID: l.Member}
 	if s.logins[of] = slices.DeleteFunc(s.logins[of], func(o *Login) bool { return o == l }); len(s.logins[of]) == 0 {
 		delete(s.logins, of)
 	}
@@ -212,7 +214,7 @@ func withSecret(old []Secret, latest Secret, now int64) (valid []Secret, over []
 	return valid, over
 }
 
-func (s *State) checkTokens(tokens *LoginTokens) *fsm.Error {
+func (s *State) checkTokens(tokens *LoginTokens) *schema.Error {
 	if _, taken := s.ByDigest(tokens.Access); taken || s.loginTokens[tokens.Control] != nil || s.loginTokens[tokens.Refresh] != nil {
 		return conflict("Bursar generated a token for this login that is already in use. Retry to generate a new one.")
 	}
@@ -229,7 +231,7 @@ type BeginLogin struct {
 
 func (BeginLogin) kind() kind { return kindBeginLogin }
 
-func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	now, r := v.Now(), s.LoginRequest(c.Device)
 	if r == nil || r.Approval == nil || !r.live(now) {
 		return p, notFound("The device code has expired, or was already used. Log in again.")
@@ -253,12 +255,16 @@ func (c BeginLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 			ID: c.Key, Account: a.Account, Entity: parent.Entity, Member: a.Member, By: a.Member, Name: "Login: " + r.Client.Name,
 			ExpiresAt: l.ExpiresAt, CreatedAt: now, Parent: parent.ID, Top: parent.ID, Depth: 1, Login: l.ID,
 		}
-		p = fsm.Plan{Account: k.Account, Entities: []fsm.Entity{{ID: k.ID, Type: fsm.TypeKey, Parent: parent.ID, Name: k.Name}}}
+		p = fsm.Plan{
+			Account: k.Account, Entities: []schema.Entity{{
+				ID: k.ID, Type: schema.TypeKey, Parent: parent.ID, Name: k.Name,
+			}},
+		}
 	}
 	p.Do = func(t *fsm.Txn) {
 		live := s.Logins(a.Account, a.Member, now)
 		kept := live[max(0, len(live)-MaxLogins+1):]
-		for _, old := range slices.Clone(s.logins[fsm.EntityID{Account: a.Account, ID: a.Member}]) {
+		for _, old := range slices.Clone(s.logins[schema.EntityID{Account: a.Account, ID: a.Member}]) {
 			if !slices.Contains(kept, old) {
 				s.endLogin(t, old, now)
 			}
@@ -278,7 +284,7 @@ type RefreshLogin struct {
 
 func (RefreshLogin) kind() kind { return kindRefreshLogin }
 
-func (c RefreshLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c RefreshLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	now := v.Now()
 	old := s.LoginByRefresh(c.Refresh, now)
 	if old == nil {
@@ -311,7 +317,7 @@ type EndLogin struct {
 
 func (EndLogin) kind() kind { return kindEndLogin }
 
-func (c EndLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c EndLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	for _, l := range s.Logins(c.Account, c.Member, v.Now()) {
 		if l.ID == c.ID {
 			return fsm.Plan{Do: func(t *fsm.Txn) { s.endLogin(t, l, v.Now()) }}, nil
@@ -324,10 +330,11 @@ var _ fsm.SignOutListener = (*State)(nil)
 
 // SignedOut implements fsm.SignOutListener: it ends logins.
 func (s *State) SignedOut(t *fsm.Txn, v fsm.ModuleView, account, member string, ends func(factors []string) bool) {
-	owners := []fsm.EntityID{{Account: account, ID: member}}
+	owners := []schema.EntityID{{Account: account, ID: member}}
 	if member == "" {
-		owners = slices.DeleteFunc(slices.Collect(maps.Keys(s.logins)), func(of fsm.EntityID) bool { return of.Account != account })
-		slices.SortFunc(owners, func(a, b fsm.EntityID) int { return cmp.Compare(a.ID, b.ID) })
+		owners = slices.DeleteFunc(slices.Collect(maps.Keys(s.logins)),
+			func(of schema.EntityID) bool { return of.Account != account })
+		slices.SortFunc(owners, func(a, b schema.EntityID) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	for _, of := range owners {
 		for _, l := range slices.Clone(s.logins[of]) {

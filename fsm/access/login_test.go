@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func loginTokens(n byte) LoginTokens {
@@ -15,9 +16,9 @@ func loginTokens(n byte) LoginTokens {
 
 // newEvesSignIn has eve, a member of the project search, with her sign-in key.
 func newEvesSignIn(t *testing.T) *rig {
-	r := newEvesKeys(t, fsm.LatestVersion)
-	r.must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "project"}}})
-	r.must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "search", Type: "project"}}})
+	r := newEvesKeys(t, schema.LatestVersion)
+	r.must(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "project"}}})
+	r.must(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "search", Type: "project"}}})
 	r.must(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: "mem_eve", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}, ofEvesKeys}}))
 	r.must(Body(NewSignInKey("acme", "mem_eve", "search", "key_signin", digest(50), Seed{50})))
 	return r
@@ -99,7 +100,9 @@ func TestLoginsEndWithTheSessionsOfTheirMember(t *testing.T) {
 		"removed":             {leave: removeEve},
 		"deleted by SCIM":     {leave: deleteEve},
 		"signed out":          {leave: people.Body(people.SignOut{By: people.Cluster, Account: "acme", Member: "mem_eve"})},
-		"password reset":      {leave: people.Body(people.Reset{Email: "eve@acme.test", Invitation: people.Invitation{Digest: digest(77), ExpiresAt: fsm.Forever}})},
+		"password reset": {leave: people.Body(people.Reset{
+			Email: "eve@acme.test", Invitation: people.Invitation{Digest: digest(77), ExpiresAt: schema.Forever},
+		})},
 		"2FA required":        {leave: people.Body(people.RequireSignIn{Account: "acme", Require: people.RequireSecondFactor})},
 		"ended":               {leave: Body(EndLogin{Account: "acme", Member: "mem_eve", ID: "login_001"})},
 		"its key revoked":     {leave: Body(RevokeKey{Account: "acme", ID: "key_login1"})},

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -20,9 +21,9 @@ const (
 
 // MakeKey makes a key with budgets of its own.
 type MakeKey struct {
-	Key     Key              `msgpack:"k"` // has one secret and no times, which come from the log
-	Budgets []fsm.Assignment `msgpack:"b,omitempty"`
-	Seed    Seed             `msgpack:"s"`
+	Key     Key                 `msgpack:"k"` // has one secret and no times, which come from the log
+	Budgets []schema.Assignment `msgpack:"b,omitempty"`
+	Seed    Seed                `msgpack:"s"`
 
 	Policies []string `msgpack:"p,omitempty"` // bound to it
 	Borrowed []string `msgpack:"w,omitempty"` // policies whose new bindings are borrowed; see Binding
@@ -31,7 +32,7 @@ type MakeKey struct {
 
 func (MakeKey) kind() kind { return kindMakeKey }
 
-func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	k := &c.Key
 	if v.Account(k.Account) == nil {
 		return p, notFound("There is no account %q.", k.Account)
@@ -39,14 +40,14 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if k.SignIn && s.SignInKey(k.Account, k.Member, k.Entity) != nil {
 		return p, nil // another node was first
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	f.ID("id", "key's ID", k.ID)
 	f.Name("name", "key's name", k.Name)
 	of := v.Entity(k.Account, k.Entity)
 	switch {
 	case of == nil:
 		f.Add("entity", "There is no team or customer with the ID %[1]q. Check the ID, or create it before you give it a key.", k.Entity, k.Account)
-	case of.Type == fsm.TypeKey:
+	case of.Type == schema.TypeKey:
 		f.Add("entity", "You chose %s, which is a key. Choose the team or customer that the new key should belong to.", message.Entity(k.Entity))
 	}
 	checkExpiry(&f, k.ExpiresAt, v.Now())
@@ -70,7 +71,11 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		k.OwnerStatus = ownerStatusOf(people.Of(v).Member(k.Account, k.Member))
 	}
 	k.OwnerRole = firstOwnerRole(v, k)
-	p = fsm.Plan{Account: k.Account, List: "budgets", Entities: []fsm.Entity{{ID: k.ID, Type: fsm.TypeKey, Parent: k.Entity, Name: k.Name}}}
+	p = fsm.Plan{
+		Account: k.Account, List: "budgets", Entities: []schema.Entity{{
+			ID: k.ID, Type: schema.TypeKey, Parent: k.Entity, Name: k.Name,
+		}},
+	}
 	p.Assignments = c.Seed.budgets(v.Now(), k.ID, c.Budgets)
 	b := binder{s: s, v: v, borrowed: c.Borrowed, author: c.Author, spread: spread{s: s, v: v, seed: c.Seed, plan: &p}}
 	b.parent = k.Entity
@@ -81,12 +86,12 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		b.do(t)
 		s.store(t, k, "key.create")
 		s.storeSecret(t, k, k.Secrets[0].Digest)
-		t.Alert(k.alert(fsm.EventKeyCreated), k.document(s))
+		t.Alert(k.alert(schema.EventKeyCreated), k.document(s))
 	}
 	return p, nil
 }
 
-func (s *State) roomForKey(account string) *fsm.Error {
+func (s *State) roomForKey(account string) *schema.Error {
 	n := s.count[account]
 	if n < MaxKeys {
 		return nil
@@ -96,13 +101,13 @@ func (s *State) roomForKey(account string) *fsm.Error {
 	return e
 }
 
-func checkExpiry(f *fsm.Faults, at, now int64) {
+func checkExpiry(f *schema.Faults, at, now int64) {
 	if at != 0 && at <= now {
 		f.Add("expires_at", "The expiry date is in the past. Choose a later date, or no expiry.")
 	}
 }
 
-func checkBudgets(f *fsm.Faults, budgets []fsm.Assignment) {
+func checkBudgets(f *schema.Faults, budgets []schema.Assignment) {
 	if len(budgets) > MaxKeyBudgets {
 		f.Add("budgets", "This request gives the key %d budgets. Include at most %d in one request.", len(budgets), MaxKeyBudgets)
 	}
@@ -113,7 +118,7 @@ func checkBudgets(f *fsm.Faults, budgets []fsm.Assignment) {
 type Seed [16]byte
 
 // budgets returns the assignments of a key's budgets.
-func (s Seed) budgets(now int64, key string, budgets []fsm.Assignment) (out []fsm.AssignmentPut) {
+func (s Seed) budgets(now int64, key string, budgets []schema.Assignment) (out []fsm.AssignmentPut) {
 	for i, a := range budgets {
 		a.Entity, a.ID, a.Policy = key, s.assignment(now, i), ""
 		out = append(out, fsm.AssignmentPut{Assignment: a})

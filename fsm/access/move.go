@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var _ fsm.MemberEntityKeeper = (*State)(nil)
@@ -34,8 +35,8 @@ func (s *State) MemberEntities(v fsm.ModuleView, account, member string) (ids []
 }
 
 // isPersonal reports whether an entity is a member's alone. A team or a project may name an email as its contact.
-func isPersonal(v fsm.ModuleView, e *fsm.Entity, member string) bool {
-	shared := []string{fsm.TypeAccount, fsm.TypeKey, people.TierOrg, people.TierProject, people.TypeTeam}
+func isPersonal(v fsm.ModuleView, e *schema.Entity, member string) bool {
+	shared := []string{schema.TypeAccount, schema.TypeKey, people.TierOrg, people.TierProject, people.TypeTeam}
 	return !slices.Contains(shared, e.Type) && people.Of(v).StandsFor(e, member)
 }
 

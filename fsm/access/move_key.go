@@ -2,6 +2,7 @@ package access
 
 import (
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -15,7 +16,7 @@ type MoveKey struct {
 
 func (MoveKey) kind() kind { return kindMoveKey }
 
-func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	k, err := s.find(c.Account, c.ID)
 	switch {
 	case err != nil:
@@ -27,7 +28,7 @@ func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	case k.Member != "":
 		return p, conflict("The key %s is a personal key, so it cannot be moved on its own. Move the member who owns it, and the key moves too.", message.Entity(k.ID))
 	case v.Entity(c.Account, c.Entity) == nil:
-		var f fsm.Faults
+		var f schema.Faults
 		f.Add("entity", "There is no team or customer with the ID %[1]q. Check the ID, or create the team or customer before you move the key.", c.Entity, c.Account)
 		return p, f.Err()
 	case k.Entity == c.Entity:

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -100,7 +101,7 @@ type ownerLeftDetails struct {
 }
 
 // Upgraded implements fsm.UpgradeListener.
-func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
+func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	if from.Old(replay.KeysOutliveOwners) && !v.Old(replay.KeysOutliveOwners) {
 		s.exemptKeysOfLeavers(t, v)
 	}
@@ -143,13 +144,14 @@ func isPlacedByTrust(v fsm.ModuleView, k *Key) bool {
 func alertOwnersLeft(t *fsm.Txn, keys map[string][]string) {
 	for _, account := range slices.Sorted(maps.Keys(keys)) {
 		ids := keys[account]
-		t.Alert(fsm.Alert{Event: fsm.EventKeyOwnerLeft, Account: account}, ownerLeftDetails{len(ids), ids[:min(len(ids), maxAlertedKeys)]})
+		t.Alert(schema.Alert{Event: schema.EventKeyOwnerLeft, Account: account},
+			ownerLeftDetails{len(ids), ids[:min(len(ids), maxAlertedKeys)]})
 	}
 }
 
 // owners returns the members who have own keys, in the same order on every replica.
-func (s *State) owners() []fsm.EntityID {
-	return slices.SortedFunc(maps.Keys(s.owned), func(a, b fsm.EntityID) int {
+func (s *State) owners() []schema.EntityID {
+	return slices.SortedFunc(maps.Keys(s.owned), func(a, b schema.EntityID) int {
 		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID))
 	})
 }
@@ -194,7 +196,7 @@ type ownerDocument struct {
 	Member *string `json:"member"`
 }
 
-func (c HandOverKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c HandOverKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.find(c.Account, c.ID)
 	switch {
 	case err != nil:
@@ -226,7 +228,7 @@ func (c HandOverKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Erro
 
 // disown takes a key off its owner's list.
 func (s *State) disown(k *Key) {
-	owner := fsm.EntityID{Account: k.Account, ID: k.Member}
+	owner := schema.EntityID{Account: k.Account, ID: k.Member}
 	s.owned[owner] = slices.DeleteFunc(s.owned[owner], func(id string) bool { return id == k.ID })
 	if len(s.owned[owner]) == 0 {
 		delete(s.owned, owner)

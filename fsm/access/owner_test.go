@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var (
@@ -26,21 +27,23 @@ var ofEvesKeys = people.Grant{Role: people.Ordinary, Entity: "team"}
 func (r *rig) inviteEve(n byte) {
 	r.t.Helper()
 	var grants []people.Grant
-	if r.m.Version() >= fsm.Version12 {
+	if r.m.Version() >= schema.Version12 {
 		grants = append(grants, ofEvesKeys)
 	}
 	r.must(people.Body(people.Invite{
 		By: people.Cluster, Account: "acme", Member: "mem_eve", Person: people.Person{ID: "per_eve", Email: "eve@acme.test"},
-		Grants: grants, Invitation: people.Invitation{Digest: digest(n), ExpiresAt: fsm.Forever},
+		Grants: grants, Invitation: people.Invitation{Digest: digest(n), ExpiresAt: schema.Forever},
 	}))
 	accept := people.AcceptInvitation{Invitation: digest(n), SignIn: people.SignIn{Proof: people.Proof{Person: "per_eve"}}}
 	r.must(people.Body(accept))
 }
 
 // newEvesKeys has eve's own key_1 with a child, and key_2, a shared key that she has made.
-func newEvesKeys(t *testing.T, version fsm.Version) *rig {
+func newEvesKeys(t *testing.T, version schema.Version) *rig {
 	r := newRigAt(t, version)
-	r.must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "alice", Type: "user", Parent: "team", Metadata: map[string]string{"email": "eve@acme.test"}}}})
+	r.must(fsm.PutEntities{
+		Account: "acme", Items: []schema.Entity{{ID: "alice", Type: "user", Parent: "team", Metadata: map[string]string{"email": "eve@acme.test"}}},
+	})
 	r.inviteEve(100)
 	r.must(people.Body(people.PutDirectory{By: people.Cluster, Account: "acme", Digest: directoryToken}))
 	r.must(people.Body(people.ListMember{Digest: directoryToken, Member: "mem_eve", Person: "per_eve", Fresh: true, Set: people.ListedSet{UserName: new("eve@acme.test")}}))
@@ -74,16 +77,16 @@ func TestOwnKeysStopWithTheirMember(t *testing.T) {
 		"deleted by SCIM":     {leave: deleteEve},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newEvesKeys(t, fsm.LatestVersion)
+			r := newEvesKeys(t, schema.LatestVersion)
 			r.wantWorking("at first", true)
 			r.must(c.leave)
 			r.wantWorking("after she has left", false)
 			for _, parent := range [][32]byte{digest(1), childDigest(1)} {
-				if err := r.apply(newChild(parent, 2, 0)); err == nil || err.Code != fsm.CodeForbid {
+				if err := r.apply(newChild(parent, 2, 0)); err == nil || err.Code != schema.CodeForbid {
 					t.Errorf("making a child key: %v", err)
 				}
 			}
-			if err := r.apply(Body(ChangeKey{Account: "acme", ID: "key_1", Disabled: new(false)})); err == nil || err.Code != fsm.CodeConflict {
+			if err := r.apply(Body(ChangeKey{Account: "acme", ID: "key_1", Disabled: new(false)})); err == nil || err.Code != schema.CodeConflict {
 				t.Errorf("enabling her key: %v", err)
 			}
 			late := newKey("key_3", 3)
@@ -105,7 +108,7 @@ func TestOwnKeysStopWithTheirMember(t *testing.T) {
 }
 
 func TestResumingAMemberLeavesADisabledKeyDisabled(t *testing.T) {
-	r := newEvesKeys(t, fsm.LatestVersion)
+	r := newEvesKeys(t, schema.LatestVersion)
 	r.must(Body(ChangeKey{Account: "acme", ID: "key_1", Disabled: new(true)}))
 	r.must(suspendEve)
 	r.must(resumeEve)
@@ -113,20 +116,20 @@ func TestResumingAMemberLeavesADisabledKeyDisabled(t *testing.T) {
 }
 
 func TestKeysOfThoseWhoLeftBeforeTheUpgradeKeepWorkingAndRaiseOneAlert(t *testing.T) {
-	r := newEvesKeys(t, fsm.Version4)
+	r := newEvesKeys(t, schema.Version4)
 	r.must(suspendEve)
 	if k := r.state().Key("acme", "key_1"); k.OwnerStatus != "" {
 		t.Errorf("before the upgrade the key has a field that old nodes lack: %+v", k)
 	}
 	for range 2 {
-		r.must(fsm.Upgrade{To: fsm.Version5})
+		r.must(fsm.Upgrade{To: schema.Version5})
 	}
 	r.must(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: "mem_eve", Grants: []people.Grant{{Role: people.Auditor, Entity: "acme"}}}))
 	r.wantWorking("after the upgrade", true)
 	if k := r.state().Key("acme", "key_1"); k.OwnerStatus != OwnerSuspended {
 		t.Errorf("the key is not marked: %+v", k)
 	}
-	alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventKeyOwnerLeft}, 0, 10)
+	alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: schema.EventKeyOwnerLeft}, 0, 10)
 	if err != nil || len(alerts) != 1 || string(alerts[0].Details) != `{"count":1,"keys":["key_1"]}` {
 		t.Errorf("alerts %+v, %v", alerts, err)
 	}
@@ -141,8 +144,8 @@ func TestKeysOfThoseWhoLeftBeforeTheUpgradeKeepWorkingAndRaiseOneAlert(t *testin
 func TestAKeyThatIsHandedOverWorksWithoutItsFormerOwner(t *testing.T) {
 	handOver := Body(HandOverKey{Account: "acme", ID: "key_1", By: "mem_boss"})
 	for name, order := range map[string][]fsm.Body{"before she leaves": {handOver, removeEve}, "afterwards": {removeEve, handOver, handOver}} {
-		r := newEvesKeys(t, fsm.LatestVersion)
-		if err := r.apply(Body(HandOverKey{Account: "acme", ID: childID(1)})); err == nil || err.Code != fsm.CodeConflict {
+		r := newEvesKeys(t, schema.LatestVersion)
+		if err := r.apply(Body(HandOverKey{Account: "acme", ID: childID(1)})); err == nil || err.Code != schema.CodeConflict {
 			t.Errorf("handing over a child key: %v", err)
 		}
 		for _, b := range order {
@@ -159,14 +162,14 @@ func TestAKeyThatIsHandedOverWorksWithoutItsFormerOwner(t *testing.T) {
 }
 
 func TestALeaversOldKeysStopAtVersion13(t *testing.T) {
-	for name, upgrades := range map[string][]fsm.Version{"in steps": {fsm.Version12, fsm.Version13}, "at once": {fsm.Version13}} {
-		r := newEvesKeys(t, fsm.Version4)
+	for name, upgrades := range map[string][]schema.Version{"in steps": {schema.Version12, schema.Version13}, "at once": {schema.Version13}} {
+		r := newEvesKeys(t, schema.Version4)
 		r.must(suspendEve)
 		for _, to := range upgrades {
 			r.must(fsm.Upgrade{To: to})
-			r.wantWorking(name, to < fsm.Version13)
+			r.wantWorking(name, to < schema.Version13)
 		}
-		alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventKeyOwnerLeft}, 0, 10)
+		alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: schema.EventKeyOwnerLeft}, 0, 10)
 		if err != nil || len(alerts) != len(upgrades) || string(alerts[0].Details) != `{"count":1,"keys":["key_1"]}` {
 			t.Errorf("%s: alerts %+v, %v", name, alerts, err)
 		}

@@ -2,8 +2,10 @@ package access
 
 import (
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -24,14 +26,14 @@ func (s *State) ObservesUntil(account, policy string) int64 {
 	case p == nil:
 		return 0
 	case p.Observe:
-		return fsm.Forever
+		return schema.Forever
 	default:
 		return p.ObservedUntil
 	}
 }
 
 // Budgets implements fsm.PolicySource.
-func (s *State) Budgets(account, policy string) []fsm.Assignment {
+func (s *State) Budgets(account, policy string) []schema.Assignment {
 	if p := s.Policy(account, policy); p != nil {
 		return p.Budgets
 	}
@@ -39,7 +41,7 @@ func (s *State) Budgets(account, policy string) []fsm.Assignment {
 }
 
 // Swap implements fsm.PolicySource. It cannot be refused, so a plan may be one policy more than MaxBound.
-func (s *State) Swap(v fsm.ModuleView, entity fsm.EntityID, from string, to *fsm.CustomerPlan) (swap fsm.Plan) {
+func (s *State) Swap(v fsm.ModuleView, entity schema.EntityID, from string, to *credit.CustomerPlan) (swap fsm.Plan) {
 	author := &Author{Policies: []string{to.Authors.SetAt(to.Bound)}}
 	b := binder{s: s, v: v, borrowed: to.Borrowed, author: author, spread: spread{s: s, v: v, plan: &swap}}
 	if _, isBound := s.Binding(entity.Account, from, entity.ID); isBound {
@@ -59,7 +61,7 @@ func IsPlanOf(v fsm.ModuleView, account, policy, entity string) bool {
 	return customer != nil && customer.Bound == policy
 }
 
-func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
+func checkAllowance(f *schema.Faults, a *plan.Allowance, v fsm.ModuleView) {
 	if a == nil {
 		return
 	}
@@ -74,7 +76,7 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 	}
 	f.Cadence("allowance.cadence", a.Cadence)
 	switch {
-	case a.Cadence.Every == fsm.EveryNever:
+	case a.Cadence.Every == schema.EveryNever:
 		f.Add("allowance.cadence", "An allowance must renew. Choose a period such as monthly, or give credits instead.")
 	case a.Cadence.Anchored:
 		f.Add("allowance.cadence.anchor", "A plan cannot have a fixed renewal date, because it renews on each customer's own billing day. Remove the date from the plan.")
@@ -84,7 +86,7 @@ func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
 }
 
 // checkSubscribers refuses an allowance that some of a plan's customers cannot have. next is nil if it is removed.
-func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.Error {
+func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *schema.Error {
 	if old == nil || old.Allowance == nil || old.Allowance.Equal(next) {
 		return nil
 	}

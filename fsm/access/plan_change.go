@@ -2,6 +2,7 @@ package access
 
 import (
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -22,7 +23,7 @@ type boundDocument struct {
 	Policies []string `json:"policies"`
 }
 
-func (c SetPolicies) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c SetPolicies) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	if v.Entity(c.Account, c.Entity) == nil {
 		return plan, notFound("There is no team, customer or key with the ID %[2]q.", c.Account, c.Entity)
 	}
@@ -51,7 +52,7 @@ func (s *State) BoundPolicies(account, entity string) []string {
 }
 
 // Deferred implements fsm.PolicySource.
-func (s *State) Deferred(account, entity string, f func(policy string, budgets []fsm.Assignment)) {
+func (s *State) Deferred(account, entity string, f func(policy string, budgets []schema.Assignment)) {
 	var root *Policy // the account's default, unless it is bound to the root as well
 	if entity == account {
 		root = s.Default(account)

@@ -8,17 +8,18 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Entities move between random plans, which change meanwhile. They always have exactly their plans' budgets, and a
 // budget keeps its number, and so its usage, for as long as the entity has an alike one.
 func TestAnEntityKeepsAlikeBudgetsThroughEveryChangeOfPlan(t *testing.T) {
 	r, random := newRig(t), rand.New(rand.NewPCG(1, 2))
-	kinds := []fsm.Assignment{monthly(fsm.CapUSD, 0), monthly(fsm.CapTokens, 0), monthly(fsm.CapUSD, 0), monthly(fsm.CapUSD, 0)}
-	kinds[2].Cadence.Count, kinds[3].Models = 2, fsm.Models{"o1"}
+	kinds := []schema.Assignment{monthly(schema.CapUSD, 0), monthly(schema.CapTokens, 0), monthly(schema.CapUSD, 0), monthly(schema.CapUSD, 0)}
+	kinds[2].Cadence.Count, kinds[3].Models = 2, schema.Models{"o1"}
 	names, plans := []string{"free", "pro", "max"}, map[string]map[int]int64{} // limits by kind
 	put := func(name string) {
-		var budgets []fsm.Assignment
+		var budgets []schema.Assignment
 		plans[name] = map[int]int64{}
 		for kind, b := range kinds {
 			if b.Limit = random.Int64N(3); random.IntN(3) > 0 {
@@ -42,7 +43,7 @@ func TestAnEntityKeepsAlikeBudgetsThroughEveryChangeOfPlan(t *testing.T) {
 		limits, next := map[int]int64{}, map[int]uint64{}
 		r.m.View(func(v *fsm.View) {
 			for _, a := range v.Assignments("acme", "alice") {
-				kind := slices.IndexFunc(kinds, func(b fsm.Assignment) bool { return a.Alike(&b) })
+				kind := slices.IndexFunc(kinds, func(b schema.Assignment) bool { return a.Alike(&b) })
 				if was := numbers[kind]; a.Policy != plan || next[kind] != 0 || was != 0 && was != a.Num {
 					t.Errorf("step %d, on %s: %+v, and the alike budget before had number %d", step, plan, a, was)
 				}
@@ -57,7 +58,7 @@ func TestAnEntityKeepsAlikeBudgetsThroughEveryChangeOfPlan(t *testing.T) {
 
 func TestAMoveIsAllOrNothing(t *testing.T) {
 	r := newRig(t)
-	r.must(Body(policy("free", monthly(fsm.CapUSD, 5))))
+	r.must(Body(policy("free", monthly(schema.CapUSD, 5))))
 	r.must(Body(SetPolicies{Account: "acme", Entity: "alice", Policies: []string{"free"}}))
 	for _, c := range []SetPolicies{{Entity: "alice", Policies: []string{"none"}}, {Entity: "nobody", Policies: []string{"free"}}} {
 		if c.Account = "acme"; r.apply(Body(c)) == nil || !slices.Equal(r.budgets(), []string{"alice free usd 5"}) {
@@ -68,12 +69,12 @@ func TestAMoveIsAllOrNothing(t *testing.T) {
 
 // Nodes of release 0.4.0 apply the same entry, and make the budget anew.
 func TestAKeyKeepsItsBudgetFromVersion6On(t *testing.T) {
-	for version, want := range map[fsm.Version]uint64{fsm.Version5: 2, fsm.Version6: 1} {
+	for version, want := range map[schema.Version]uint64{schema.Version5: 2, schema.Version6: 1} {
 		r := newRigAt(t, version)
 		r.must(Body(newKey("key_1", 1)))
 		for _, plan := range []string{"free", "pro"} {
 			r.now += 1000
-			r.must(Body(policy(plan, monthly(fsm.CapUSD, 5))))
+			r.must(Body(policy(plan, monthly(schema.CapUSD, 5))))
 			r.must(Body(ChangeKey{Account: "acme", ID: "key_1", Policies: &[]string{plan}}))
 		}
 		r.m.View(func(v *fsm.View) {
@@ -86,22 +87,22 @@ func TestAKeyKeepsItsBudgetFromVersion6On(t *testing.T) {
 
 func TestAChangedPlanReachesMoreEntitiesThanOneEntryCan(t *testing.T) {
 	r := newRig(t)
-	var users []fsm.Entity
+	var users []schema.Entity
 	var ids []string
 	for i := range MaxSpread + 1 {
 		ids = append(ids, fmt.Sprint("u", i))
-		users = append(users, fsm.Entity{ID: ids[i], Type: "user"})
+		users = append(users, schema.Entity{ID: ids[i], Type: "user"})
 	}
 	for part := range slices.Chunk(users, 1000) {
 		r.must(fsm.PutEntities{Account: "acme", Items: part})
 	}
-	r.must(Body(policy("pro", monthly(fsm.CapUSD, 5), monthly(fsm.CapTokens, 6))))
+	r.must(Body(policy("pro", monthly(schema.CapUSD, 5), monthly(schema.CapTokens, 6))))
 	r.must(Body(BindPolicy{Account: "acme", ID: "pro", Entities: ids}))
-	r.must(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "u7"}}})
+	r.must(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "u7"}}})
 	if got := r.budgets(); !slices.Equal(got, []string{"u7 pro tokens 6", "u7 pro usd 5"}) {
 		t.Fatalf("after one entity's first call: %v", got)
 	}
-	r.must(Body(policy("pro", monthly(fsm.CapUSD, 7))))
+	r.must(Body(policy("pro", monthly(schema.CapUSD, 7))))
 	if err := r.m.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +113,7 @@ func TestAChangedPlanReachesMoreEntitiesThanOneEntryCan(t *testing.T) {
 	r.m.View(func(v *fsm.View) {
 		for _, id := range ids {
 			all := v.Assignments("acme", id)
-			if len(all) != 1 || all[0].Limit != 7 || id == "u7" && all[0].Num != 1 || v.Behind("acme", fsm.Spender{Entity: id}) {
+			if len(all) != 1 || all[0].Limit != 7 || id == "u7" && all[0].Num != 1 || v.Behind("acme", schema.Spender{Entity: id}) {
 				t.Fatalf("%s has %+v", id, all)
 			}
 		}
@@ -124,7 +125,7 @@ func TestAChangedPlanReachesMoreEntitiesThanOneEntryCan(t *testing.T) {
 
 // Each key can bind a policy, so it can have any number of bindings, and nodes of release 0.4.0 remove them all in one entry.
 func TestUnbindingIsBoundedFromVersion6On(t *testing.T) {
-	for version, refused := range map[fsm.Version]bool{fsm.Version5: false, fsm.Version6: true} {
+	for version, refused := range map[schema.Version]bool{schema.Version5: false, schema.Version6: true} {
 		r := newRigAt(t, version)
 		r.must(Body(policy("pro")))
 		r.m.View(func(v *fsm.View) {

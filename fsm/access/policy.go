@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Policy is a set of rules as stored. All parts are optional. A Policy is never changed in
@@ -51,9 +52,9 @@ type Policy struct {
 
 	Providers *Lists `msgpack:"providers,omitempty"` // ids and patterns
 
-	RateLimits []RateLimit      `msgpack:"rate_limits,omitempty"`
-	Concurrent int64            `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap
-	Budgets    []fsm.Assignment `msgpack:"budgets,omitempty"`    // assignments for each entity that it is bound to; without entity and id
+	RateLimits []RateLimit         `msgpack:"rate_limits,omitempty"`
+	Concurrent int64               `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap
+	Budgets    []schema.Assignment `msgpack:"budgets,omitempty"`    // assignments for each entity that it is bound to; without entity and id
 
 	Allowance *plan.Allowance `msgpack:"allowance,omitempty"` // see plan_allowance.go
 
@@ -132,13 +133,14 @@ func (s *State) Policy(account, id string) *Policy {
 	if s == nil {
 		return nil
 	}
-	return s.policies[fsm.EntityID{Account: account, ID: id}]
+	return s.policies[schema.EntityID{Account: account, ID: id}]
 }
 
 // DropZones is fsm.DropZones for a policy's budgets. They replace its own, or by a change of plans another policy's.
 func (s *State) DropZones(p *Policy) {
-	var own, others []*fsm.Assignment
-	if s != nil && slices.ContainsFunc(p.Budgets, func(b fsm.Assignment) bool { return b.Cadence.Every == fsm.EveryNever }) {
+	var own, others []*schema.Assignment
+	if s != nil && slices.ContainsFunc(p.Budgets,
+		func(b schema.Assignment) bool { return b.Cadence.Every == schema.EveryNever }) {
 		for id, stored := range s.policies {
 			if id.Account == p.Account && id.ID == p.ID {
 				own = fsm.Pointers(stored.Budgets)
@@ -147,7 +149,10 @@ func (s *State) DropZones(p *Policy) {
 			}
 		}
 	}
-	slices.SortFunc(others, func(a, b *fsm.Assignment) int { return cmp.Compare(a.Cadence.Timezone, b.Cadence.Timezone) })
+	slices.SortFunc(others, func(a, b *schema.Assignment) int {
+		return cmp.Compare(a.Cadence.Timezone,
+			b.Cadence.Timezone)
+	})
 	fsm.DropZones(p.Budgets, own, others)
 }
 
@@ -157,7 +162,7 @@ func (s *State) Bound(account, entity string) []Binding {
 	if s == nil {
 		return nil
 	}
-	return s.bound[fsm.EntityID{Account: account, ID: entity}]
+	return s.bound[schema.EntityID{Account: account, ID: entity}]
 }
 
 // Binding returns the binding of a policy to an entity.
@@ -187,7 +192,7 @@ func (s *State) ConfinesEntities(account string) bool {
 			continue
 		}
 		for entity := range s.bindings[id] {
-			if s.keys[fsm.EntityID{Account: account, ID: entity}] == nil {
+			if s.keys[schema.EntityID{Account: account, ID: entity}] == nil {
 				return true
 			}
 		}
@@ -197,7 +202,7 @@ func (s *State) ConfinesEntities(account string) bool {
 
 // BindingsNear yields some of a policy's Bindings in no order: at least those in a part and above it.
 func (s *State) BindingsNear(v *fsm.View, account, policy string, part fsm.Subtrees) iter.Seq[string] {
-	all := s.bindings[fsm.EntityID{Account: account, ID: policy}]
+	all := s.bindings[schema.EntityID{Account: account, ID: policy}]
 	const few = 16 // they cost less than the part
 	near, isSmall := []string(nil), false
 	if len(all) > few {
@@ -217,17 +222,17 @@ func (s *State) BindingsNear(v *fsm.View, account, policy string, part fsm.Subtr
 
 // Bindings returns the entities that a policy is bound to, in ascending order.
 func (s *State) Bindings(account, policy string) []string {
-	return slices.Sorted(maps.Keys(s.bindings[fsm.EntityID{Account: account, ID: policy}]))
+	return slices.Sorted(maps.Keys(s.bindings[schema.EntityID{Account: account, ID: policy}]))
 }
 
 // IsBound reports whether a policy is bound to anything.
 func (s *State) IsBound(account, policy string) bool {
-	return len(s.bindings[fsm.EntityID{Account: account, ID: policy}]) > 0
+	return len(s.bindings[schema.EntityID{Account: account, ID: policy}]) > 0
 }
 
 // AtHome reports whether a policy still belongs to its Home: nobody who could change it has bound it.
 func (s *State) AtHome(p *Policy) bool {
-	for entity := range s.bindings[fsm.EntityID{Account: p.Account, ID: p.ID}] {
+	for entity := range s.bindings[schema.EntityID{Account: p.Account, ID: p.ID}] {
 		if at, _ := s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); !s.Bound(p.Account, entity)[at].Borrowed {
 			return false
 		}
@@ -239,7 +244,7 @@ func (s *State) AtHome(p *Policy) bool {
 // root of an account whose default it is.
 func (s *State) targets(p *Policy) map[string]bool {
 	out := map[string]bool{}
-	for e := range s.bindings[fsm.EntityID{Account: p.Account, ID: p.ID}] {
+	for e := range s.bindings[schema.EntityID{Account: p.Account, ID: p.ID}] {
 		out[e] = true
 	}
 	if p.Default {
@@ -249,7 +254,7 @@ func (s *State) targets(p *Policy) map[string]bool {
 }
 
 func (s *State) keepPolicy(p *Policy) {
-	id := fsm.EntityID{Account: p.Account, ID: p.ID}
+	id := schema.EntityID{Account: p.Account, ID: p.ID}
 	if s.policies[id] == nil {
 		s.policyCount[p.Account]++
 	}
@@ -262,7 +267,7 @@ func (s *State) keepPolicy(p *Policy) {
 }
 
 func (s *State) keepBinding(account string, b Binding) {
-	of, to := fsm.EntityID{Account: account, ID: b.Entity}, fsm.EntityID{Account: account, ID: b.Policy}
+	of, to := schema.EntityID{Account: account, ID: b.Entity}, schema.EntityID{Account: account, ID: b.Policy}
 	at, found := s.findBinding(account, b)
 	if found {
 		s.bound[of] = slices.Clone(s.bound[of])
@@ -277,7 +282,7 @@ func (s *State) keepBinding(account string, b Binding) {
 }
 
 func (s *State) dropBinding(account string, b Binding) {
-	of, to := fsm.EntityID{Account: account, ID: b.Entity}, fsm.EntityID{Account: account, ID: b.Policy}
+	of, to := schema.EntityID{Account: account, ID: b.Entity}, schema.EntityID{Account: account, ID: b.Policy}
 	at, found := s.findBinding(account, b)
 	if !found {
 		return
@@ -292,15 +297,16 @@ func (s *State) dropBinding(account string, b Binding) {
 
 // findBinding returns the place of a binding among those of its entity.
 func (s *State) findBinding(account string, b Binding) (at int, found bool) {
-	return slices.BinarySearchFunc(s.bound[fsm.EntityID{Account: account, ID: b.Entity}], b.Policy, func(x Binding, id string) int {
-		switch {
-		case x.Policy < id:
-			return -1
-		case x.Policy > id:
-			return 1
-		}
-		return 0
-	})
+	return slices.BinarySearchFunc(s.bound[schema.EntityID{Account: account, ID: b.Entity}], b.Policy,
+		func(x Binding, id string) int {
+			switch {
+			case x.Policy < id:
+				return -1
+			case x.Policy > id:
+				return 1
+			}
+			return 0
+		})
 }
 
 // OptsOut reports whether a policy lifts a protection that every account has. That concerns the whole account: its

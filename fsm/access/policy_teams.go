@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ExemptsFromModels reports whether the policy's lists of models pass over the calls of a team.
@@ -84,13 +85,13 @@ func (s *State) RestrictedElsewhere(v fsm.ModuleView, account string, now int64)
 }
 
 // checkModelsExcept checks the exempt teams, and sorts them.
-func checkModelsExcept(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
+func checkModelsExcept(f *schema.Faults, p *Policy, v fsm.ModuleView) {
 	if len(p.ModelsExcept) > MaxListed {
 		f.Add("models_except", "This policy exempts %d teams from its model restrictions, and the maximum is %d. Exempt fewer teams, or exempt the project that they belong to.", len(p.ModelsExcept), MaxListed)
 		return
 	}
 	for i, id := range p.ModelsExcept {
-		if e := v.Entity(p.Account, id); e == nil || e.Type == fsm.TypeKey || id == p.Account {
+		if e := v.Entity(p.Account, id); e == nil || e.Type == schema.TypeKey || id == p.Account {
 			f.Add(fmt.Sprintf("models_except[%d]", i), "There is no team or customer with the ID %q to exempt. Check the ID.", id)
 		}
 	}

@@ -9,9 +9,10 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-func policy(id string, budgets ...fsm.Assignment) PutPolicy {
+func policy(id string, budgets ...schema.Assignment) PutPolicy {
 	return PutPolicy{Seed: Seed{byte(len(id))}, Policy: Policy{Account: "acme", ID: id, Budgets: budgets}}
 }
 
@@ -24,7 +25,7 @@ func (r *rig) budgets() (out []string) {
 	}
 	for _, a := range all {
 		soft := ""
-		if a.Enforcement == fsm.Soft {
+		if a.Enforcement == schema.Soft {
 			soft = " soft"
 		}
 		out = append(out, fmt.Sprintf("%s %s %s %d%s", a.Entity, a.Policy, a.Capability, a.Limit, soft))
@@ -35,21 +36,37 @@ func (r *rig) budgets() (out []string) {
 
 func TestBudgetsOfAPolicyComeAndGoWithItsBindings(t *testing.T) {
 	r := newRig(t)
-	r.must(Body(newKey("key_1", 1, monthly(fsm.CapUSD, 9))))
-	r.must(Body(policy("strict", monthly(fsm.CapUSD, 5), monthly(fsm.CapTokens, 7))))
+	r.must(Body(newKey("key_1", 1, monthly(schema.CapUSD, 9))))
+	r.must(Body(policy("strict", monthly(schema.CapUSD, 5), monthly(schema.CapTokens, 7))))
 	own := "key_1  usd 9"
 	for _, step := range []struct {
 		name    string
 		command Command
 		want    []string
 	}{
-		{"bound to nothing", policy("strict", monthly(fsm.CapUSD, 5)), []string{own}},
+		{"bound to nothing", policy("strict", monthly(schema.CapUSD, 5)), []string{own}},
 		{"bound", BindPolicy{Account: "acme", ID: "strict", Keys: []string{"key_1"}, Entities: []string{"team"}}, []string{own, "key_1 strict usd 5", "team strict usd 5"}},
-		{"changed", policy("strict", monthly(fsm.CapUSD, 6), monthly(fsm.CapTokens, 7)), []string{own, "key_1 strict tokens 7", "key_1 strict usd 6", "team strict tokens 7", "team strict usd 6"}},
-		{"one budget less", policy("strict", monthly(fsm.CapUSD, 6)), []string{own, "key_1 strict usd 6", "team strict usd 6"}},
-		{"observing", PutPolicy{Policy: Policy{Account: "acme", ID: "strict", Observe: true, Budgets: []fsm.Assignment{monthly(fsm.CapUSD, 6)}}}, []string{own, "key_1 strict usd 6 soft", "team strict usd 6 soft"}},
-		{"the default", PutPolicy{Policy: Policy{Account: "acme", ID: "strict", Default: true, Budgets: []fsm.Assignment{monthly(fsm.CapUSD, 6)}}}, []string{"acme strict usd 6", own, "key_1 strict usd 6", "team strict usd 6"}},
-		{"another default", PutPolicy{Policy: Policy{Account: "acme", ID: "floor", Default: true, Budgets: []fsm.Assignment{monthly(fsm.CapUSD, 8)}}}, []string{"acme floor usd 8", own, "key_1 strict usd 6", "team strict usd 6"}},
+		{
+			"changed", policy("strict", monthly(schema.CapUSD, 6), monthly(schema.CapTokens, 7)), []string{
+				own, "key_1 strict tokens 7", "key_1 strict usd 6", "team strict tokens 7", "team strict usd 6",
+			},
+		},
+		{"one budget less", policy("strict", monthly(schema.CapUSD, 6)), []string{own, "key_1 strict usd 6", "team strict usd 6"}},
+		{
+			"observing", PutPolicy{Policy: Policy{
+				Account: "acme", ID: "strict", Observe: true, Budgets: []schema.Assignment{monthly(schema.CapUSD, 6)},
+			}}, []string{own, "key_1 strict usd 6 soft", "team strict usd 6 soft"},
+		},
+		{
+			"the default", PutPolicy{Policy: Policy{
+				Account: "acme", ID: "strict", Default: true, Budgets: []schema.Assignment{monthly(schema.CapUSD, 6)},
+			}}, []string{"acme strict usd 6", own, "key_1 strict usd 6", "team strict usd 6"},
+		},
+		{
+			"another default", PutPolicy{Policy: Policy{
+				Account: "acme", ID: "floor", Default: true, Budgets: []schema.Assignment{monthly(schema.CapUSD, 8)},
+			}}, []string{"acme floor usd 8", own, "key_1 strict usd 6", "team strict usd 6"},
+		},
 		{"unbound from the team", BindPolicy{Account: "acme", ID: "strict", Keys: []string{"key_1"}}, []string{"acme floor usd 8", own, "key_1 strict usd 6"}},
 		{"the key has another", ChangeKey{Account: "acme", ID: "key_1", Policies: &[]string{"floor"}}, []string{"acme floor usd 8", own, "key_1 floor usd 8"}},
 		{"deleted", DeletePolicy{Account: "acme", ID: "floor"}, []string{own}},
@@ -67,20 +84,20 @@ func TestBudgetsOfAPolicyComeAndGoWithItsBindings(t *testing.T) {
 
 // A write is as large as what it changes, not as what the policy is bound to.
 func TestAPolicyWithManyBudgetsCanBeRenamed(t *testing.T) {
-	r := newRigAt(t, fsm.Version5) // which refuses a large write; later versions defer it
-	var budgets []fsm.Assignment
+	r := newRigAt(t, schema.Version5) // which refuses a large write; later versions defer it
+	var budgets []schema.Assignment
 	for i := range MaxBudgets {
-		b := monthly([]string{fsm.CapUSD, fsm.CapTokens, fsm.CapRequests, fsm.CapInputTokens}[i%4], 5)
-		b.Cadence.Every = []fsm.Every{fsm.EveryMonth, fsm.EveryDay, fsm.EveryHour, fsm.EveryWeek}[i/4]
+		b := monthly([]string{schema.CapUSD, schema.CapTokens, schema.CapRequests, schema.CapInputTokens}[i%4], 5)
+		b.Cadence.Every = []schema.Every{schema.EveryMonth, schema.EveryDay, schema.EveryHour, schema.EveryWeek}[i/4]
 		budgets = append(budgets, b)
 	}
 	r.must(Body(policy("strict", budgets...)))
 	const half = MaxSpread / MaxBudgets
-	var users []fsm.Entity
+	var users []schema.Entity
 	var ids []string
 	for i := range 2 * half {
 		ids = append(ids, fmt.Sprint("u", i))
-		users = append(users, fsm.Entity{ID: ids[i], Type: "user"})
+		users = append(users, schema.Entity{ID: ids[i], Type: "user"})
 	}
 	for part := range slices.Chunk(users, 1000) {
 		r.must(fsm.PutEntities{Account: "acme", Items: part})
@@ -103,13 +120,15 @@ func TestAPolicyWithManyBudgetsCanBeRenamed(t *testing.T) {
 
 func TestABudgetOfAPolicyIsNotDeletedAlone(t *testing.T) {
 	r := newRig(t)
-	r.must(Body(policy("strict", monthly(fsm.CapUSD, 5))))
+	r.must(Body(policy("strict", monthly(schema.CapUSD, 5))))
 	r.must(Body(BindPolicy{Account: "acme", ID: "strict", Entities: []string{"team"}}))
 	all, _, _ := r.m.ListAssignments("acme", fsm.AssignmentFilter{Entity: "team"}, "", 10)
 	if err := r.apply(fsm.DeleteAssignment{Account: "acme", ID: all[0].ID}); err == nil || !strings.Contains(err.Message, "strict") {
 		t.Errorf("%v", err)
 	}
-	r.must(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: func() fsm.Assignment { a := all[0]; a.ID, a.Limit = "asg_own", 4; return a }()}}})
+	r.must(fsm.PutAssignments{
+		Account: "acme", Items: []fsm.AssignmentPut{{Assignment: func() schema.Assignment { a := all[0]; a.ID, a.Limit = "asg_own", 4; return a }()}},
+	})
 	if got, want := r.budgets(), []string{"team  usd 4", "team strict usd 5"}; !slices.Equal(got, want) {
 		t.Errorf("an equal assignment besides: %q, want %q", got, want)
 	}
@@ -145,8 +164,12 @@ func TestWrongPoliciesAreRefusedByField(t *testing.T) {
 		{"rate_limits[0].per", PutPolicy{Policy: Policy{Account: "acme", ID: "p", RateLimits: []RateLimit{{Capability: "usd", Every: "day", Per: "team"}}}}},
 		{"rate_limits[1]", PutPolicy{Policy: Policy{Account: "acme", ID: "p", RateLimits: []RateLimit{{Capability: "usd", Every: "day"}, {Capability: "usd", Every: "day", Limit: 5}}}}},
 		{"budgets[0].capability", policy("p", monthly("smiles", 1))},
-		{"budgets[1]", policy("p", monthly(fsm.CapUSD, 1), monthly(fsm.CapUSD, 2))},
-		{"budgets[0].alert_thresholds", policy("p", fsm.Assignment{Capability: fsm.CapUSD, Cadence: monthly(fsm.CapUSD, 1).Cadence, Mode: fsm.Cap, Thresholds: []int{5000}})},
+		{"budgets[1]", policy("p", monthly(schema.CapUSD, 1), monthly(schema.CapUSD, 2))},
+		{
+			"budgets[0].alert_thresholds", policy("p", schema.Assignment{
+				Capability: schema.CapUSD, Cadence: monthly(schema.CapUSD, 1).Cadence, Mode: schema.Cap, Thresholds: []int{5000},
+			}),
+		},
 		{"keys[0]", BindPolicy{Account: "acme", ID: "strict", Keys: []string{"team"}}},
 		{"entities[1]", BindPolicy{Account: "acme", ID: "strict", Entities: []string{"team", "nobody"}}},
 		{"policies[0]", ChangeKey{Account: "acme", ID: "key_1", Policies: &[]string{"nothing"}}},
@@ -176,7 +199,7 @@ func TestAsManyPoliciesAsAKeyCanHaveAreReplacedAtOnce(t *testing.T) {
 		r.must(Body(ChangeKey{Account: "acme", ID: "key_1", Policies: &ids}))
 	}
 	r.must(Body(policy("more")))
-	if err := r.apply(Body(BindPolicy{Account: "acme", ID: "more", Keys: []string{"key_1"}})); err == nil || err.Code != fsm.CodeConflict {
+	if err := r.apply(Body(BindPolicy{Account: "acme", ID: "more", Keys: []string{"key_1"}})); err == nil || err.Code != schema.CodeConflict {
 		t.Errorf("one more than a key can have: %v", err)
 	}
 }
@@ -205,7 +228,7 @@ func TestRandomCommandsKeepMemoryAndStoreAlike(t *testing.T) {
 			}
 			return out
 		}
-		capabilities := []string{fsm.CapUSD, fsm.CapTokens, "smiles"}
+		capabilities := []string{schema.CapUSD, schema.CapTokens, "smiles"}
 		rejected := 0
 		for n := range 150 {
 			r.now += 1000

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // PurgeRules implements fsm.AccountPurger.
@@ -17,7 +18,7 @@ func (s *State) PurgeRules() []fsm.PurgeRule {
 			return ours
 		}),
 		fsm.PurgeRows(rowLogin, func(_ *fsm.Purge, _ string, l *Login) {
-			logins := s.logins[fsm.EntityID{Account: l.Account, ID: l.Member}]
+			logins := s.logins[schema.EntityID{Account: l.Account, ID: l.Member}]
 			s.forgetLogin(logins[slices.IndexFunc(logins, func(kept *Login) bool { return kept.ID == l.ID })])
 		}),
 		fsm.SiftRows(rowSecret, func(p *fsm.Purge, digest string, row *secretRow) bool {
@@ -36,16 +37,16 @@ func (s *State) PurgeRules() []fsm.PurgeRule {
 
 func (s *State) purgeKey(_ *fsm.Purge, _ string, k *Key) {
 	s.namesakes.add(s.Key(k.Account, k.ID), -1)
-	delete(s.keys, fsm.EntityID{Account: k.Account, ID: k.ID})
+	delete(s.keys, schema.EntityID{Account: k.Account, ID: k.ID})
 	if s.count[k.Account]--; s.count[k.Account] == 0 {
 		delete(s.count, k.Account)
 	}
 	isKey := func(id string) bool { return id == k.ID }
-	owner := fsm.EntityID{Account: k.Account, ID: k.Member}
+	owner := schema.EntityID{Account: k.Account, ID: k.Member}
 	if s.owned[owner] = slices.DeleteFunc(s.owned[owner], isKey); len(s.owned[owner]) == 0 {
 		delete(s.owned, owner)
 	}
-	top := fsm.EntityID{Account: k.Account, ID: k.Top}
+	top := schema.EntityID{Account: k.Account, ID: k.Top}
 	f := s.families[top]
 	if f.ids = slices.DeleteFunc(f.ids, isKey); len(f.ids) == 0 {
 		delete(s.families, top)
@@ -55,7 +56,7 @@ func (s *State) purgeKey(_ *fsm.Purge, _ string, k *Key) {
 }
 
 func (s *State) purgePolicy(_ *fsm.Purge, _ string, p *Policy) {
-	delete(s.policies, fsm.EntityID{Account: p.Account, ID: p.ID})
+	delete(s.policies, schema.EntityID{Account: p.Account, ID: p.ID})
 	if s.policyCount[p.Account]--; s.policyCount[p.Account] == 0 {
 		delete(s.policyCount, p.Account)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -29,7 +30,7 @@ type PutPolicy struct {
 
 func (PutPolicy) kind() kind { return kindPutPolicy }
 
-func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p := &c.Policy
 	if v.Account(p.Account) == nil {
 		return plan, notFound("There is no account %q.", p.Account)
@@ -79,8 +80,8 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 }
 
 // checkPolicy checks a policy by itself. The control plane has checked the addresses.
-func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
-	var f fsm.Faults
+func checkPolicy(p *Policy, v fsm.ModuleView) *schema.Error {
+	var f schema.Faults
 	f.ID("id", "policy's ID", p.ID)
 	f.Name("name", "policy's name", p.Name)
 	for _, l := range []struct {
@@ -135,7 +136,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 			}
 		}
 	}
-	if p.Concurrent < 0 || p.Concurrent > fsm.MaxAmount {
+	if p.Concurrent < 0 || p.Concurrent > schema.MaxAmount {
 		f.Add("concurrent", "The concurrency limit cannot be %d. Enter 1 or more, or leave it empty for no limit.", p.Concurrent)
 	}
 	if len(p.Budgets) > MaxBudgets {
@@ -144,7 +145,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	for i := range p.Budgets {
 		b, field := &p.Budgets[i], fmt.Sprintf("budgets[%d]", i)
 		checkBudget(&f, field, b, v)
-		if first := slices.IndexFunc(p.Budgets, func(x fsm.Assignment) bool {
+		if first := slices.IndexFunc(p.Budgets, func(x schema.Assignment) bool {
 			return x.Capability == b.Capability && x.Cadence == b.Cadence && slices.Equal(x.Models, b.Models)
 		}); first < i {
 			f.Add(field, "This budget has the same metric, period and models as budget %[2]d in the policy's list. Remove one of the two.", first, first+1)
@@ -153,20 +154,21 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	return f.Err()
 }
 
-func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView) {
+func checkRateLimit(f *schema.Faults, field string, l *RateLimit, v fsm.ModuleView) {
 	switch l.Capability {
-	case fsm.CapRequests, fsm.CapTokens, fsm.CapUSD:
+	case schema.CapRequests, schema.CapTokens, schema.CapUSD:
 	default:
 		f.Add(field+".capability", "A rate limit cannot count %q. Choose requests, tokens or dollars (usd).", l.Capability)
 	}
 	if Periods[l.Every] == 0 {
 		f.Add(field+".every", "A rate limit's period cannot be %q. Choose second, minute, hour or day, or use a budget for a longer period.", l.Every)
 	}
-	if l.Limit < 0 || l.Limit > fsm.MaxAmount {
-		f.Add(field+".limit", "A rate limit cannot be negative, or more than %[3]s.", l.Limit, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
+	if l.Limit < 0 || l.Limit > schema.MaxAmount {
+		f.Add(field+".limit", "A rate limit cannot be negative, or more than %[3]s.", l.Limit, schema.MaxAmount,
+			v.Amount(l.Capability, schema.MaxAmount))
 	}
-	if l.Burst < 0 || l.Burst > fsm.MaxAmount {
-		f.Add(field+".burst", "The burst must be between 0 and %[3]s. Leave it empty to make it equal to the rate limit.", l.Burst, fsm.MaxAmount, v.Amount(l.Capability, fsm.MaxAmount))
+	if l.Burst < 0 || l.Burst > schema.MaxAmount {
+		f.Add(field+".burst", "The burst must be between 0 and %[3]s. Leave it empty to make it equal to the rate limit.", l.Burst, schema.MaxAmount, v.Amount(l.Capability, schema.MaxAmount))
 	}
 	switch l.Per {
 	case "", PerKey, PerBinding, PerMember:
@@ -177,14 +179,15 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit, v fsm.ModuleView)
 
 // checkBudget checks a policy's budget. It may not be bound to anything yet, so it is no assignment
 // that the core would check.
-func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleView) {
+func checkBudget(f *schema.Faults, field string, b *schema.Assignment, v fsm.ModuleView) {
 	if v.Capability(b.Capability) == nil {
 		f.Add(field+".capability", "There is no metric %q. Choose an existing metric, or create it first.", b.Capability)
 	}
-	if b.Limit < 0 || b.Limit > fsm.MaxAmount {
-		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit, fsm.MaxAmount, v.Amount(b.Capability, fsm.MaxAmount))
+	if b.Limit < 0 || b.Limit > schema.MaxAmount {
+		f.Add(field+".limit", "A budget's limit must be between 0 and %[3]s. For no limit, leave it empty.", b.Limit,
+			schema.MaxAmount, v.Amount(b.Capability, schema.MaxAmount))
 	}
-	if len(b.Scope) > 0 || b.Mode != fsm.Cap {
+	if len(b.Scope) > 0 || b.Mode != schema.Cap {
 		f.Add(field, "This budget is part of a policy, so it cannot have a scope or be an allocation from another budget. Remove the scope or allocation, or create the budget directly on a team or customer.")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
@@ -204,7 +207,7 @@ type DeletePolicy struct {
 
 func (DeletePolicy) kind() kind { return kindDeletePolicy }
 
-func (c DeletePolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c DeletePolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.findPolicy(c.Account, c.ID)
 	if err != nil {
 		return plan, err
@@ -226,7 +229,7 @@ func (c DeletePolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.
 	return plan, nil
 }
 
-func (s *State) findPolicy(account, id string) (*Policy, *fsm.Error) {
+func (s *State) findPolicy(account, id string) (*Policy, *schema.Error) {
 	if p := s.Policy(account, id); p != nil {
 		return p, nil
 	}
@@ -253,7 +256,7 @@ func (s *State) storePolicy(t *fsm.Txn, p *Policy) {
 
 func (s *State) dropPolicy(t *fsm.Txn, p *Policy) {
 	s.touch(t, p)
-	delete(s.policies, fsm.EntityID{Account: p.Account, ID: p.ID})
+	delete(s.policies, schema.EntityID{Account: p.Account, ID: p.ID})
 	if s.policyCount[p.Account]--; s.policyCount[p.Account] == 0 {
 		delete(s.policyCount, p.Account)
 	}

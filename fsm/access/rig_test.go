@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // testStart is when the tests' clock begins: 2026-11-22T10:00:00Z.
@@ -24,16 +25,16 @@ type rig struct {
 	now   int64
 }
 
-func newRig(t testing.TB) *rig { return newRigAt(t, fsm.LatestVersion) }
+func newRig(t testing.TB) *rig { return newRigAt(t, schema.LatestVersion) }
 
-func newRigAt(t testing.TB, version fsm.Version) *rig {
+func newRigAt(t testing.TB, version schema.Version) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), now: testStart}
 	r.open()
 	t.Cleanup(func() { _ = r.m.Close() })
 	for _, b := range []fsm.Body{
-		fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: version}, fsm.PutAccount{ID: "acme", Name: "Acme"},
-		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}}},
-		fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "team", Type: "team"}, {ID: "alice", Type: "user", Parent: "team"}}},
+		fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: version}, fsm.PutAccount{ID: "acme", Name: "Acme"},
+		fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team"}, {ID: "user"}}},
+		fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "team", Type: "team"}, {ID: "alice", Type: "user", Parent: "team"}}},
 	} {
 		r.must(b)
 	}
@@ -49,10 +50,10 @@ func (r *rig) open() {
 	r.m = m
 }
 
-func (r *rig) apply(b fsm.Body) *fsm.Error {
+func (r *rig) apply(b fsm.Body) *schema.Error {
 	r.t.Helper()
 	r.index++
-	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", r.index), At: r.now, Leader: 1, Actor: fsm.Actor{Type: "token", ID: "t"}, Body: b})
+	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", r.index), At: r.now, Leader: 1, Actor: schema.Actor{Type: "token", ID: "t"}, Body: b})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -80,12 +81,14 @@ func (r *rig) state() (s *State) {
 func digest(n byte) [32]byte { return [32]byte{n} }
 
 // newKey is a command that makes a key for alice with the nth secret.
-func newKey(id string, n byte, budgets ...fsm.Assignment) MakeKey {
+func newKey(id string, n byte, budgets ...schema.Assignment) MakeKey {
 	return MakeKey{Seed: Seed{n}, Budgets: budgets, Key: Key{
 		ID: id, Account: "acme", Name: id, Entity: "alice", Hint: "bk_abc…wxyz", Secrets: []Secret{{Digest: digest(n)}},
 	}}
 }
 
-func monthly(capability string, limit int64) fsm.Assignment {
-	return fsm.Assignment{Capability: capability, Limit: limit, Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap}
+func monthly(capability string, limit int64) schema.Assignment {
+	return schema.Assignment{
+		Capability: capability, Limit: limit, Cadence: schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC"}, Enforcement: schema.Hard, Mode: schema.Cap,
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -28,13 +29,13 @@ type RotateKey struct {
 
 func (RotateKey) kind() kind { return kindRotateKey }
 
-func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.find(c.Account, c.ID)
 	if err != nil {
 		return p, err
 	}
 	now := v.Now()
-	var f fsm.Faults
+	var f schema.Faults
 	if c.OverlapMS < 0 || c.OverlapMS > MaxOverlap.Milliseconds() {
 		f.Add("overlap_ms", "The overlap must be from 0 to %[3]d days. This is how long the old secret keeps working.", c.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}
@@ -94,7 +95,7 @@ const notDelegated = "Rotating this key reveals its new secret, so you need the 
 	"Ask an admin to rotate it. If it is a shared key, an admin can also let team leads rotate it."
 
 // checkDelegation refuses to let leads have the secret of a key that is not shared.
-func (k *Key) checkDelegation(f *fsm.Faults) {
+func (k *Key) checkDelegation(f *schema.Faults) {
 	isShared := k.Member == "" && k.Parent == ""
 	if k.LeadsRotate && !isShared {
 		f.Add("leads_may_rotate", "You cannot let team leads rotate this key, because it is a personal key or a child key. Turn off rotation by team leads.")
@@ -109,7 +110,7 @@ type NoteOldSecret struct {
 
 func (NoteOldSecret) kind() kind { return kindNoteOldSecret }
 
-func (c NoteOldSecret) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Error) {
+func (c NoteOldSecret) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *schema.Error) {
 	if old := s.Key(c.Account, c.ID); old != nil {
 		k := *old
 		k.OldUsedAt = v.Now()

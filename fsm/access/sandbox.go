@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // SandboxRows implements fsm.SandboxedModule: the named policies, a sample of what the changed ones are bound to,
@@ -17,7 +18,7 @@ func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 		if !c.Bindings {
 			continue
 		}
-		for entity := range s.bindings[fsm.EntityID{Account: c.Account, ID: name}] {
+		for entity := range s.bindings[schema.EntityID{Account: c.Account, ID: name}] {
 			if c.Names[entity] { // the sample is of those that a list leaves out
 				continue
 			}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -35,7 +36,7 @@ func (s *State) SignInKey(account, member, entity string) *Key {
 
 // RevokedSince returns a sign-in key of a member that was revoked at or after a time, or nil.
 func (s *State) RevokedSince(account, member string, since int64) *Key {
-	for _, id := range s.owned[fsm.EntityID{Account: account, ID: member}] {
+	for _, id := range s.owned[schema.EntityID{Account: account, ID: member}] {
 		if k := s.Key(account, id); k.SignIn && k.RevokedAt != 0 && k.RevokedAt >= since {
 			return k
 		}
@@ -45,7 +46,7 @@ func (s *State) RevokedSince(account, member string, since int64) *Key {
 
 // MaySpendAt reports whether rights allow an own key at an entity that can take one.
 func MaySpendAt(v fsm.ModuleView, r *people.Rights, entity string) bool {
-	if e := v.Entity(r.Account, entity); e == nil || e.Archived || e.Type == fsm.TypeKey {
+	if e := v.Entity(r.Account, entity); e == nil || e.Archived || e.Type == schema.TypeKey {
 		return false
 	}
 	return people.Of(v).AllowsOwnKeyAt(v, r, entity)
@@ -74,6 +75,6 @@ func (s *State) SpendingPlaces(v fsm.ModuleView, r *people.Rights) (places []str
 	return places
 }
 
-func signInKeyFixed(k *Key, what string) *fsm.Error {
+func signInKeyFixed(k *Key, what string) *schema.Error {
 	return conflict("The key %s cannot be %s, because it is only for calls that a member makes with their own login. Create a separate key for %s instead.", message.Entity(k.ID), what, message.Entity(k.Entity))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // spread plans the budgets that policies bring to the entities they are bound to. These budgets are
@@ -19,7 +20,8 @@ type spread struct {
 
 // change plans that next replaces old. Either may be nil: the policy is new, or is deleted. It sets next.Deferred.
 func (w *spread) change(old, next *Policy) {
-	if old != nil && next != nil && w.defers() && len(w.s.bindings[fsm.EntityID{Account: old.Account, ID: old.ID}]) > MaxSpread {
+	if old != nil && next != nil && w.defers() &&
+		len(w.s.bindings[schema.EntityID{Account: old.Account, ID: old.ID}]) > MaxSpread {
 		if _, bound := w.s.findBinding(old.Account, Binding{Policy: old.ID, Entity: old.Account}); old.Default && !next.Default && !bound {
 			w.clear(old, old.Account)
 		}
@@ -62,13 +64,13 @@ func (w *spread) setOrDefer(p *Policy, entities []string) (deferred bool) {
 }
 
 // givenBudgets returns the budgets that a policy gives each of its entities.
-func (p *Policy) givenBudgets() []fsm.Assignment {
+func (p *Policy) givenBudgets() []schema.Assignment {
 	if !p.Observe {
 		return p.Budgets
 	}
 	budgets := slices.Clone(p.Budgets) // they count, and the data plane says what they would have refused
 	for i := range budgets {
-		budgets[i].Enforcement = fsm.Soft
+		budgets[i].Enforcement = schema.Soft
 	}
 	return budgets
 }
@@ -79,7 +81,7 @@ func (w *spread) set(p *Policy, entity string) {
 	budgets := w.v.PolicyBudgets(p.Account, entity, p.ID, p.givenBudgets())
 	present := w.v.Assignments(p.Account, entity)
 	for _, a := range present {
-		same := func(b fsm.Assignment) bool {
+		same := func(b schema.Assignment) bool {
 			return b.Capability == a.Capability && b.Cadence == a.Cadence && slices.Equal(b.Models, a.Models)
 		}
 		if a.Policy == p.ID && !slices.ContainsFunc(budgets, same) {
@@ -87,7 +89,7 @@ func (w *spread) set(p *Policy, entity string) {
 		}
 	}
 	for _, b := range budgets {
-		if slices.ContainsFunc(present, func(a *fsm.Assignment) bool { return a.Policy == p.ID && equal(a, &b) }) {
+		if slices.ContainsFunc(present, func(a *schema.Assignment) bool { return a.Policy == p.ID && equal(a, &b) }) {
 			continue
 		}
 		b.Entity, b.Policy, b.ID = entity, p.ID, w.seed.assignment(w.v.Now(), len(w.plan.Assignments))
@@ -97,7 +99,7 @@ func (w *spread) set(p *Policy, entity string) {
 
 // equal reports whether two budgets agree in the terms that a policy sets. If so, the entity keeps the
 // budget that it has.
-func equal(a, b *fsm.Assignment) bool {
+func equal(a, b *schema.Assignment) bool {
 	return a.Capability == b.Capability && a.Cadence == b.Cadence && a.Limit == b.Limit && a.Unlimited == b.Unlimited &&
 		a.Enforcement == b.Enforcement && a.Mode == b.Mode && slices.Equal(a.Thresholds, b.Thresholds) && slices.Equal(a.Models, b.Models) &&
 		a.CarryMax == b.CarryMax && a.CarryDebt == b.CarryDebt
@@ -122,8 +124,9 @@ func (w *spread) keepUsage() {
 		present := w.v.Assignments(old.Account, old.Entity)
 		i := slices.IndexFunc(w.plan.Assignments, func(put fsm.AssignmentPut) bool {
 			b := &put.Assignment
-			exists := func(a *fsm.Assignment) bool { return a.Policy == b.Policy && a.Alike(b) }
-			movesToBillingDay := !old.Cadence.Anchored && old.Cadence.Every == fsm.EveryMonth && b.Cadence.Anchored &&
+			exists := func(a *schema.Assignment) bool { return a.Policy == b.Policy && a.Alike(b) }
+			movesToBillingDay := !old.Cadence.Anchored && old.Cadence.Every == schema.EveryMonth &&
+				b.Cadence.Anchored &&
 				old.DiffersAtMostInDay(b) && w.v.FollowsPlan(old.Account, old.Entity)
 			replacesOld := old.Alike(b) || movesToBillingDay
 			return b.Policy != "" && replacesOld && !slices.ContainsFunc(present, exists)
@@ -139,7 +142,7 @@ func (w *spread) keepUsage() {
 }
 
 // err refuses a write that is so large that it would hold the cluster up.
-func (w *spread) err() *fsm.Error {
+func (w *spread) err() *schema.Error {
 	n := w.size()
 	if n <= MaxSpread {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ID is the module's number in the replicated state.
@@ -15,35 +16,36 @@ const ID = 1
 
 // State is the module. Read it only inside fsm.Machine.View. The keys that it returns may be kept.
 type State struct {
-	keys    map[fsm.EntityID]*Key
-	count   map[string]int            // number of keys by account
-	secrets map[[32]byte]fsm.EntityID // the secrets of all keys, including Key.Old
+	keys    map[schema.EntityID]*Key
+	count   map[string]int               // number of keys by account
+	secrets map[[32]byte]schema.EntityID // the secrets of all keys, including Key.Old
 
-	families map[fsm.EntityID]family   // by top key
-	owned    map[fsm.EntityID][]string // ids of keys by member, ascending, without child keys
+	families map[schema.EntityID]family   // by top key
+	owned    map[schema.EntityID][]string // ids of keys by member, ascending, without child keys
 
 	namesakes namesakes
 
-	requests    map[string]*LoginRequest  // by user code
-	deviceCodes map[[32]byte]string       // user codes by the digest of the device code
-	logins      map[fsm.EntityID][]*Login // by member, ascending by id
-	loginTokens map[[32]byte]*Login       // by refresh tokens and tokens of the control plane
+	requests    map[string]*LoginRequest     // by user code
+	deviceCodes map[[32]byte]string          // user codes by the digest of the device code
+	logins      map[schema.EntityID][]*Login // by member, ascending by id
+	loginTokens map[[32]byte]*Login          // by refresh tokens and tokens of the control plane
 
-	policies    map[fsm.EntityID]*Policy
-	policyCount map[string]int                   // by account
-	defaults    map[string]string                // default policy by account
-	bound       map[fsm.EntityID][]Binding       // by entity, in the order of the policies; a slice is replaced, never changed in place
-	bindings    map[fsm.EntityID]map[string]bool // entities by policy
+	policies    map[schema.EntityID]*Policy
+	policyCount map[string]int                      // by account
+	defaults    map[string]string                   // default policy by account
+	bound       map[schema.EntityID][]Binding       // by entity, in the order of the policies; a slice is replaced, never changed in place
+	bindings    map[schema.EntityID]map[string]bool // entities by policy
 }
 
 // New returns the empty module.
 func New() *State {
 	return &State{
-		keys: map[fsm.EntityID]*Key{}, count: map[string]int{}, secrets: map[[32]byte]fsm.EntityID{},
-		families: map[fsm.EntityID]family{}, owned: map[fsm.EntityID][]string{}, namesakes: namesakes{},
-		requests: map[string]*LoginRequest{}, deviceCodes: map[[32]byte]string{}, logins: map[fsm.EntityID][]*Login{}, loginTokens: map[[32]byte]*Login{},
-		policies: map[fsm.EntityID]*Policy{}, policyCount: map[string]int{}, defaults: map[string]string{},
-		bound: map[fsm.EntityID][]Binding{}, bindings: map[fsm.EntityID]map[string]bool{},
+		keys: map[schema.EntityID]*Key{}, count: map[string]int{}, secrets: map[[32]byte]schema.EntityID{},
+		families: map[schema.EntityID]family{}, owned: map[schema.EntityID][]string{}, namesakes: namesakes{},
+		requests: map[string]*LoginRequest{}, deviceCodes: map[[32]byte]string{},
+		logins: map[schema.EntityID][]*Login{}, loginTokens: map[[32]byte]*Login{},
+		policies: map[schema.EntityID]*Policy{}, policyCount: map[string]int{}, defaults: map[string]string{},
+		bound: map[schema.EntityID][]Binding{}, bindings: map[schema.EntityID]map[string]bool{},
 	}
 }
 
@@ -60,12 +62,12 @@ func (s *State) Key(account, id string) *Key {
 	if s == nil {
 		return nil
 	}
-	return s.keys[fsm.EntityID{Account: account, ID: id}]
+	return s.keys[schema.EntityID{Account: account, ID: id}]
 }
 
 // ByDigest returns the key of a secret, even if the secret was replaced. It never becomes another
 // key, but a secret is forgotten when MaxOld later ones have ended.
-func (s *State) ByDigest(digest [32]byte) (id fsm.EntityID, ok bool) {
+func (s *State) ByDigest(digest [32]byte) (id schema.EntityID, ok bool) {
 	if s == nil {
 		return id, false
 	}
@@ -106,7 +108,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 	err := errors.Join(
 		fsm.EachRow(r, rowKey, func(_ string, k *Key) { s.keep(k) }),
 		fsm.EachRow(r, rowSecret, func(digest string, row *secretRow) {
-			s.secrets[[32]byte([]byte(digest))] = fsm.EntityID{Account: row.Account, ID: row.Key}
+			s.secrets[[32]byte([]byte(digest))] = schema.EntityID{Account: row.Account, ID: row.Key}
 		}),
 		fsm.EachRow(r, rowLoginRequest, func(_ string, x *LoginRequest) { s.keepRequest(x) }),
 		fsm.EachRow(r, rowLogin, func(_ string, l *Login) { s.keepLogin(l) }),
@@ -124,10 +126,10 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 
 // keep files a key and replaces its earlier form.
 func (s *State) keep(k *Key) {
-	id := fsm.EntityID{Account: k.Account, ID: k.ID}
+	id := schema.EntityID{Account: k.Account, ID: k.ID}
 	if s.keys[id] == nil {
 		s.count[k.Account]++
-		if of := (fsm.EntityID{Account: k.Account, ID: k.Member}); k.Member != "" && k.Parent == "" {
+		if of := (schema.EntityID{Account: k.Account, ID: k.Member}); k.Member != "" && k.Parent == "" {
 			at, _ := slices.BinarySearch(s.owned[of], k.ID)
 			s.owned[of] = slices.Insert(s.owned[of], at, k.ID)
 		}
@@ -143,7 +145,7 @@ func (s *State) keep(k *Key) {
 // Owned yields a member's own keys, newest first, without revoked ones and child keys.
 func (s *State) Owned(account, member string) iter.Seq[*Key] {
 	return func(yield func(*Key) bool) {
-		for _, id := range slices.Backward(s.owned[fsm.EntityID{Account: account, ID: member}]) {
+		for _, id := range slices.Backward(s.owned[schema.EntityID{Account: account, ID: member}]) {
 			if k := s.Key(account, id); k.RevokedAt == 0 && !yield(k) {
 				return
 			}
@@ -181,7 +183,7 @@ func (s *State) writeQuietly(t *fsm.Txn, k *Key) {
 
 // storeSecret records the key of a secret.
 func (s *State) storeSecret(t *fsm.Txn, k *Key, digest [32]byte) {
-	s.secrets[digest] = fsm.EntityID{Account: k.Account, ID: k.ID}
+	s.secrets[digest] = schema.EntityID{Account: k.Account, ID: k.ID}
 	t.Put(rowSecret+string(digest[:]), secretRow{k.Account, k.ID})
 }
 
@@ -206,8 +208,8 @@ func ListIn(m *fsm.Machine, account string, part fsm.Subtrees, entity, after str
 	if entity != "" {
 		part = fsm.PartAt(entity)
 	}
-	q := fsm.EntityQuery{Account: account, Part: part, Type: fsm.TypeKey, After: after}
-	return fsm.PageOfEntities(m, q, limit, func(v *fsm.View, e *fsm.Entity) *Key {
+	q := fsm.EntityQuery{Account: account, Part: part, Type: schema.TypeKey, After: after}
+	return fsm.PageOfEntities(m, q, limit, func(v *fsm.View, e *schema.Entity) *Key {
 		k := Of(v).Key(account, e.ID)
 		if k == nil || k.Ended(now) || k.Entity != cmp.Or(entity, k.Entity) {
 			return nil
@@ -218,7 +220,7 @@ func ListIn(m *fsm.Machine, account string, part fsm.Subtrees, entity, after str
 
 // OwnedIDs returns the ids of a member's own keys, revoked ones included. They are valid inside the view only.
 func (s *State) OwnedIDs(account, member string) []string {
-	return s.owned[fsm.EntityID{Account: account, ID: member}]
+	return s.owned[schema.EntityID{Account: account, ID: member}]
 }
 
 // Counts returns how many keys and policies an account has.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A child key that has ended leaves memory, with its entity and its budgets. Two small rows stay on
@@ -27,7 +28,7 @@ type family struct {
 }
 
 func (s *State) family(account, top string) family {
-	return s.families[fsm.EntityID{Account: account, ID: top}]
+	return s.families[schema.EntityID{Account: account, ID: top}]
 }
 
 // end returns when a child key ends.
@@ -45,7 +46,7 @@ func (s *State) keepChild(k *Key) {
 		f.ids = slices.Insert(f.ids, at, k.ID)
 	}
 	f.due = min(k.end(), cmp.Or(f.due, k.end()))
-	s.families[fsm.EntityID{Account: k.Account, ID: k.Top}] = f
+	s.families[schema.EntityID{Account: k.Account, ID: k.Top}] = f
 }
 
 // endedBy returns up to maxSwept keys of a family that had ended by a time. The deepest come first, so
@@ -79,8 +80,8 @@ func (s *State) forget(t *fsm.Txn, ended []*Key) {
 	account, top := ended[0].Account, ended[0].Top
 	for _, k := range ended {
 		digest := k.Secrets[0].Digest
-		t.PutFor(fsm.MaxPast, goneRow(account, k.ID), idsOf(slices.Collect(s.Lineage(k)))[1:])
-		t.PutFor(fsm.MaxPast, rowGoneSecret+string(digest[:]), secretRow{account, k.ID})
+		t.PutFor(schema.MaxPast, goneRow(account, k.ID), idsOf(slices.Collect(s.Lineage(k)))[1:])
+		t.PutFor(schema.MaxPast, rowGoneSecret+string(digest[:]), secretRow{account, k.ID})
 		t.Delete(keyRow(account, k.ID))
 		for _, secret := range k.Secrets { // only a login's key has several
 			s.forgetSecret(t, secret.Digest)
@@ -88,11 +89,11 @@ func (s *State) forget(t *fsm.Txn, ended []*Key) {
 		for _, old := range k.Old {
 			s.forgetSecret(t, old)
 		}
-		delete(s.keys, fsm.EntityID{Account: account, ID: k.ID})
+		delete(s.keys, schema.EntityID{Account: account, ID: k.ID})
 		s.count[account]--
 	}
 	before := s.family(account, top)
-	delete(s.families, fsm.EntityID{Account: account, ID: top})
+	delete(s.families, schema.EntityID{Account: account, ID: top})
 	for _, id := range before.ids {
 		if k := s.Key(account, id); k != nil {
 			s.keepChild(k)
@@ -108,7 +109,7 @@ type SweepChildren struct {
 
 func (SweepChildren) kind() kind { return kindSweepChildren }
 
-func (c SweepChildren) plan(s *State, v fsm.ModuleView) (fsm.Plan, *fsm.Error) {
+func (c SweepChildren) plan(s *State, v fsm.ModuleView) (fsm.Plan, *schema.Error) {
 	ended := s.endedBy(c.Account, c.Top, v.Now()-ChildGrace.Milliseconds())
 	return fsm.Plan{Account: c.Account, Remove: idsOf(ended), Do: func(t *fsm.Txn) { s.forget(t, ended) }}, nil
 }
@@ -138,8 +139,8 @@ func GoneAbove(m *fsm.Machine, account, id string) (above []string, err error) {
 }
 
 // GoneByDigest is ByDigest for removed child keys. It reads the store.
-func GoneByDigest(m *fsm.Machine, digest [32]byte) (id fsm.EntityID, ok bool, err error) {
+func GoneByDigest(m *fsm.Machine, digest [32]byte) (id schema.EntityID, ok bool, err error) {
 	var row secretRow
 	ok, err = fsm.ReadModule(m, ID, rowGoneSecret+string(digest[:]), &row)
-	return fsm.EntityID{Account: row.Account, ID: row.Key}, ok, err
+	return schema.EntityID{Account: row.Account, ID: row.Key}, ok, err
 }

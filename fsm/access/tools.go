@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // HostedMCP stands in a policy's lists of tools for every MCP server that a provider calls by itself.
@@ -26,7 +27,7 @@ func (p *Policy) ToolLists() Lists {
 }
 
 // CheckTools adds what is wrong with the form of a policy's lists of tools.
-func CheckTools(f *fsm.Faults, l Lists) {
+func CheckTools(f *schema.Faults, l Lists) {
 	check := func(field string, items []string) {
 		for i, x := range items[:min(len(items), MaxListed)] {
 			if server, tool, _ := strings.Cut(x, "/"); (server == "" || tool == "") && x != "*" && x != HostedMCP {
@@ -38,7 +39,7 @@ func CheckTools(f *fsm.Faults, l Lists) {
 	check("tools.block", l.Block)
 }
 
-func checkGuardrails(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
+func checkGuardrails(f *schema.Faults, p *Policy, v fsm.ModuleView) {
 	if len(p.Guardrails) > MaxGuardrails {
 		f.Add("guardrails", "The policy has %d guardrails. Keep at most %d.", len(p.Guardrails), MaxGuardrails)
 		return

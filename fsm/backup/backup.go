@@ -3,6 +3,8 @@ package backup
 import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 // ID is the module's number in the log and in the store.
@@ -64,15 +66,15 @@ type document struct {
 }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Report](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Report](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var r Report
 	if err := fsm.DecodeModule(command, &r); err != nil {
 		return fsm.Plan{}, err
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	if len(r.Location) > MaxTextBytes {
 		f.Add("location", "The backup's location has %d bytes. Shorten it to at most %d.", len(r.Location), MaxTextBytes)
 	}
@@ -86,7 +88,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 		x := &s.status
 		if x.Error = r.Error; r.Error == "" {
 			x.SucceededAt, x.Location, x.Bytes, x.AlertedAt = v.Now(), r.Location, r.Bytes, 0
-			t.Audit(fsm.ActionBackupStore, "", "backup", nil, document(r))
+			t.Audit(store.ActionBackupStore, "", "backup", nil, document(r))
 		} else {
 			x.FailedAt = v.Now()
 			x.Failures++
@@ -105,7 +107,7 @@ func (s *State) alert(t *fsm.Txn, v fsm.ModuleView) {
 		return
 	}
 	s.status.AlertedAt = v.Now()
-	t.Alert(fsm.Alert{Event: fsm.EventBackupFailed, Account: account}, nil)
+	t.Alert(schema.Alert{Event: schema.EventBackupFailed, Account: account}, nil)
 }
 
 // TimeWasReset implements fsm.TimeListener. Times from ahead would hide that backups fail or have stopped.

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestNoReportLiesAheadAfterAResetOfTheTime(t *testing.T) {
@@ -18,7 +19,7 @@ func TestNoReportLiesAheadAfterAResetOfTheTime(t *testing.T) {
 	}
 	defer m.Close()
 	for i, c := range []fsm.Command{
-		{At: now, Body: fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}},
+		{At: now, Body: fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: schema.LatestVersion}},
 		{At: ahead, Body: Report{Location: "/backups/one.age"}.Body()},
 		{At: ahead, Body: Report{Error: "disk full"}.Body()},
 		{At: now, Body: fsm.ResetTime{}},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // warnPercent is how full a limit is when it is announced.
@@ -23,10 +24,10 @@ type Use struct {
 }
 
 // Alert returns the alert that announces a use.
-func (u Use) Alert() fsm.Alert {
-	a := fsm.Alert{Event: fsm.EventCapacityLow, Account: u.Account, Target: u.Limit}
+func (u Use) Alert() schema.Alert {
+	a := schema.Alert{Event: schema.EventCapacityLow, Account: u.Account, Target: u.Limit}
 	if u.Used >= u.Max {
-		a.Event = fsm.EventCapacityFull
+		a.Event = schema.EventCapacityFull
 	}
 	if u.ID != "" {
 		a.Target += ":" + u.ID
@@ -40,7 +41,7 @@ func (u Use) Alert() fsm.Alert {
 func Near(m *fsm.Machine, withBilling bool) (found []Use, err error) {
 	n := &finder{}
 	m.View(n.ofCluster)
-	for _, n.account = range m.AccountIDs(func(*fsm.Account) bool { return true }) {
+	for _, n.account = range m.AccountIDs(func(*schema.Account) bool { return true }) {
 		m.View(n.ofAccount)
 		if withBilling {
 			err = cmp.Or(err, n.ofBilling(m))

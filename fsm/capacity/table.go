@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -24,24 +25,54 @@ const (
 )
 
 var (
-	subjects       = limit{"default_subjects", "subjects", 0, "run `bursar default set ACCOUNT ID --max N`; subjects beyond the limit are refused"}
-	teamLimits     = limit{"default_team_limits", "team limits", fsm.MaxTeamLimits, "remove those that equal the default"}
-	defaults       = limit{"defaults", "defaults", fsm.MaxDefaults, "set them under the entities that they concern, and " + deleteUnused}
-	keys           = limit{"keys", "API keys, revoked ones included", access.MaxKeys, "rotate keys in place of replacing them, or " + anotherAccount}
-	policies       = limit{"policies", "policies", access.MaxPolicies, "bind one policy to many entities, and " + deleteUnused}
-	members        = limit{"members", "members, removed ones included", people.MaxMembers, "give new members another account"}
-	roles          = limit{"roles", "custom roles", people.MaxRoles, deleteUnused}
-	groups         = limit{"scim_groups", "SCIM groups", people.MaxGroups, "have the directory push only the groups that give roles"}
-	embedTokens    = limit{"embed_tokens", "embed tokens", embed.MaxTokens, "give them a shorter ttl_ms, or use each until it expires"}
-	requests       = limit{"pending_requests", "pending requests", request.MaxRequests, "approve or deny them"}
-	trusts         = limit{"trusts", "trusts", trust.MaxTrusts, deleteUnused}
-	channels       = limit{"channels", "alert channels", notice.MaxChannels, "take all customers' alerts through one webhook, and " + deleteUnused}
-	backlog        = limit{"channel_backlog", "pending deliveries", notice.MaxBacklog, "make its receiver respond sooner, or send it fewer events; the oldest beyond the limit are dropped"}
-	buyers         = limit{"buyers", "invoice buyers", fsm.MaxBuyers, "bill further customers from the CSV of usage, or " + anotherAccount}
-	markups        = limit{"markups", "markups", fsm.MaxMarkups, "set one markup at an entity above several customers"}
-	statementRows  = limit{"statement_rows", "rows", fsm.MaxStatementRows, "choose a coarser layout in the invoice settings; a month with more cannot be finalized"}
-	entityTypes    = limit{"entity_types", "entity types", fsm.MaxEntityTypes, "share types among accounts"}
-	metrics        = limit{"capabilities", "metrics", fsm.MaxCapabilities, "share metrics among accounts"}
+	subjects = limit{
+		"default_subjects", "subjects", 0,
+		"run `bursar default set ACCOUNT ID --max N`; subjects beyond the limit are refused",
+	}
+	teamLimits = limit{"default_team_limits", "team limits", fsm.MaxTeamLimits, "remove those that equal the default"}
+	defaults   = limit{
+		"defaults", "defaults", schema.MaxDefaults,
+		"set them under the entities that they concern, and " + deleteUnused,
+	}
+	keys = limit{
+		"keys", "API keys, revoked ones included", access.MaxKeys,
+		"rotate keys in place of replacing them, or " + anotherAccount,
+	}
+	policies = limit{
+		"policies", "policies", access.MaxPolicies, "bind one policy to many entities, and " + deleteUnused,
+	}
+	members = limit{
+		"members", "members, removed ones included", people.MaxMembers, "give new members another account",
+	}
+	roles  = limit{"roles", "custom roles", people.MaxRoles, deleteUnused}
+	groups = limit{
+		"scim_groups", "SCIM groups", people.MaxGroups, "have the directory push only the groups that give roles",
+	}
+	embedTokens = limit{
+		"embed_tokens", "embed tokens", embed.MaxTokens, "give them a shorter ttl_ms, or use each until it expires",
+	}
+	requests = limit{"pending_requests", "pending requests", request.MaxRequests, "approve or deny them"}
+	trusts   = limit{"trusts", "trusts", trust.MaxTrusts, deleteUnused}
+	channels = limit{
+		"channels", "alert channels", notice.MaxChannels,
+		"take all customers' alerts through one webhook, and " + deleteUnused,
+	}
+	backlog = limit{
+		"channel_backlog", "pending deliveries", notice.MaxBacklog,
+		"make its receiver respond sooner, or send it fewer events; the oldest beyond the limit are dropped",
+	}
+	buyers = limit{
+		"buyers", "invoice buyers", fsm.MaxBuyers, "bill further customers from the CSV of usage, or " + anotherAccount,
+	}
+	markups = limit{
+		"markups", "markups", schema.MaxMarkups, "set one markup at an entity above several customers",
+	}
+	statementRows = limit{
+		"statement_rows", "rows", schema.MaxStatementRows,
+		"choose a coarser layout in the invoice settings; a month with more cannot be finalized",
+	}
+	entityTypes    = limit{"entity_types", "entity types", schema.MaxEntityTypes, "share types among accounts"}
+	metrics        = limit{"capabilities", "metrics", schema.MaxCapabilities, "share metrics among accounts"}
 	priceVersions  = limit{"price_versions", "imports of prices", fsm.MaxPriceVersions, "import prices less often"}
 	priceRevisions = limit{"price_revisions", "changes of prices", fsm.MaxPriceRevisions, "import many prices in one file, in place of setting each"}
 )
@@ -63,7 +94,8 @@ func (n *finder) ofAccount(v *fsm.View) {
 		if d.Subject != "" {
 			own := subjects
 			own.max = d.Max
-			n.addOf("default", d.ID, own, v.Value(n.account, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values)
+			n.addOf("default", d.ID, own,
+				v.Value(n.account, schema.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values)
 		}
 	}
 

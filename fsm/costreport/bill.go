@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The ledger alone says what a vendor's bill has booked. An import reads those lines, and writes what differs, in steps.
@@ -23,16 +24,16 @@ const (
 
 // Bill is a report whose files are booked. It is never changed in place.
 type Bill struct {
-	Name       Name     `msgpack:"n"` // its id is the provider of its lines
-	Vendor     string   `msgpack:"v"`
-	Known      fsm.Days `msgpack:"k"` // zero: no day
-	Digest     uint64   `msgpack:"h"` // of the last file's rows
-	Step       string   `msgpack:"s"` // unique
-	Unfinished fsm.Days `msgpack:"u"` // of imports that have begun and not ended; zero: none
-	ImportedAt int64    `msgpack:"t"`
+	Name       Name        `msgpack:"n"` // its id is the provider of its lines
+	Vendor     string      `msgpack:"v"`
+	Known      schema.Days `msgpack:"k"` // zero: no day
+	Digest     uint64      `msgpack:"h"` // of the last file's rows
+	Step       string      `msgpack:"s"` // unique
+	Unfinished schema.Days `msgpack:"u"` // of imports that have begun and not ended; zero: none
+	ImportedAt int64       `msgpack:"t"`
 
 	// Both are of the last file.
-	Exempt bool `msgpack:"x,omitempty"` // see fsm.Booking
+	Exempt bool `msgpack:"x,omitempty"` // see schema.Booking
 	Mapped bool `msgpack:"m,omitempty"` // its columns were named by hand, so it may have fees in place of usage
 }
 
@@ -40,7 +41,7 @@ type Bill struct {
 type ImportStep struct {
 	After  string            `msgpack:"a"` // the bill's Step; empty: there is no such bill
 	Bill   Bill              `msgpack:"b"` // as it is afterwards; with no known or unfinished day, it is deleted
-	Lines  []fsm.Booking     `msgpack:"l,omitempty"`
+	Lines  []schema.Booking  `msgpack:"l,omitempty"`
 	Logins map[string]string `msgpack:"g,omitempty"` // to remember, with their members' ids; an empty id forgets one
 	Audit  *ImportDocument   `msgpack:"d,omitempty"` // in the first step
 }
@@ -63,7 +64,7 @@ type login struct {
 	Member string `msgpack:"m"`
 }
 
-func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *fsm.Error) {
+func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *schema.Error) {
 	next := &x.Bill
 	name := next.Name
 	if err := s.CheckImport(v, next, x.Logins); err != nil {
@@ -85,8 +86,8 @@ func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *fsm.Erro
 }
 
 // CheckImport refuses an import that does not fit the account's reports.
-func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string) *fsm.Error {
-	var f fsm.Faults
+func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string) *schema.Error {
+	var f schema.Faults
 	f.ID("vendor", "vendor's ID", b.Vendor)
 	f.ID("report", "cost report's ID", b.Name.ID)
 	account, old := b.Name.Account, s.bills[b.Name]
@@ -98,7 +99,7 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	}
 	switch {
 	case v.Account(account) == nil:
-		return fsm.Refusal(fsm.CodeNotFound, "There is no account %q.", account)
+		return schema.Refusal(schema.CodeNotFound, "There is no account %q.", account)
 	case s.reports[b.Name] != nil:
 		return conflict("The cost report %q checks calls that Bursar has already recorded, so importing a bill into it would count them twice. If your bill is for other spend, import it under another report name.", b.Name.ID)
 	case old != nil && old.Vendor != b.Vendor:
@@ -111,8 +112,8 @@ func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string)
 	return f.Err()
 }
 
-func conflict(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeConflict, format, args...)
+func conflict(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeConflict, format, args...)
 }
 
 func (s *State) storeBill(t *fsm.Txn, b *Bill) {
@@ -167,7 +168,7 @@ func (s *State) Bills(account string) (all []*Bill) {
 func (s *State) MemberOfLogin(account, login string) string { return s.logins[account][login] }
 
 // PlanErasure implements fsm.Eraser. Package people has planned before it, and has found the member.
-func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	logins := s.logins[x.Account]
 	for _, id := range slices.Sorted(maps.Keys(logins)) {
 		if logins[id] == x.Member || x.Is(id) {

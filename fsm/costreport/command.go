@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxPatternBytes bounds a pattern of models.
@@ -33,10 +34,10 @@ type Result struct {
 func (c Command) Body() fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -52,12 +53,12 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.Record != nil:
 		name = &c.Record.Name
 	case name == nil:
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+		return fsm.Plan{}, &schema.Error{Code: schema.CodeCorrupt, Message: "the command is empty"}
 	}
 	old := s.reports[*name]
 	switch {
 	case old == nil:
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no cost report %q.", name.ID)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no cost report %q.", name.ID)
 	case c.Record != nil:
 		return s.record(v, *old, c.Record)
 	case c.Request != nil:
@@ -80,11 +81,12 @@ func (s *State) store(t *fsm.Txn, r *Report) {
 	t.Put(r.Name().row(), r)
 }
 
-func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
+func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *schema.Error) {
 	if x.Account != "" && v.Account(x.Account) == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %q to add the cost report to.", x.Account)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no account %q to add the cost report to.",
+			x.Account)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	f.ID("id", "cost report's ID", x.ID)
 	if s.bills[Name{x.Account, x.ID}] != nil {
 		f.Add("id", "A report of imported bills already has this ID. Choose another ID.")
@@ -131,7 +133,7 @@ func (r *Report) document() any {
 	return map[string]any{"id": x.ID, "kind": x.Kind, "base_url": x.BaseURL, "providers": x.Providers, "models": x.Models, "tolerance": x.Tolerance}
 }
 
-func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *fsm.Error) {
+func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *schema.Error) {
 	if result.Revision != r.Revision {
 		return fsm.Plan{}, conflict("The cost report's settings changed during this run, so the result was not saved. Run the report again.")
 	}
@@ -142,12 +144,12 @@ func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *f
 		r.Runs, r.RanAt, r.Outcome, r.Revision, r.Requested = run.Number, run.At, run.Outcome(), v.Index(), false
 		if r.Outcome == Failed {
 			if r.Failures++; r.Failures == alertAtFail {
-				r.alert(t, v, fsm.EventReconciliationFailed, nil)
+				r.alert(t, v, schema.EventReconciliationFailed, nil)
 			}
 		} else {
 			r.Failures = 0
 			if days := r.markAlerted(run.Days); len(days) > 0 {
-				r.alert(t, v, fsm.EventReconciliationDiffers, days)
+				r.alert(t, v, schema.EventReconciliationDiffers, days)
 			}
 		}
 		s.store(t, &r)
@@ -175,7 +177,7 @@ func (r *Report) markAlerted(days []Day) (first []string) {
 // alert leaves out amounts and errors, because more people read alerts than ledgers.
 func (r *Report) alert(t *fsm.Txn, v fsm.ModuleView, event string, days []string) {
 	if account := cmp.Or(r.Settings.Account, people.Of(v).Operators()); account != "" {
-		t.Alert(fsm.Alert{Event: event, Account: account, Target: r.Settings.ID}, struct {
+		t.Alert(schema.Alert{Event: event, Account: account, Target: r.Settings.ID}, struct {
 			Cluster bool     `json:"cluster"`
 			Days    []string `json:"days,omitempty"`
 		}{r.Settings.Account == "", days})

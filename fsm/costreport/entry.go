@@ -6,14 +6,15 @@ import (
 	"math"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Entry books a manual entry, or its reversal: one line, or two that move spend. The module keeps only the ids, in order.
 type Entry struct {
-	Name     Name          `msgpack:"n"`
-	Reverses bool          `msgpack:"r,omitempty"`
-	Lines    []fsm.Booking `msgpack:"l"`
-	Audit    EntryDocument `msgpack:"d"`
+	Name     Name             `msgpack:"n"`
+	Reverses bool             `msgpack:"r,omitempty"`
+	Lines    []schema.Booking `msgpack:"l"`
+	Audit    EntryDocument    `msgpack:"d"`
 }
 
 // EntryDocument is what the audit trail keeps of an entry. Members are ids.
@@ -28,7 +29,7 @@ type EntryDocument struct {
 	Reason     string `msgpack:"r" json:"reason"`
 }
 
-// lineKey is the fsm.Booking.Key of a line of an entry, or of its reversal.
+// lineKey is the schema.Booking.Key of a line of an entry, or of its reversal.
 func lineKey(id string, reverses bool, line int) string {
 	if reverses {
 		return fmt.Sprintf("reversal~%s~%d", id, line+1)
@@ -58,13 +59,13 @@ func EntryIDs(m *fsm.Machine, account, after string, limit int) (ids []string, n
 }
 
 // EntryLines returns the lines of an entry, or of its reversal. There are none if it was not made.
-func EntryLines(m *fsm.Machine, n Name, reversal bool) (lines []*fsm.Line, _ error) {
+func EntryLines(m *fsm.Machine, n Name, reversal bool) (lines []*schema.Line, _ error) {
 	for {
 		l, err := m.Correction(n.Account, lineKey(n.ID, reversal, len(lines)))
-		if errors.Is(err, fsm.ErrNotFound) {
+		if errors.Is(err, schema.ErrNotFound) {
 			return lines, nil
 		}
-		if err != nil || l.Kind != fsm.KindManual {
+		if err != nil || l.Kind != schema.KindManual {
 			return lines, err
 		}
 		lines = append(lines, &l)

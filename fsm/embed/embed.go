@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ID is the module's number in the log and in the store.
@@ -128,7 +129,7 @@ func (s *State) Token(digest [32]byte) *Token {
 }
 
 // MayAllocate implements fsm.AllocationJudge: a view divides only the pools in its subtree.
-func (s *State) MayAllocate(v fsm.ModuleView, by fsm.Actor, pool *fsm.Assignment, _ bool) bool {
+func (s *State) MayAllocate(v fsm.ModuleView, by schema.Actor, pool *schema.Assignment, _ bool) bool {
 	if by.Type != fsm.ActorEmbed {
 		return true
 	}
@@ -219,10 +220,10 @@ type Origins struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -233,11 +234,11 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.Origins != nil:
 		return s.putOrigins(v, c.Origins)
 	}
-	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+	return fsm.Plan{}, &schema.Error{Code: schema.CodeCorrupt, Message: "the command is empty"}
 }
 
-func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Error) {
-	var f fsm.Faults
+func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *schema.Error) {
+	var f schema.Faults
 	f.Name("user_name", "user's name", user)
 	if k.ExpiresAt < MinTTL || k.ExpiresAt > MaxTTL {
 		f.Add("ttl_ms", "The token's lifetime, ttl_ms, must be between %[2]d and %[3]d milliseconds.", k.ExpiresAt, MinTTL, MaxTTL)
@@ -257,7 +258,7 @@ func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Er
 		return fsm.Plan{}, err
 	}
 	if s.count[k.Account] >= MaxTokens && s.expiry[0].ExpiresAt > v.Now() {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The account has %d unexpired embed tokens, which is the limit. Wait until some expire, and give new ones a shorter lifetime.", MaxTokens)
+		return fsm.Plan{}, schema.Refusal(schema.CodeConflict, "The account has %d unexpired embed tokens, which is the limit. Wait until some expire, and give new ones a shorter lifetime.", MaxTokens)
 	}
 	k.CreatedAt, k.ExpiresAt = v.Now(), v.Now()+k.ExpiresAt
 	return fsm.Plan{Do: func(t *fsm.Txn) {
@@ -281,8 +282,8 @@ func (s *State) make(v fsm.ModuleView, k *Token, user string) (fsm.Plan, *fsm.Er
 	}}, nil
 }
 
-func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *fsm.Error) {
-	var f fsm.Faults
+func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *schema.Error) {
+	var f schema.Faults
 	if v.Account(c.Account) == nil {
 		f.Add("account", "There is no account %q. Check the account ID.", c.Account)
 	}
@@ -317,7 +318,8 @@ func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *fsm.Error) 
 // would end or widen the header in which browsers get it.
 func ValidOrigin(origin string) bool {
 	scheme, host, ok := strings.Cut(origin, "://")
-	return ok && (scheme == "https" || scheme == "http") && host != "" && len(origin) <= fsm.MaxNameBytes && strings.IndexFunc(host, notInHost) < 0
+	return ok && (scheme == "https" || scheme == "http") && host != "" && len(origin) <= schema.MaxNameBytes &&
+		strings.IndexFunc(host, notInHost) < 0
 }
 
 func notInHost(r rune) bool {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestOneAccountsTokensLeaveRoomForAnothers(t *testing.T) {
@@ -18,7 +19,7 @@ func TestOneAccountsTokensLeaveRoomForAnothers(t *testing.T) {
 	}
 	defer m.Close()
 	const now = 1_795_341_600_000
-	for i, b := range []fsm.Body{fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutAccount{ID: "acme"}, fsm.PutAccount{ID: "greedy"}} {
+	for i, b := range []fsm.Body{fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion}, fsm.PutAccount{ID: "acme"}, fsm.PutAccount{ID: "greedy"}} {
 		data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", i), At: now, Body: b})
 		if err == nil {
 			_, err = m.Apply([]fsm.Entry{{Index: uint64(i + 1), Term: 1, Data: data}})

@@ -1,6 +1,9 @@
 package embed
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // The hazard: audit entries are hashed, so a name in one can never be erased. So an entry has only the id of the token that
 // has made a change. The name of the person whom the token was for is a row of its own. That row outlives the token, and
@@ -24,7 +27,7 @@ func UserName(m *fsm.Machine, account, token string) (string, error) {
 var _ fsm.Eraser = (*State)(nil)
 
 // PlanErasure implements fsm.Eraser.
-func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	fsm.EachRowWithName(x, userNameRow(x.Account, ""), func(row *userName) {
 		if x.Is(row.Name) || x.Mentions(row.Name) {
 			x.Remove("embed_user_names", func(t *fsm.Txn) { t.Delete(userNameRow(x.Account, row.Token)) })

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Limits, of one account or of the whole cluster's own.
@@ -43,10 +44,10 @@ type Name struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -54,7 +55,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	switch {
 	case c.PutProvider != nil:
 		p := c.PutProvider
-		return plan(v, s.providers, place{p.Account, p.ID}, MaxProviders, func(old *Provider, f *fsm.Faults) {
+		return plan(v, s.providers, place{p.Account, p.ID}, MaxProviders, func(old *Provider, f *schema.Faults) {
 			p.CreatedAt, p.UpdatedAt = v.Now(), v.Now()
 			if old == nil {
 				return
@@ -83,10 +84,10 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.DeleteSink != nil:
 		return remove(s.sinks, place{c.DeleteSink.Account, c.DeleteSink.ID}, s, rowSink, "sink")
 	}
-	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+	return fsm.Plan{}, &schema.Error{Code: schema.CodeCorrupt, Message: "the command is empty"}
 }
 
-func (s *State) deleteProvider(n *Name, withBudgets bool) (fsm.Plan, *fsm.Error) {
+func (s *State) deleteProvider(n *Name, withBudgets bool) (fsm.Plan, *schema.Error) {
 	p, err := remove(s.providers, place{n.Account, n.ID}, s, rowProvider, "provider")
 	if err != nil || !withBudgets {
 		return p, err
@@ -98,11 +99,11 @@ func (s *State) deleteProvider(n *Name, withBudgets bool) (fsm.Plan, *fsm.Error)
 	}}, nil
 }
 
-func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *fsm.Error) {
+func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *schema.Error) {
 	stored := s.Sink(k.Account, k.ID)
 	// At a hosted service, the headers say whose project gets the records.
 	keepsReceiver := stored != nil && stored.URL == k.URL && k.Sealed == nil
-	p, err := plan(v, s.sinks, place{k.Account, k.ID}, MaxSinks, func(old *Sink, f *fsm.Faults) {
+	p, err := plan(v, s.sinks, place{k.Account, k.ID}, MaxSinks, func(old *Sink, f *schema.Faults) {
 		k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
 		if old == nil {
 			return
@@ -128,7 +129,7 @@ func (s *State) putSink(v fsm.ModuleView, k *Sink) (fsm.Plan, *fsm.Error) {
 }
 
 // keepSecrets takes over the secrets that p leaves out. They never follow a provider to another server.
-func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
+func (p *Provider) keepSecrets(old *Provider, f *schema.Faults) {
 	moved := old.Moved(p.Kind, p.BaseURL, p.Project)
 	if p.Sealed == nil && len(old.Sealed) > 0 {
 		if moved {
@@ -161,18 +162,21 @@ func server(url string) string {
 }
 
 // plan stores a new or changed item. carry takes over what stays of the old one, and says what may not.
-func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry func(old *T, f *fsm.Faults), item *T, s *State, row, what string) (fsm.Plan, *fsm.Error) {
-	var f fsm.Faults
+func plan[T any](
+	v fsm.ModuleView, all map[place]*T, at place, most int, carry func(old *T, f *schema.Faults), item *T, s *State, row, what string,
+) (fsm.Plan, *schema.Error) {
+	var f schema.Faults
 	f.ID("id", noun(what)+"'s ID", at.id)
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}
 	if at.account != "" && v.Account(at.account) == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %[1]q.", at.account)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no account %[1]q.", at.account)
 	}
 	old := all[at]
 	if n := len(sorted(all, at.account, func(*T) string { return "" })); old == nil && n >= most {
-		err := fsm.Refusal(fsm.CodeConflict, "There are already %[3]d %[2]ss, which is the limit. Delete one first.", what, noun(what), most)
+		err := schema.Refusal(schema.CodeConflict,
+			"There are already %[3]d %[2]ss, which is the limit. Delete one first.", what, noun(what), most)
 		return fsm.Plan{}, err.WithNumbers(map[string]int64{"limit": int64(most)})
 	}
 	carry(old, &f)
@@ -187,10 +191,10 @@ func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry f
 	}}, nil
 }
 
-func remove[T any](all map[place]*T, at place, s *State, row, what string) (fsm.Plan, *fsm.Error) {
+func remove[T any](all map[place]*T, at place, s *State, row, what string) (fsm.Plan, *schema.Error) {
 	old := all[at]
 	if old == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no %[3]s %[2]q.", what, at.id, noun(what))
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no %[3]s %[2]q.", what, at.id, noun(what))
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		delete(all, at)
@@ -253,7 +257,7 @@ func (p *Provider) document() any {
 
 func (k *Sink) document() any {
 	d := map[string]any{
-		"id": k.ID, "type": k.Type, "url": fsm.SecretURL{URL: k.URL}, "headers": k.Headers,
+		"id": k.ID, "type": k.Type, "url": schema.SecretURL{URL: k.URL}, "headers": k.Headers,
 		"entity": k.Entity, "sample": float64(k.Sample) / 1e6, "privacy": !k.Content,
 	}
 	if k.Protobuf {

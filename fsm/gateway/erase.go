@@ -3,12 +3,13 @@ package gateway
 import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var _ fsm.Eraser = (*State)(nil)
 
 // PlanErasure implements fsm.Eraser. The help text loses the name. Settings that would stop working without it are reported.
-func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	settings := s.Settings(x.Account)
 	switch {
 	case !x.Mentions(settings.HelpText):

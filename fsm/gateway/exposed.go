@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxExposedSecrets bounds the secrets of one key that are remembered as reported.
@@ -33,12 +34,12 @@ func (s *State) Exposed(account, key string, digest [32]byte) bool {
 	return x != nil && slices.Contains(x.Digests, digest)
 }
 
-func (s *State) expose(v fsm.ModuleView, x *Exposure) (fsm.Plan, *fsm.Error) {
+func (s *State) expose(v fsm.ModuleView, x *Exposure) (fsm.Plan, *schema.Error) {
 	if v.Entity(x.Account, x.Key) == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no such key.")
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no such key.")
 	}
 	if s.Exposed(x.Account, x.Key, x.Digest) {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "This secret was already reported as exposed.")
+		return fsm.Plan{}, schema.Refusal(schema.CodeConflict, "This secret was already reported as exposed.")
 	}
 	at, next := place{x.Account, x.Key}, &exposed{Account: x.Account, Key: x.Key}
 	if old := s.exposed[at]; old != nil {
@@ -48,7 +49,7 @@ func (s *State) expose(v fsm.ModuleView, x *Exposure) (fsm.Plan, *fsm.Error) {
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		s.exposed[at] = next
 		t.Put(at.row(rowExposed), next)
-		t.Alert(fsm.Alert{Event: fsm.EventKeyExposed, Account: x.Account, Entity: x.Entity, Target: x.Key}, struct {
+		t.Alert(schema.Alert{Event: schema.EventKeyExposed, Account: x.Account, Entity: x.Entity, Target: x.Key}, struct {
 			ID     string `json:"id"`
 			Name   string `json:"name"`
 			Member string `json:"member,omitempty"`

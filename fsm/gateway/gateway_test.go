@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // rig is a state with the account acme.
@@ -28,7 +29,7 @@ func newRig(t testing.TB) *rig {
 	r := &rig{t: t, fs: vfs.NewMem()}
 	r.open()
 	t.Cleanup(func() { _ = r.m.Close() })
-	for _, b := range []fsm.Body{fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutAccount{ID: "acme"}} {
+	for _, b := range []fsm.Body{fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion}, fsm.PutAccount{ID: "acme"}} {
 		if err := r.apply(b); err != nil {
 			t.Fatal(err)
 		}
@@ -44,10 +45,12 @@ func (r *rig) open() {
 	r.m = m
 }
 
-func (r *rig) apply(b fsm.Body) *fsm.Error {
+func (r *rig) apply(b fsm.Body) *schema.Error {
 	r.t.Helper()
 	r.index++
-	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", r.index), At: int64(1_000 * r.index), Leader: 1, Actor: fsm.Actor{Type: "token", ID: "t"}, Body: b})
+	data, err := fsm.Encode(&fsm.Command{
+		ID: fmt.Sprint("c", r.index), At: int64(1_000 * r.index), Leader: 1, Actor: schema.Actor{Type: "token", ID: "t"}, Body: b,
+	})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -69,10 +72,11 @@ func (r *rig) providers(account string) (all []Provider) {
 
 func TestAProviderKeepsItsCredentialUntilItGetsAnother(t *testing.T) {
 	r := newRig(t)
-	put := func(account, id, url string, sealed []byte) *fsm.Error {
+	put := func(account, id, url string, sealed []byte) *schema.Error {
 		return r.apply(Body(Command{PutProvider: &Provider{Account: account, ID: id, Kind: "openai", BaseURL: url, Sealed: sealed}}))
 	}
-	for _, err := range []*fsm.Error{put("acme", "own", "https://u/v1", []byte("sealed")), put("acme", "own", "https://U/v2", nil), put("", "all", "u", nil)} {
+	for _, err := range []*schema.Error{put("acme", "own", "https://u/v1", []byte("sealed")), put("acme", "own", "https://U/v2", nil), put("", "all",
+		"u", nil)} {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +84,7 @@ func TestAProviderKeepsItsCredentialUntilItGetsAnother(t *testing.T) {
 	if got := r.providers("acme"); len(got) != 1 || got[0].BaseURL != "https://U/v2" || !bytes.Equal(got[0].Sealed, []byte("sealed")) || got[0].CreatedAt == got[0].UpdatedAt {
 		t.Errorf("%+v", got)
 	}
-	if err := put("nobody", "own", "u", nil); err == nil || err.Code != fsm.CodeNotFound {
+	if err := put("nobody", "own", "u", nil); err == nil || err.Code != schema.CodeNotFound {
 		t.Errorf("an account that does not exist: %v", err)
 	}
 	before := r.providers("")
@@ -94,7 +98,7 @@ func TestAProviderKeepsItsCredentialUntilItGetsAnother(t *testing.T) {
 	if err := r.apply(Body(Command{DeleteProvider: &Name{Account: "acme", ID: "own"}})); err != nil || len(r.providers("acme")) != 0 {
 		t.Errorf("deleted: %v, %+v", err, r.providers("acme"))
 	}
-	if err := r.apply(Body(Command{DeleteProvider: &Name{Account: "acme", ID: "own"}})); err == nil || err.Code != fsm.CodeNotFound {
+	if err := r.apply(Body(Command{DeleteProvider: &Name{Account: "acme", ID: "own"}})); err == nil || err.Code != schema.CodeNotFound {
 		t.Errorf("deleted twice: %v", err)
 	}
 	for i := range MaxSinks + 1 {
@@ -107,22 +111,22 @@ func TestAProviderKeepsItsCredentialUntilItGetsAnother(t *testing.T) {
 
 func TestAStoredSecretStaysWithItsServer(t *testing.T) {
 	r := newRig(t)
-	provider := func(kind, url string, sealed []byte) *fsm.Error {
+	provider := func(kind, url string, sealed []byte) *schema.Error {
 		return r.apply(Body(Command{PutProvider: &Provider{Account: "acme", ID: "p", Kind: kind, BaseURL: url, Sealed: sealed}}))
 	}
-	sink := func(_, url string, sealed []byte) *fsm.Error {
+	sink := func(_, url string, sealed []byte) *schema.Error {
 		k := &Sink{Account: "acme", ID: "s", URL: url, Sealed: sealed}
 		if sealed != nil {
 			k.Headers = []string{"Authorization"}
 		}
 		return r.apply(Body(Command{PutSink: k}))
 	}
-	for field, put := range map[string]func(kind, url string, sealed []byte) *fsm.Error{"credential": provider, "headers": sink} {
+	for field, put := range map[string]func(kind, url string, sealed []byte) *schema.Error{"credential": provider, "headers": sink} {
 		if err := put("openai", "https://api.example/v1", []byte("sealed")); err != nil {
 			t.Fatal(err)
 		}
 		for _, url := range []string{"https://other.example/v1", "http://api.example/v1", "https://api.example:444/v1", "https://api.example.other"} {
-			if err := put("openai", url, nil); err == nil || err.Code != fsm.CodeInvalid || err.Fields[0].Field != field {
+			if err := put("openai", url, nil); err == nil || err.Code != schema.CodeInvalid || err.Fields[0].Field != field {
 				t.Errorf("the stored %s goes to %s: %v", field, url, err)
 			}
 		}
@@ -137,7 +141,7 @@ func TestAStoredSecretStaysWithItsServer(t *testing.T) {
 
 func TestAProvidersHeadersStayWithItsServer(t *testing.T) {
 	r := newRig(t)
-	put := func(url string, sealed []byte, names ...string) *fsm.Error {
+	put := func(url string, sealed []byte, names ...string) *schema.Error {
 		return r.apply(Body(Command{PutProvider: &Provider{ID: "p", BaseURL: url, SealedHeaders: sealed, Headers: names}}))
 	}
 	put("https://a.example", []byte("sealed"), "X-Workspace")

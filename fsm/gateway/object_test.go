@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestObjectsHaveAnOwnerAnOrderAndABoundOfTheirOwn(t *testing.T) {
@@ -68,7 +69,7 @@ func TestASecretIsReportedOnceAlsoAfterARestart(t *testing.T) {
 		}
 		r.open()
 	}
-	if alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventKeyExposed}, 0, 10); err != nil || len(alerts) != 2 {
+	if alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: schema.EventKeyExposed}, 0, 10); err != nil || len(alerts) != 2 {
 		t.Errorf("%d alerts, %v; want one for each secret", len(alerts), err)
 	}
 }

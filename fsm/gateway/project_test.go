@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAPolicyConfinesObjectsToTheirProject(t *testing.T) {
@@ -16,8 +17,8 @@ func TestAPolicyConfinesObjectsToTheirProject(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: typeProject}, {ID: typeTeam}, {ID: "user"}}})
-	must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{ // users stand for keys, which are entities, too
+	must(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: typeProject}, {ID: typeTeam}, {ID: "user"}}})
+	must(fsm.PutEntities{Account: "acme", Items: []schema.Entity{ // users stand for keys, which are entities, too
 		{ID: "chat", Type: typeProject}, {ID: "search", Type: typeProject}, {ID: "web", Type: typeTeam, Parent: "chat"}, {ID: "ops", Type: typeTeam},
 		{ID: "c1", Type: "user", Parent: "chat"}, {ID: "c2", Type: "user", Parent: "web"}, {ID: "s", Type: "user", Parent: "search"},
 		{ID: "o", Type: "user", Parent: "ops"}, {ID: "root", Type: "user"},

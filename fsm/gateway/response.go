@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A provider stores responses under its credential, which accounts share. So the gateways have to know
@@ -59,8 +60,8 @@ func newResponses(row string, most int) responses {
 func (s *State) Response(account, id string) *Response { return s.responses.known[place{account, id}] }
 
 // CheckResponses returns what is wrong with the responses of a command, so that it need not reach the log.
-func CheckResponses(all []Response) *fsm.Error {
-	var f fsm.Faults
+func CheckResponses(all []Response) *schema.Error {
+	var f schema.Faults
 	if len(all) == 0 || len(all) > maxResponsesAtOnce {
 		f.Add("items", "The list has %d stored objects. Send 1 to %d at a time.", len(all), maxResponsesAtOnce)
 	}
@@ -75,12 +76,12 @@ func CheckResponses(all []Response) *fsm.Error {
 	return f.Err()
 }
 
-func (s *State) planResponses(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.Error) {
+func (s *State) planResponses(v fsm.ModuleView, all []Response) (fsm.Plan, *schema.Error) {
 	if err := CheckResponses(all); err != nil {
 		return fsm.Plan{}, err
 	}
 	if slices.ContainsFunc(all, func(r Response) bool { return v.Account(r.Account) == nil }) {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no such account.")
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no such account.")
 	}
 	all = slices.Clone(all)
 	for i := range all {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -117,7 +118,7 @@ func (m *MCPServer) PricesByTool() map[string]int64 {
 // urlForm finds the authority of a URL. The control plane parses the rest.
 var urlForm = regexp.MustCompile(`^https?://([^/?#\s]+)[^#\s]*$`)
 
-func (x *Service) check(f *fsm.Faults, needsURL bool, maxTimeoutMS int64) {
+func (x *Service) check(f *schema.Faults, needsURL bool, maxTimeoutMS int64) {
 	switch {
 	case x.URL == "" && !needsURL:
 	case !urlForm.MatchString(x.URL) || len(x.URL) > maxURLBytes:
@@ -132,7 +133,7 @@ func (x *Service) check(f *fsm.Faults, needsURL bool, maxTimeoutMS int64) {
 }
 
 // Check fills in the defaults, and adds what is wrong with the server by itself.
-func (m *MCPServer) Check(f *fsm.Faults) {
+func (m *MCPServer) Check(f *schema.Faults) {
 	const defaultTimeoutMS, maxTimeoutMS = 120_000, 3_600_000
 	m.TimeoutMS = cmp.Or(m.TimeoutMS, defaultTimeoutMS)
 	m.check(f, true, maxTimeoutMS)
@@ -148,7 +149,7 @@ func (m *MCPServer) Check(f *fsm.Faults) {
 		switch folded := modelname.Fold(p.Tool); {
 		case p.Tool == "" || len(p.Tool) > MaxToolNameBytes || strings.TrimSpace(p.Tool) != p.Tool:
 			f.Add("prices", "The tool name %.40q is not valid. Enter a name of 1 to %d bytes that does not begin or end with a space.", p.Tool, MaxToolNameBytes)
-		case p.USD < 0 || p.USD > fsm.MaxAmount:
+		case p.USD < 0 || p.USD > schema.MaxAmount:
 			f.Add("prices."+p.Tool, "The price of the tool %q must be from $0 to %s.", p.Tool, maxToolPrice)
 		case seen[folded]:
 			f.Add("prices."+p.Tool, "The tool %q is listed twice in the prices. Tool names are not case-sensitive. Remove one of the two entries.", p.Tool)
@@ -159,7 +160,7 @@ func (m *MCPServer) Check(f *fsm.Faults) {
 }
 
 // maxToolPrice is the highest price of a tool, for messages.
-var maxToolPrice = message.Amount{Metric: fsm.CapUSD, N: fsm.MaxAmount, Decimals: 9}
+var maxToolPrice = message.Amount{Metric: schema.CapUSD, N: schema.MaxAmount, Decimals: 9}
 
 // bedrockForms has the forms of the fields that name a guardrail at Bedrock. They become parts of a URL.
 var bedrockForms = []struct {
@@ -172,7 +173,7 @@ var bedrockForms = []struct {
 }
 
 // Check fills in the defaults, and adds what is wrong with the guardrail by itself.
-func (g *Guardrail) Check(f *fsm.Faults) {
+func (g *Guardrail) Check(f *schema.Faults) {
 	const defaultTimeoutMS, maxTimeoutMS = 5_000, 60_000
 	g.TimeoutMS, g.Scan, g.Mode = cmp.Or(g.TimeoutMS, defaultTimeoutMS), cmp.Or(g.Scan, "requests"), cmp.Or(g.Mode, "enforce")
 	oneOf := func(field, value string, values ...string) {
@@ -210,7 +211,7 @@ func (g *Guardrail) Check(f *fsm.Faults) {
 
 // succeed takes over what stays of an earlier form. Secrets never follow a service to another address: at a host
 // that many share, another path is another party.
-func (x *Service) succeed(old *Service, moved bool, f *fsm.Faults) {
+func (x *Service) succeed(old *Service, moved bool, f *schema.Faults) {
 	x.CreatedAt, moved = old.CreatedAt, moved || x.URL != old.URL
 	if x.Sealed == nil && len(old.Sealed) > 0 {
 		if x.Sealed = old.Sealed; moved {
@@ -224,8 +225,8 @@ func (x *Service) succeed(old *Service, moved bool, f *fsm.Faults) {
 	}
 }
 
-func (s *State) putMCPServer(v fsm.ModuleView, m *MCPServer) (fsm.Plan, *fsm.Error) {
-	return plan(v, s.mcpServers, place{m.Account, m.ID}, MaxMCPServers, func(old *MCPServer, f *fsm.Faults) {
+func (s *State) putMCPServer(v fsm.ModuleView, m *MCPServer) (fsm.Plan, *schema.Error) {
+	return plan(v, s.mcpServers, place{m.Account, m.ID}, MaxMCPServers, func(old *MCPServer, f *schema.Faults) {
 		m.Check(f)
 		if m.CreatedAt, m.UpdatedAt = v.Now(), v.Now(); old != nil {
 			m.succeed(&old.Service, false, f)
@@ -236,8 +237,8 @@ func (s *State) putMCPServer(v fsm.ModuleView, m *MCPServer) (fsm.Plan, *fsm.Err
 	}, m, s, rowMCPServer, "mcp_server")
 }
 
-func (s *State) putGuardrail(v fsm.ModuleView, g *Guardrail) (fsm.Plan, *fsm.Error) {
-	return plan(v, s.guardrails, place{g.Account, g.ID}, MaxGuardrails, func(old *Guardrail, f *fsm.Faults) {
+func (s *State) putGuardrail(v fsm.ModuleView, g *Guardrail) (fsm.Plan, *schema.Error) {
+	return plan(v, s.guardrails, place{g.Account, g.ID}, MaxGuardrails, func(old *Guardrail, f *schema.Faults) {
 		g.Check(f)
 		if g.CreatedAt, g.UpdatedAt = v.Now(), v.Now(); old != nil {
 			g.succeed(&old.Service, g.Type != old.Type || g.Region != old.Region, f)
@@ -248,15 +249,15 @@ func (s *State) putGuardrail(v fsm.ModuleView, g *Guardrail) (fsm.Plan, *fsm.Err
 	}, g, s, rowGuardrail, "guardrail")
 }
 
-func (s *State) deleteGuardrail(v fsm.ModuleView, n *Name) (fsm.Plan, *fsm.Error) {
+func (s *State) deleteGuardrail(v fsm.ModuleView, n *Name) (fsm.Plan, *schema.Error) {
 	if by := access.Of(v).NamingGuardrail(n.Account, n.ID); len(by) > 0 {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The guardrail %[2]q cannot be deleted, because the policy %[1]s uses it. First remove the guardrail from every policy that uses it.", message.Policy(by[0]), n.ID)
+		return fsm.Plan{}, schema.Refusal(schema.CodeConflict, "The guardrail %[2]q cannot be deleted, because the policy %[1]s uses it. First remove the guardrail from every policy that uses it.", message.Policy(by[0]), n.ID)
 	}
 	return remove(s.guardrails, place{n.Account, n.ID}, s, rowGuardrail, "guardrail")
 }
 
 func (x *Service) documentWith(more map[string]any) any {
-	more["url"] = fsm.SecretURL{URL: x.URL}
+	more["url"] = schema.SecretURL{URL: x.URL}
 	maps.Copy(more, map[string]any{"id": x.ID, "credential_set": len(x.Sealed) > 0, "headers": x.Headers, "timeout_ms": x.TimeoutMS})
 	return more
 }

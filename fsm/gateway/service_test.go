@@ -8,11 +8,12 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAnMCPServerKeepsItsSecretsAndSessionsOnlyAtItsURL(t *testing.T) {
 	r := newRig(t)
-	put := func(url, sealed, sessionKey string) *fsm.Error {
+	put := func(url, sealed, sessionKey string) *schema.Error {
 		m := &MCPServer{Account: "acme", ID: "exa", URL: url, Prices: []ToolPrice{{"search", 5}}, SessionKey: []byte(sessionKey)}
 		if sealed != "" {
 			m.Sealed = []byte(sealed)
@@ -93,7 +94,7 @@ func TestWrongServicesAreRefusedByField(t *testing.T) {
 func TestAGuardrailsProvidersAreCheckedAndNeedVersion6(t *testing.T) {
 	for want, providers := range map[string][]string{"providers[1]": {"vendor", ""}, "at most 100": make([]string, MaxProviders+1)} {
 		g := &Guardrail{Account: "acme", ID: "pii", URL: "https://h", Type: "http", Providers: providers}
-		var f fsm.Faults
+		var f schema.Faults
 		g.Check(&f)
 		if err := f.Err(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v; want a fault with %q", err, want)

@@ -1,6 +1,9 @@
 package gateway
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // Settings are what an account has chosen for its calls at all gateways. The zero value is the default.
 type Settings struct {
@@ -63,9 +66,9 @@ func (x Settings) document() any {
 	return d
 }
 
-func (s *State) planSettings(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
+func (s *State) planSettings(v fsm.ModuleView, x Settings) (fsm.Plan, *schema.Error) {
 	if v.Account(x.Account) == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %[1]q.", x.Account)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no account %[1]q.", x.Account)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		if old := s.Settings(x.Account); old != x {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // burst is a module whose command raises a number of alerts.
@@ -15,12 +16,12 @@ const burstID = 31
 
 func (b burst) Load(fsm.ModuleReader) (fsm.Module, error) { return b, nil }
 
-func (burst) Plan(_ fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (burst) Plan(_ fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var n int
 	err := fsm.DecodeModule(command, &n)
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		for range n {
-			t.Alert(fsm.Alert{Event: fsm.EventCreditExpired, Account: "acme"}, nil)
+			t.Alert(schema.Alert{Event: schema.EventCreditExpired, Account: "acme"}, nil)
 		}
 	}}, err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The types of channels.
@@ -64,8 +65,8 @@ func SecretField(channel string) string { return "channel/" + channel + "/secret
 func URLField(channel string) string    { return "channel/" + channel + "/url" }
 
 // wants reports whether the channel is told of an alert.
-func (c *Channel) wants(v fsm.ModuleView, a *fsm.Alert) bool {
-	if a.Event == fsm.EventWeeklySummary { // each place has its own
+func (c *Channel) wants(v fsm.ModuleView, a *schema.Alert) bool {
+	if a.Event == schema.EventWeeklySummary { // each place has its own
 		return c.names(a.Event) && c.place() == a.Entity
 	}
 	if a.IsCustomersSpike() && c.Entity == a.Entity { // that channel may lead to the customer, who must not learn the cost
@@ -83,11 +84,11 @@ func (c *Channel) names(event string) bool {
 func (c *Channel) place() string { return cmp.Or(c.Entity, c.Account) }
 
 // Naming returns the places whose channels name an event, each once and in no order.
-func (s *State) Naming(event string) (places []fsm.EntityID) {
+func (s *State) Naming(event string) (places []schema.EntityID) {
 	for account, lines := range s.accounts {
 		first := len(places)
 		for _, l := range lines {
-			place := fsm.EntityID{Account: account, ID: l.channel.place()}
+			place := schema.EntityID{Account: account, ID: l.channel.place()}
 			if l.channel.names(event) && !slices.Contains(places[first:], place) {
 				places = append(places, place)
 			}
@@ -105,7 +106,7 @@ func (c *Channel) document() any {
 		return nil
 	}
 	doc := map[string]any{
-		"id": c.ID, "type": c.Type, "url": fsm.SecretURL{URL: c.URL, Sealed: string(c.Sealed)},
+		"id": c.ID, "type": c.Type, "url": schema.SecretURL{URL: c.URL, Sealed: string(c.Sealed)},
 		"to": c.To, "events": c.Events, "entity": c.Entity, "disabled": c.Disabled, "secrets": len(c.Secrets),
 	}
 	if c.Concerned {

@@ -11,6 +11,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Command changes the module. Exactly one of its pointers is set.
@@ -55,17 +56,17 @@ const summaryQuiet = 8 * 24 * time.Hour
 // Report adds an alert for something that happened outside of the log, as a provider that fails. It does
 // nothing if the same was reported less than ReportEvery ago, perhaps by another node.
 type Report struct {
-	Alert fsm.Alert `msgpack:"a"`
+	Alert schema.Alert `msgpack:"a"`
 }
 
 // Body returns a command as the log has it.
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -86,27 +87,27 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.Report != nil:
 		return s.report(v, c.Report)
 	}
-	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+	return fsm.Plan{}, &schema.Error{Code: schema.CodeCorrupt, Message: "the command is empty"}
 }
 
 // named returns the channel that a command names, or the rejection.
-func (s *State) named(n Name) (*line, *fsm.Error) {
+func (s *State) named(n Name) (*line, *schema.Error) {
 	if l := s.line(n.Account, n.ID); l != nil {
 		return l, nil
 	}
-	return nil, fsm.Refusal(fsm.CodeNotFound, "There is no channel %[2]q.", n.Account, n.ID)
+	return nil, schema.Refusal(schema.CodeNotFound, "There is no channel %[2]q.", n.Account, n.ID)
 }
 
-func conflict(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeConflict, format, args...)
+func conflict(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeConflict, format, args...)
 }
 
-func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
+func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *schema.Error) {
 	a := &r.Alert
 	if v.Account(a.Account) == nil || !fsm.ValidEventPattern(a.Event) || len(a.Details) > 0 && !json.Valid(a.Details) {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the alert has no account or no event"}
+		return fsm.Plan{}, &schema.Error{Code: schema.CodeCorrupt, Message: "the alert has no account or no event"}
 	}
-	var news []fsm.Alert
+	var news []schema.Alert
 	for _, account := range accountsTold(v, a) {
 		told := *a
 		told.Account = account
@@ -119,13 +120,13 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	}
 	at := v.Now()
 	switch a.Event { // a time is forgotten ReportEvery after it
-	case fsm.EventWeeklySummary:
+	case schema.EventWeeklySummary:
 		at += summaryQuiet.Milliseconds()
-	case fsm.EventCertificateExpiring, fsm.EventTokenExpiring, fsm.EventCapacityLow, fsm.EventCapacityFull, fsm.EventNodeLost,
-		fsm.EventPeriodClosed:
+	case schema.EventCertificateExpiring, schema.EventTokenExpiring, schema.EventCapacityLow, schema.EventCapacityFull, schema.EventNodeLost,
+		schema.EventPeriodClosed:
 		at += (expiryReminder - ReportEvery).Milliseconds()
-	case fsm.EventCacheFailing:
-		_, midnight := fsm.BucketDay.Period(v.Zone(a.Account), at)
+	case schema.EventCacheFailing:
+		_, midnight := schema.BucketDay.Period(v.Zone(a.Account), at)
 		at = midnight - ReportEvery.Milliseconds()
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
@@ -141,21 +142,21 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 }
 
 // reportedAs returns what tells a report from others.
-func reportedAs(a *fsm.Alert) string {
+func reportedAs(a *schema.Alert) string {
 	what := a.Account + "\x00" + a.Event + "\x00" + a.Target
 	if strings.HasPrefix(a.Event, "capacity.") { // a limit that was raised is announced anew
 		var limit struct{ Max int64 }
 		_ = json.Unmarshal(a.Details, &limit) // without details it is 0
 		return fmt.Sprint(what, "\x00", limit.Max)
 	}
-	if a.Event == fsm.EventWeeklySummary {
+	if a.Event == schema.EventWeeklySummary {
 		return what + "\x00" + a.Entity
 	}
 	return what
 }
 
 // WasReported reports whether a Report of an alert would do nothing at a time of the log.
-func (s *State) WasReported(a *fsm.Alert, now int64) bool {
+func (s *State) WasReported(a *schema.Alert, now int64) bool {
 	at, known := s.reported[reportedAs(a)]
 	return known && now < at+ReportEvery.Milliseconds()
 }

@@ -9,10 +9,11 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // recipients returns the addresses that get an alert by an email channel.
-func (c *Channel) recipients(v fsm.ModuleView, a *fsm.Alert) []string {
+func (c *Channel) recipients(v fsm.ModuleView, a *schema.Alert) []string {
 	to := c.Listed(v)
 	if !c.Concerned {
 		return to
@@ -31,7 +32,7 @@ func (c *Channel) recipients(v fsm.ModuleView, a *fsm.Alert) []string {
 
 // concerned returns the members whom an alert is for: the one whose budget or spike it is about, those in charge of a
 // place whose budget or shared key it is, those who may decide a new request, or the one whose request was decided. An item may be nil.
-func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
+func concerned(v fsm.ModuleView, a *schema.Alert) []*people.Member {
 	s := people.Of(v)
 	if a.Budget != nil {
 		if k := access.Of(v).Key(a.Account, a.Entity); k != nil && a.Budget.Subject == "" {
@@ -46,18 +47,18 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 		return []*people.Member{request.MemberOfSubject(v, a.Account, a.Budget.Subject)}
 	}
 	switch r := requestOf(v, a); {
-	case a.Event == fsm.EventSpike && !v.Old(replay.AlertsSkipThoseInCharge), a.Event == fsm.EventCacheFailing:
+	case a.Event == schema.EventSpike && !v.Old(replay.AlertsSkipThoseInCharge), a.Event == schema.EventCacheFailing:
 		return concernedBySpike(v, a)
-	case a.Event == fsm.EventSpike:
+	case a.Event == schema.EventSpike:
 		return []*people.Member{s.Member(a.Account, a.Target)}
-	case a.Event == fsm.EventCertificateExpiring, a.Event == fsm.EventTokenExpiring,
-		a.Event == fsm.EventNodeLost, strings.HasPrefix(a.Event, "capacity."), isForOperators(v, a):
+	case a.Event == schema.EventCertificateExpiring, a.Event == schema.EventTokenExpiring,
+		a.Event == schema.EventNodeLost, strings.HasPrefix(a.Event, "capacity."), isForOperators(v, a):
 		return allowedAt(v, a.Account, people.Write("token"), a.Account)
-	case a.Event == fsm.EventKeyExpiring:
+	case a.Event == schema.EventKeyExpiring:
 		return keyHolders(v, access.Of(v).Key(a.Account, a.Target))
 	case r == nil:
 		return nil
-	case a.Event == fsm.EventRequestMade:
+	case a.Event == schema.EventRequestMade:
 		return request.Approvers(v, s.Holding(a.Account, people.RequestApprove), r)
 	default:
 		return []*people.Member{s.Member(a.Account, r.By), s.Member(a.Account, r.KeyOwner)}
@@ -66,7 +67,7 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 
 // concernedBySpike returns a member and their leads, or those in charge of a shared key's place or of the account.
 // A spike says what was spent, so it goes only to those who may read that.
-func concernedBySpike(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
+func concernedBySpike(v fsm.ModuleView, a *schema.Alert) []*people.Member {
 	s := people.Of(v)
 	reads := func(m *people.Member, entity string) bool {
 		j := s.Judge(v, m.Rights(), people.Read("ledger"), entity)
@@ -158,7 +159,7 @@ func leadsOf(v fsm.ModuleView, account, place string) (leads []*people.Member) {
 }
 
 // requestOf returns the request that an alert is about, or nil.
-func requestOf(v fsm.ModuleView, a *fsm.Alert) *request.Request {
+func requestOf(v fsm.ModuleView, a *schema.Alert) *request.Request {
 	if !strings.HasPrefix(a.Event, "request.") {
 		return nil
 	}
@@ -166,9 +167,9 @@ func requestOf(v fsm.ModuleView, a *fsm.Alert) *request.Request {
 }
 
 // isForLeads reports whether an alert is of a new request that the leads at or below an entity may decide.
-func isForLeads(v fsm.ModuleView, a *fsm.Alert, entity string) bool {
+func isForLeads(v fsm.ModuleView, a *schema.Alert, entity string) bool {
 	r := requestOf(v, a)
-	if r == nil || a.Event != fsm.EventRequestMade {
+	if r == nil || a.Event != schema.EventRequestMade {
 		return false
 	}
 	m, _ := request.Delegated(v, r)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Limits of deliveries.
@@ -33,16 +33,16 @@ const EventTest = "channel.test"
 
 // Delivery is one alert on its way to one channel. It is never changed in place.
 type Delivery struct {
-	ID       ulid.ULID `msgpack:"i"`
-	Account  string    `msgpack:"a"`
-	Channel  string    `msgpack:"c"`
-	Alert    fsm.Alert `msgpack:"m"`
-	State    string    `msgpack:"s"`
-	Attempts []Attempt `msgpack:"t,omitempty"`
-	Since    int64     `msgpack:"b"`           // when the delivery was made, or replayed
-	Failed   int       `msgpack:"f,omitempty"` // attempts since then
-	NextAt   int64     `msgpack:"n,omitempty"` // when it is tried, if it is pending
-	Left     []string  `msgpack:"l,omitempty"` // with Email: addresses that have not got it yet
+	ID       ulid.ULID    `msgpack:"i"`
+	Account  string       `msgpack:"a"`
+	Channel  string       `msgpack:"c"`
+	Alert    schema.Alert `msgpack:"m"`
+	State    string       `msgpack:"s"`
+	Attempts []Attempt    `msgpack:"t,omitempty"`
+	Since    int64        `msgpack:"b"`           // when the delivery was made, or replayed
+	Failed   int          `msgpack:"f,omitempty"` // attempts since then
+	NextAt   int64        `msgpack:"n,omitempty"` // when it is tried, if it is pending
+	Left     []string     `msgpack:"l,omitempty"` // with Email: addresses that have not got it yet
 }
 
 // Attempt is how one attempt ended.
@@ -67,7 +67,7 @@ func ParseID(name string) (id ulid.ULID, ok bool) {
 
 // deliveryID is the id of an alert's delivery to a channel: the alert's time, its number, and a hash of
 // everything, so that no other cluster, account or channel has it. It is the same on every replica.
-func deliveryID(cluster string, c *Channel, a *fsm.Alert) (id ulid.ULID) {
+func deliveryID(cluster string, c *Channel, a *schema.Alert) (id ulid.ULID) {
 	number := binary.BigEndian.AppendUint32(nil, uint32(a.Seq))
 	hash := sha256.Sum256([]byte(cluster + "\x00" + c.Account + "\x00" + c.ID + "\x00" + string(number)))
 	_ = id.SetTime(uint64(a.At)) // the log's times fit

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var _ fsm.Eraser = (*State)(nil)
 
 // PlanErasure implements fsm.Eraser. Channels stop writing to the address, and deliveries lose the name.
-func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	for _, l := range s.accounts[x.Account] {
 		x.KeepIfIn("the URL of channel "+l.channel.ID, l.channel.URL)
 		if old := l.channel; slices.ContainsFunc(old.To, x.Is) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What expires is announced ExpiryNotice ahead, and again every expiryReminder.
@@ -22,7 +23,7 @@ type Expiry struct {
 }
 
 // Announce is the function Announce for an expiry. It returns nil until ExpiryNotice before that.
-func (x Expiry) Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body {
+func (x Expiry) Announce(v fsm.ModuleView, a schema.Alert, now time.Time) fsm.Body {
 	if x.ExpiresAt.Sub(now) > ExpiryNotice {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (x Expiry) Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body 
 
 // Announce returns the command for an alert, or nil if that would do nothing. An alert without an account goes to the one
 // that operates the cluster.
-func Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body {
+func Announce(v fsm.ModuleView, a schema.Alert, now time.Time) fsm.Body {
 	if a.Account == "" {
 		a.Account = people.Of(v).Operators()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a channel outlives the access of the person whom it reaches.
@@ -107,7 +108,7 @@ func (d *Delivery) dropAddresses(is func(address string) bool) bool {
 }
 
 // Upgraded implements fsm.UpgradeListener: it notes the readers of stored channels.
-func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
+func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	if !from.Old(replay.AlertsOutliveAccess) || v.Old(replay.AlertsOutliveAccess) {
 		return
 	}

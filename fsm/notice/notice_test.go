@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // rig applies commands to a state machine with this module.
@@ -27,10 +28,12 @@ func newRig(t *testing.T) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), now: 1_800_000_000_000}
 	r.open()
 	t.Cleanup(func() { r.m.Close() })
-	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
-	r.must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}}})
+	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
+	r.must(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team"}}})
 	r.must(fsm.PutAccount{ID: "acme"})
-	r.must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "red", Type: "team"}, {ID: "pink", Type: "team", Parent: "red"}, {ID: "blue", Type: "team"}}})
+	r.must(fsm.PutEntities{
+		Account: "acme", Items: []schema.Entity{{ID: "red", Type: "team"}, {ID: "pink", Type: "team", Parent: "red"}, {ID: "blue", Type: "team"}},
+	})
 	return r
 }
 
@@ -78,7 +81,7 @@ func (r *rig) channel(id string, change func(*Channel)) {
 
 func (r *rig) alert(entity, target string) {
 	r.t.Helper()
-	r.must(Body(Command{Report: &Report{Alert: fsm.Alert{Event: fsm.EventKeyCreated, Account: "acme", Entity: entity, Target: target}}}))
+	r.must(Body(Command{Report: &Report{Alert: schema.Alert{Event: schema.EventKeyCreated, Account: "acme", Entity: entity, Target: target}}}))
 }
 
 // has returns the targets of a channel's deliveries with their states, oldest first.

@@ -7,14 +7,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ClusterEvents returns the alerts that the owners of the operators' account are mailed.
 func ClusterEvents() []string {
 	return []string{
-		fsm.EventProvider, fsm.EventPriceMissing, fsm.EventPriceChanged, fsm.EventBackupFailed,
-		fsm.EventReconciliationDiffers, fsm.EventReconciliationFailed, fsm.EventCertificateExpiring, fsm.EventTokenExpiring,
-		fsm.EventCapacityLow, fsm.EventCapacityFull, fsm.EventNodeLost,
+		schema.EventProvider, schema.EventPriceMissing, schema.EventPriceChanged, schema.EventBackupFailed,
+		schema.EventReconciliationDiffers, schema.EventReconciliationFailed, schema.EventCertificateExpiring,
+		schema.EventTokenExpiring,
+		schema.EventCapacityLow, schema.EventCapacityFull, schema.EventNodeLost,
 	}
 }
 
@@ -30,17 +32,17 @@ func operatorsOf(v fsm.ModuleView) string {
 }
 
 // isForOperators reports whether an alert tells the operators about the cluster.
-func isForOperators(v fsm.ModuleView, a *fsm.Alert) bool {
+func isForOperators(v fsm.ModuleView, a *schema.Alert) bool {
 	return a.Account == operatorsOf(v) && slices.Contains(ClusterEvents(), a.Event)
 }
 
 // accountsTold returns the accounts that get an alert which a call of one account has raised.
-func accountsTold(v fsm.ModuleView, a *fsm.Alert) []string {
+func accountsTold(v fsm.ModuleView, a *schema.Alert) []string {
 	switch operators := operatorsOf(v); {
 	case operators == "" || operators == a.Account:
-	case a.Event == fsm.EventProvider && gateway.Of(v).Provider(a.Account, a.Target) == nil: // a shared one
+	case a.Event == schema.EventProvider && gateway.Of(v).Provider(a.Account, a.Target) == nil: // a shared one
 		return []string{operators}
-	case a.Event == fsm.EventPriceMissing: // it says how the account's own calls are charged, and only operators can fix that
+	case a.Event == schema.EventPriceMissing: // it says how the account's own calls are charged, and only operators can fix that
 		return []string{a.Account, operators}
 	}
 	return []string{a.Account}
@@ -55,7 +57,7 @@ func MissingChannel(v fsm.ModuleView) fsm.Body {
 	}
 	channels := Of(v).Channels(account)
 	missing := slices.DeleteFunc(ClusterEvents(), func(event string) bool {
-		alert := &fsm.Alert{Event: event, Account: account, Entity: account}
+		alert := &schema.Alert{Event: event, Account: account, Entity: account}
 		return slices.ContainsFunc(channels, func(c *Channel) bool { return c.Concerned && c.wants(v, alert) })
 	})
 	if len(missing) == 0 || len(channels) >= MaxChannels {

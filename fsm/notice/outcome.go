@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // MailEvery is the least time between two mails to one person.
@@ -37,7 +38,7 @@ type Outcome struct {
 var _ fsm.AlertListener = (*State)(nil)
 
 // Alerted implements fsm.AlertListener: it makes the deliveries of an alert.
-func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
+func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *schema.Alert) {
 	for _, l := range s.accounts[a.Account] {
 		if !l.channel.wants(v, a) {
 			continue
@@ -50,7 +51,7 @@ func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
 }
 
 // deliver makes a delivery that is due at once.
-func (l *line) deliver(t *fsm.Txn, id ulid.ULID, a *fsm.Alert, to []string) {
+func (l *line) deliver(t *fsm.Txn, id ulid.ULID, a *schema.Alert, to []string) {
 	c := l.channel
 	l.storeDelivery(t, &Delivery{ID: id, Account: c.Account, Channel: c.ID, Alert: *a, State: Pending, Since: a.At, NextAt: a.At, Left: to})
 	l.trim(t, MaxBacklog)
@@ -133,7 +134,7 @@ func (l *line) giveUp(t *fsm.Txn) {
 	}
 }
 
-func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
+func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *schema.Error) {
 	l, err := s.named(x.Name)
 	if err != nil {
 		return fsm.Plan{}, err
@@ -148,7 +149,7 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 	if l.channel.Type == Email && len(to) == 0 {
 		return fsm.Plan{}, conflict("The channel %q has no recipients left: they have left the account, or can no longer see its alerts. Add another address.", x.ID)
 	}
-	a := &fsm.Alert{Event: EventTest, At: v.Now(), Account: x.Account, Entity: x.Account, Target: x.ID}
+	a := &schema.Alert{Event: EventTest, At: v.Now(), Account: x.Account, Entity: x.Account, Target: x.ID}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		l.deliver(t, x.Delivery, a, to)
 		t.Audit("channel.test", x.Account, x.ID, nil, nil)
@@ -156,14 +157,15 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 }
 
 // replay makes a delivery pending again, under the same id.
-func (s *State) replay(v fsm.ModuleView, given *Delivery) (fsm.Plan, *fsm.Error) {
+func (s *State) replay(v fsm.ModuleView, given *Delivery) (fsm.Plan, *schema.Error) {
 	d := *given
 	l, err := s.named(Name{d.Account, d.Channel})
 	switch {
 	case err != nil:
 		return fsm.Plan{}, err
 	case !l.known(d.ID):
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "The channel %q has no delivery %q.", d.Channel, d.Name())
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "The channel %q has no delivery %q.", d.Channel,
+			d.Name())
 	case l.open[d.ID] != nil:
 		return fsm.Plan{}, conflict("You do not need to resend this alert. Bursar is still trying to deliver it to the channel %[2]q, and retries automatically.", d.Name(), d.Channel)
 	case l.channel.Disabled != "":

@@ -5,16 +5,17 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // put makes or replaces a channel. A webhook keeps its secrets, and a channel the URL of which people
 // see only a part.
-func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *fsm.Error) {
+func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *schema.Error) {
 	if v.Account(c.Account) == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no account %[1]q.", c.Account)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no account %[1]q.", c.Account)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	c.check(&f, v)
 	l := s.line(c.Account, c.ID)
 	var old *Channel
@@ -62,7 +63,7 @@ func (s *State) put(v fsm.ModuleView, c *Channel, part string) (fsm.Plan, *fsm.E
 }
 
 // roomInPart refuses a new channel with which a part of an account would crowd out the others.
-func (s *State) roomInPart(v fsm.ModuleView, account, part string) *fsm.Error {
+func (s *State) roomInPart(v fsm.ModuleView, account, part string) *schema.Error {
 	const advice = "Delete a channel, or ask an admin of the whole account to add this one."
 	inPart := 0
 	for _, l := range s.accounts[account] {
@@ -86,7 +87,7 @@ func (l *line) store(t *fsm.Txn, c *Channel, action string, old *Channel) {
 	t.Audit(action, c.Account, c.ID, old.document(), c.document())
 }
 
-func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
+func (c *Channel) check(f *schema.Faults, v fsm.ModuleView) {
 	f.ID("id", "channel's ID", c.ID)
 	switch c.Type {
 	case Webhook, Slack:
@@ -103,7 +104,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		if len(c.To) == 0 && !c.Concerned || len(c.To) > MaxPeople {
 			f.Add("to", "The channel has %d recipients. Enter 1 to %d email addresses.", len(c.To), MaxPeople)
 		}
-		if len(c.To) == 0 && c.Concerned && c.names(fsm.EventWeeklySummary) {
+		if len(c.To) == 0 && c.Concerned && c.names(schema.EventWeeklySummary) {
 			f.Add("to", "This channel sends the weekly summary, but has no recipients for it. Enter their email addresses.")
 		}
 		if c.URL != "" {
@@ -117,7 +118,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 	}
 	for _, pattern := range c.Events {
 		if !fsm.ValidEventPattern(pattern) || v.Old(unknownUnder(pattern)) {
-			f.Add("events", "There is no event %q. Enter an event such as %s, a group such as budget.*, or * for all events.", pattern, fsm.EventThreshold)
+			f.Add("events", "There is no event %q. Enter an event such as %s, a group such as budget.*, or * for all events.", pattern, schema.EventThreshold)
 		}
 	}
 	if c.Entity != "" && v.Entity(c.Account, c.Entity) == nil {
@@ -125,7 +126,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 	}
 }
 
-func (s *State) delete(n *Name) (fsm.Plan, *fsm.Error) {
+func (s *State) delete(n *Name) (fsm.Plan, *schema.Error) {
 	l, err := s.named(*n)
 	if err != nil {
 		return fsm.Plan{}, err
@@ -140,12 +141,12 @@ func (s *State) delete(n *Name) (fsm.Plan, *fsm.Error) {
 	}}, nil
 }
 
-func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
+func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *schema.Error) {
 	l, err := s.named(r.Name)
 	if err != nil {
 		return fsm.Plan{}, err
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	if r.OverlapMS < 0 || r.OverlapMS > MaxOverlap.Milliseconds() {
 		f.Add("overlap_ms", "The overlap must be from 0 to %[3]d days. This is how long the old secret keeps working.", r.OverlapMS, MaxOverlap.Milliseconds(), int(MaxOverlap.Hours()/24))
 	}

@@ -3,8 +3,8 @@ package notice
 import (
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // unknownUnder returns the old rule under which a channel could not ask for a pattern's events, or 0 if it always could.
@@ -14,9 +14,9 @@ func unknownUnder(pattern string) replay.Rule {
 		return 0
 	}
 	switch {
-	case pattern == fsm.EventKeyExposed, group == "backup", group == "reconciliation":
+	case pattern == schema.EventKeyExposed, group == "backup", group == "reconciliation":
 		return replay.NoBackupAlerts
-	case pattern == fsm.EventKeyOwnerLeft, group == "spend":
+	case pattern == schema.EventKeyOwnerLeft, group == "spend":
 		return replay.NoSpikeAlerts
 	case group == "trust":
 		return replay.TrustsNeedNoOwner
@@ -24,7 +24,7 @@ func unknownUnder(pattern string) replay.Rule {
 		return replay.NoPriceAlerts
 	case group == "summary", group == "cache":
 		return replay.NoSummaries
-	case pattern == fsm.EventKeyExpiring, group == "certificate", group == "token", group == "capacity", group == "node":
+	case pattern == schema.EventKeyExpiring, group == "certificate", group == "token", group == "capacity", group == "node":
 		return replay.OperatorsGetNoAlerts
 	}
 	return 0

@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ID is the module's number in the log and in the store.
@@ -85,7 +86,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 			}
 			d := new(Delivery)
 			l.open[id], l.due = d, append(l.due, d)
-			return fsm.DecodeValue(value, d)
+			return schema.DecodeValue(value, d)
 		}),
 		times(r, rowMailed, s.mailed),
 		times(r, rowReported, s.reported),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -148,7 +149,7 @@ func (a *account) fileAddresses(old, next *Member) {
 var errAddressTaken = conflict("Somebody else uses this email address, or used it before. Choose another address, or ask an owner to remove that member and erase their data.")
 
 // readdress gives the next form of a member an address in lower case.
-func (s *State) readdress(next *Member, email string) *fsm.Error {
+func (s *State) readdress(next *Member, email string) *schema.Error {
 	if email == s.Address(next) {
 		return nil
 	}
@@ -167,7 +168,7 @@ func (s *State) readdress(next *Member, email string) *fsm.Error {
 }
 
 // followAddress returns a member with the address that their directory has sent, or nil if theirs stays.
-func (s *State) followAddress(v fsm.ModuleView, old, sent *Listed) (*Member, *fsm.Error) {
+func (s *State) followAddress(v fsm.ModuleView, old, sent *Listed) (*Member, *schema.Error) {
 	next, email := *s.Member(sent.Account, sent.Member), strings.ToLower(sent.Email)
 	// Directories garble the addresses of leavers, and nothing may hold up a suspension.
 	if v.Old(replay.AddressesNeverChange) || !sent.Active || !IsAddress(email) || email == s.Address(&next) {
@@ -194,7 +195,7 @@ type ChangeAddress struct {
 
 func (ChangeAddress) kind() kind { return kindChangeAddress }
 
-func (c ChangeAddress) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c ChangeAddress) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	old, email := s.Person(c.Person), strings.ToLower(c.To)
 	if old == nil || old.Epoch != c.Epoch || old.Email != c.From || !IsAddress(email) {
 		return plan, notFound("This link was already used, or your password has changed since it was sent. Request a new link.")
@@ -249,12 +250,12 @@ type Rename struct {
 
 func (Rename) kind() kind { return kindRename }
 
-func (c Rename) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c Rename) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	old := s.Person(c.Person)
 	if old == nil {
 		return plan, notFound("There is no person %q.", c.Person)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	if f.Name("name", "name", c.Name); f.Err() != nil || c.Name == old.Name {
 		return plan, f.Err()
 	}

@@ -1,9 +1,12 @@
 package people
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // MayAllocate implements fsm.AllocationJudge for members, and for the views that they have embedded.
-func (s *State) MayAllocate(v fsm.ModuleView, by fsm.Actor, pool *fsm.Assignment, approval bool) bool {
+func (s *State) MayAllocate(v fsm.ModuleView, by schema.Actor, pool *schema.Assignment, approval bool) bool {
 	m := s.Member(pool.Account, by.ID)
 	if m == nil {
 		return true
@@ -18,7 +21,7 @@ func (s *State) MayAllocate(v fsm.ModuleView, by fsm.Actor, pool *fsm.Assignment
 
 // MayDivide reports whether rights have a permission for what is allocated from a pool: they have it directly below
 // the pool's entity. The admin of a project divides that project's budgets, and none above.
-func (s *State) MayDivide(v fsm.ModuleView, r *Rights, p Permission, pool *fsm.Assignment) bool {
+func (s *State) MayDivide(v fsm.ModuleView, r *Rights, p Permission, pool *schema.Assignment) bool {
 	j := s.JudgeBelow(v, r, p, pool.Entity)
 	return j.Allowed()
 }

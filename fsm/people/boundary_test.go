@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // inviteAda makes an account that invites ada, and returns the digest of the link.
@@ -169,7 +170,7 @@ func TestDeletingAProviderLeavesAnOwnerWhoCanSignIn(t *testing.T) {
 	if n := d.state().in("globex").owners; n != 1 {
 		t.Errorf("%d of two owners are left, want 1", n)
 	}
-	if err := d.apply(Body(DeleteProvider{Account: "globex", ID: "next"})); err == nil || err.Code != fsm.CodeConflict {
+	if err := d.apply(Body(DeleteProvider{Account: "globex", ID: "next"})); err == nil || err.Code != schema.CodeConflict {
 		t.Errorf("deleting the owner's only way in: %v", err)
 	}
 }

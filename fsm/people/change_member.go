@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -20,7 +21,7 @@ type SetRoles struct {
 
 func (SetRoles) kind() kind { return kindSetRoles }
 
-func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err != nil {
 		return p, err
@@ -56,7 +57,7 @@ func (s *State) sees(v fsm.ModuleView, by *Rights, entity string) bool {
 }
 
 // mayTake refuses to take a role from a member if by could not give it.
-func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *fsm.Error {
+func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *schema.Error {
 	role := s.Role(by.Account, g.Role)
 	if role == nil || s.MayGive(v, by, "", role, g.Entity) {
 		return nil
@@ -65,7 +66,7 @@ func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *fsm.Error {
 }
 
 // mayRule refuses to do something to a member as a whole, unless by could take each of their ProtectingRoles.
-func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
+func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *schema.Error {
 	for _, g := range m.ProtectingRoles(v.Version()) {
 		if s.mayTake(v, by, g) != nil {
 			return forbidden("%s has roles that you cannot remove. Remove only the roles that you manage, or ask an owner to make this change.", message.Member(m.ID))
@@ -83,7 +84,7 @@ func (s *State) MayRule(v fsm.ModuleView, by *Rights, m *Member) bool {
 }
 
 // present returns a member who has not been removed.
-func (s *State) present(account, id string) (*Member, *fsm.Error) {
+func (s *State) present(account, id string) (*Member, *schema.Error) {
 	if m := s.Member(account, id); m != nil && !m.Removed {
 		return m, nil
 	}
@@ -91,7 +92,7 @@ func (s *State) present(account, id string) (*Member, *fsm.Error) {
 }
 
 // change plans a changed member, unless nothing has changed.
-func (s *State) change(v fsm.ModuleView, old, next *Member, action string) (p fsm.Plan, err *fsm.Error) {
+func (s *State) change(v fsm.ModuleView, old, next *Member, action string) (p fsm.Plan, err *schema.Error) {
 	if old.Status == next.Status && old.Barred == next.Barred && old.SuspendedAt == next.SuspendedAt && old.Removed == next.Removed && old.SignedOutAt == next.SignedOutAt && slices.Equal(old.Grants, next.Grants) {
 		return p, nil
 	}
@@ -113,7 +114,7 @@ type SetStatus struct {
 
 func (SetStatus) kind() kind { return kindSetStatus }
 
-func (c SetStatus) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c SetStatus) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err == nil {
 		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)
@@ -153,7 +154,7 @@ type RemoveMember struct {
 
 func (RemoveMember) kind() kind { return kindRemoveMember }
 
-func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	if raised := s.raisedRemoval(v, s.rights(v, c.Account, c.By), s.Member(c.Account, c.Member)); raised != nil {
 		return fsm.Plan{Do: func(t *fsm.Txn) { s.storeMember(t, raised, "member.remove") }}, nil
 	}
@@ -197,7 +198,7 @@ func (s *State) OutlastsRemoval(v fsm.ModuleView, by *Rights, m *Member) bool {
 
 // takeOwnPart plans a removal by somebody who may take only some of a member's roles. A role from a group would return at the
 // group's next change, so that removal is refused.
-func (s *State) takeOwnPart(v fsm.ModuleView, by *Rights, old *Member) (fsm.Plan, *fsm.Error) {
+func (s *State) takeOwnPart(v fsm.ModuleView, by *Rights, old *Member) (fsm.Plan, *schema.Error) {
 	next := *old
 	next.Grants = nil
 	for _, g := range old.Grants {
@@ -226,7 +227,7 @@ type SignOut struct {
 
 func (SignOut) kind() kind { return kindSignOut }
 
-func (c SignOut) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c SignOut) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err == nil {
 		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)

@@ -7,13 +7,14 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 // Command is one change of the module's state: one of the structs with a plan.
 type Command interface {
 	kind() kind
-	plan(s *State, v fsm.ModuleView) (fsm.Plan, *fsm.Error)
+	plan(s *State, v fsm.ModuleView) (fsm.Plan, *schema.Error)
 }
 
 // kind is a command's tag in the log. Numbers are never reused.
@@ -136,7 +137,7 @@ func decode[T Command](d *msgpack.Decoder) (Command, error) {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c, byte(c.kind())) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	c, err := s.DecodeCommand(command)
 	if err != nil {
 		return fsm.Plan{}, err
@@ -145,12 +146,12 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(command []byte) (any, *fsm.Error) {
+func (*State) DecodeCommand(command []byte) (any, *schema.Error) {
 	if len(command) == 0 || commands[kind(command[0])] == nil {
 		return nil, corrupt("its kind is unknown")
 	}
 	if err := unpack.CheckLengths(command[1:]); err != nil {
-		return nil, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
+		return nil, &schema.Error{Code: schema.CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
 	}
 	c, err := commands[kind(command[0])](msgpack.NewDecoder(bytes.NewReader(command[1:])))
 	if err != nil {
@@ -159,18 +160,20 @@ func (*State) DecodeCommand(command []byte) (any, *fsm.Error) {
 	return c, nil
 }
 
-func corrupt(format string, args ...any) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command cannot be read: " + fmt.Sprintf(format, args...)}
+func corrupt(format string, args ...any) *schema.Error {
+	return &schema.Error{
+		Code: schema.CodeCorrupt, Message: "the command cannot be read: " + fmt.Sprintf(format, args...),
+	}
 }
 
-func notFound(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeNotFound, format, args...)
+func notFound(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeNotFound, format, args...)
 }
 
-func conflict(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeConflict, format, args...)
+func conflict(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeConflict, format, args...)
 }
 
-func forbidden(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeForbid, format, args...)
+func forbidden(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeForbid, format, args...)
 }

@@ -14,7 +14,7 @@
 //   - Nobody gives more than he holds himself at the same entity, unless he appoints from the tier above.
 //   - An account that has had an active owner always has one.
 //   - Nothing that a member asked for takes effect after the change that took his right to it: his commands
-//     name the rights by which they were judged (fsm.Actor.Basis), and are refused if these have changed.
+//     name the rights by which they were judged (schema.Actor.Basis), and are refused if these have changed.
 //   - A suspension, a removal and a sign-out by an account's admin close that account to the sessions and
 //     tokens that the person has. His other accounts are not theirs to close.
 //   - Whatever else ends a person's sessions raises his epoch. A session or a personal token of another epoch is

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -22,7 +23,7 @@ type SetEndDate struct {
 
 func (SetEndDate) kind() kind { return kindSetEndDate }
 
-func (c SetEndDate) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c SetEndDate) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err != nil {
 		return p, err
@@ -40,7 +41,7 @@ func (c SetEndDate) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 }
 
 // setEnd gives the next form of a member an end date, or none for 0, if by may do so.
-func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fsm.Error {
+func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *schema.Error {
 	if err := cmp.Or(s.mayRule(v, by, next), s.mayChangeEnd(v, by, next)); err != nil {
 		return err
 	}
@@ -51,7 +52,7 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 		next.EndsAt, next.EndSetFrom = 0, ""
 		return nil
 	case at <= v.Now():
-		var f fsm.Faults
+		var f schema.Faults
 		f.Add("ends_at", "The end date is in the past. Choose a later date, or suspend the member now.")
 		return f.Err()
 	}
@@ -60,7 +61,7 @@ func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *fs
 }
 
 // mayChangeEnd refuses somebody who stands lower than whoever has set a member's end date.
-func (s *State) mayChangeEnd(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
+func (s *State) mayChangeEnd(v fsm.ModuleView, by *Rights, m *Member) *schema.Error {
 	if m.EndsAt != 0 && s.highestPlace(v, by, pathOrRoot(v, m.Account, m.EndSetFrom)) == "" {
 		return forbidden("You cannot change when access ends for %s, because a higher-level admin set that date. Ask an admin at that level to change it.", message.Member(m.ID))
 	}
@@ -75,7 +76,7 @@ type EndMembership struct {
 
 func (EndMembership) kind() kind { return kindEndMembership }
 
-func (c EndMembership) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c EndMembership) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old := s.Member(c.Account, c.Member)
 	if old != nil && old.hasEndedRoles(v, v.Now()) {
 		return s.endRoles(v, old), nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -39,7 +40,7 @@ func (s *State) PersonBehind(id string) (email string, accounts []string) {
 
 // PlanErasure implements fsm.Eraser. The member stays, because keys, requests and audit entries have its id. It gets a
 // person without a name, whom nobody can sign in as or invite. The real person goes with their last account.
-func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	m := s.MemberByAnyAddress(x.Account, x.Email())
 	s.reportMentions(x, m)
 	if m == nil || !strings.Contains(x.Email(), "@") {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Ceremony is a sign-in that begins on one request and ends on another, as with a passkey. Its browser
@@ -62,7 +63,7 @@ func (s *State) keepSpent(c *Ceremony) {
 }
 
 // checkCeremony refuses one that has ended, or that has been used on any node.
-func (s *State) checkCeremony(v fsm.ModuleView, c *Ceremony) *fsm.Error {
+func (s *State) checkCeremony(v fsm.ModuleView, c *Ceremony) *schema.Error {
 	if c.EndsAt <= v.Now() || s.spent[c.Digest] != 0 {
 		return forbidden("This sign-in was already used, or took too long. Start again.")
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The factors by which a person signs in. That of an identity provider is FactorOIDC, the account, a
@@ -27,7 +28,7 @@ const (
 var errShort = conflict("Without 2FA, your password must have at least %d characters. Choose a longer password.", MinPassword)
 
 // owner returns a person as he may be changed. His epoch is that of the session that asks.
-func (s *State) owner(v fsm.ModuleView, id string, epoch uint64) (*Person, *fsm.Error) {
+func (s *State) owner(v fsm.ModuleView, id string, epoch uint64) (*Person, *schema.Error) {
 	old := s.persons[id]
 	if old == nil || old.Epoch != epoch {
 		return nil, forbidden("You have been signed out. Sign in again.")
@@ -52,7 +53,7 @@ type SetPassword struct {
 
 func (SetPassword) kind() kind { return kindSetPassword }
 
-func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err
@@ -85,7 +86,7 @@ type OfferTOTP struct {
 
 func (OfferTOTP) kind() kind { return kindOfferTOTP }
 
-func (c OfferTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c OfferTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err
@@ -110,7 +111,7 @@ type ConfirmTOTP struct {
 
 func (ConfirmTOTP) kind() kind { return kindConfirmTOTP }
 
-func (c ConfirmTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c ConfirmTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err
@@ -145,7 +146,7 @@ type DropTOTP struct {
 
 func (DropTOTP) kind() kind { return kindDropTOTP }
 
-func (c DropTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c DropTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := c.Proof.check(s, v)
 	if err != nil {
 		return plan, err
@@ -171,7 +172,7 @@ type AddPasskey struct {
 
 func (AddPasskey) kind() kind { return kindAddPasskey }
 
-func (c AddPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c AddPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err == nil {
 		err = s.checkCeremony(v, &c.Ceremony)
@@ -179,7 +180,7 @@ func (c AddPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	if err != nil {
 		return plan, err
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	if f.Name("name", "passkey's name", c.Passkey.Name); f.Err() != nil {
 		return plan, f.Err()
 	}
@@ -208,7 +209,7 @@ type DropPasskey struct {
 
 func (DropPasskey) kind() kind { return kindDropPasskey }
 
-func (c DropPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c DropPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -13,7 +14,7 @@ import (
 
 // ProtectingRoles returns the roles that somebody must stand over to be in charge of a member. From cluster version 9
 // on, the role member outside their team is not among them.
-func (m *Member) ProtectingRoles(v fsm.Version) []Grant {
+func (m *Member) ProtectingRoles(v schema.Version) []Grant {
 	if v.Old(replay.FurtherRolesProtect) || len(m.Grants) < 2 || !m.HasRoleInTeam() {
 		return m.Grants
 	}
@@ -61,7 +62,7 @@ func (g Grant) hasEnd() bool { return g.EndsAt != 0 }
 func (g Grant) endsBy(now int64) bool { return g.hasEnd() && g.EndsAt <= now }
 
 // setRoleEnds gives the next form of a member the end dates of some of their roles, if by may do so.
-func (s *State) setRoleEnds(v fsm.ModuleView, by *Rights, next *Member, named []Grant) *fsm.Error {
+func (s *State) setRoleEnds(v fsm.ModuleView, by *Rights, next *Member, named []Grant) *schema.Error {
 	for _, g := range named {
 		if !g.hasEnd() {
 			continue
@@ -75,7 +76,7 @@ func (s *State) setRoleEnds(v fsm.ModuleView, by *Rights, next *Member, named []
 		case held.Source != "":
 			return conflict("You cannot set an end date for the role %s in %s, because the role comes from a group in your identity provider. To end the role, take the member out of that group.", message.Role(g.Role), message.Entity(g.Entity))
 		case g.endsBy(v.Now()):
-			var f fsm.Faults
+			var f schema.Faults
 			f.Add("ends_at", "The role's end date is in the past. Choose a later date, or remove the role now.")
 			return f.Err()
 		}

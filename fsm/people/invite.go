@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -27,12 +28,12 @@ type Invite struct {
 
 func (Invite) kind() kind { return kindInvite }
 
-func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	by := s.rights(v, c.Account, c.By)
 	if v.Account(c.Account) == nil {
 		return p, notFound("There is no account %q.", c.Account)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	c.Person.Email = strings.ToLower(c.Person.Email)
 	isMistyped := !v.Old(replay.MistypedAddressesPass) && !IsAddress(c.Person.Email) && !s.HasMember(c.Account, c.Person.Email)
 	if !validEmail(c.Person.Email) || isMistyped {
@@ -109,7 +110,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		}
 		s.storeMember(t, &next, "member.invite")
 		if next.Status == Invited {
-			t.Alert(fsm.Alert{Event: fsm.EventMemberInvited, Account: c.Account, Target: next.ID}, next.document())
+			t.Alert(schema.Alert{
+				Event: schema.EventMemberInvited, Account: c.Account, Target: next.ID,
+			}, next.document())
 		}
 	}
 	return p, nil
@@ -117,7 +120,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 
 // invitation returns a member's next invitation. Its link makes whoever has it the member. So it is
 // given only to somebody who may give all that the member has been promised.
-func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (*Invitation, *fsm.Error) {
+func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (*Invitation, *schema.Error) {
 	if c.Invitation.Digest == [32]byte{} || c.Invitation.ExpiresAt <= v.Now() || s.invitations[c.Invitation.Digest] != (place{}) {
 		return nil, conflict("Bursar could not create a valid invitation link. Send the invitation again.")
 	}
@@ -142,7 +145,7 @@ const (
 )
 
 // paceInvitations counts an invitation's mail, or refuses it. A token for all accounts can always invite.
-func (m *Member) paceInvitations(v fsm.ModuleView, c *Invite) *fsm.Error {
+func (m *Member) paceInvitations(v fsm.ModuleView, c *Invite) *schema.Error {
 	token := v.Token(c.By.ID)
 	isForAllAccounts := token != nil && token.Account == ""
 	isClusters := c.By.ID == Cluster.ID || isForAllAccounts
@@ -166,7 +169,7 @@ type NoteMailed struct {
 
 func (NoteMailed) kind() kind { return kindNoteMailed }
 
-func (c NoteMailed) plan(s *State, _ fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c NoteMailed) plan(s *State, _ fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	if m := s.Invited(c.Digest); m != nil {
 		next := *m
 		next.Invitation = new(*m.Invitation)
@@ -186,13 +189,13 @@ func givenBy(grants []Grant, by By, source string) []Grant {
 }
 
 // add returns a member's grants with more of them, each of which by may give. m is nil for somebody new.
-func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant) ([]Grant, *fsm.Error) {
+func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant) ([]Grant, *schema.Error) {
 	to, out := "", slices.Clone(have)
 	if m != nil {
 		to = m.ID
 	}
-	var f fsm.Faults
-	var refused *fsm.Error
+	var f schema.Faults
+	var refused *schema.Error
 	for i, g := range more {
 		if slices.ContainsFunc(out, g.same) {
 			continue
@@ -213,7 +216,9 @@ func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant)
 
 // checkGrant checks a grant's fields, and refuses one that by may not give. Whether an entity exists is
 // told only to somebody who may invite to the whole account.
-func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Rights, to string, g Grant) *fsm.Error {
+func (s *State) checkGrant(
+	v fsm.ModuleView, f *schema.Faults, field string, by *Rights, to string, g Grant,
+) *schema.Error {
 	role, e := s.roleAt(v, by.Account, g.Role), v.Entity(by.Account, g.Entity)
 	switch {
 	case role == nil:
@@ -230,7 +235,7 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 	return nil
 }
 
-func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *fsm.Error {
+func (s *State) mayNotGive(by *Rights, to string, role *Role, entity string) *schema.Error {
 	if to != "" && to == by.ID {
 		return forbidden("You cannot give yourself the role %[2]s in %[1]s. Ask another admin.", message.Entity(entity), message.Role(role.ID))
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Rights are what somebody may use in one account at one moment. Only and Within narrow the roles. So
@@ -15,7 +16,7 @@ type Rights struct {
 	Grants  []Grant
 	Only    []Permission // nil: all that the roles allow
 	Within  string       // an entity: only it and what is below it; empty: the whole account
-	Basis   int64        // as in fsm.Actor
+	Basis   int64        // as in schema.Actor
 }
 
 // Judgement says whether somebody may do something to an entity, place and role each by itself.
@@ -53,7 +54,7 @@ func (s *State) Judge(v fsm.ModuleView, r *Rights, p Permission, entity string) 
 
 // JudgeBudget is Judge for a budget. Those of end users and other subjects are stored at the top of an embedded view,
 // but count as below it, unless the vendor has written one. The state machine holds the view to the vendor's defaults.
-func (s *State) JudgeBudget(v fsm.ModuleView, r *Rights, p Permission, a *fsm.Assignment) Judgement {
+func (s *State) JudgeBudget(v fsm.ModuleView, r *Rights, p Permission, a *schema.Assignment) Judgement {
 	isOpenToView := a.OfView || a.Default != ""
 	if r.Within == a.Entity && a.Subject != "" && isOpenToView && !v.Old(replay.ViewsHaveNoCeiling) {
 		return s.JudgeBelow(v, r, p, a.Entity)
@@ -75,7 +76,7 @@ func (s *State) JudgeBelow(v fsm.ModuleView, r *Rights, p Permission, parent str
 }
 
 // judge decides an action on the first entity of path by a role at the first tier of from.
-func (s *State) judge(v fsm.ModuleView, r *Rights, p Permission, path, from []*fsm.Entity) (j Judgement) {
+func (s *State) judge(v fsm.ModuleView, r *Rights, p Permission, path, from []*schema.Entity) (j Judgement) {
 	for i := range path {
 		e := path[len(path)-1-i]
 		j.Path = append(j.Path, e.ID)
@@ -93,7 +94,7 @@ func (s *State) judge(v fsm.ModuleView, r *Rights, p Permission, path, from []*f
 
 // holds reports whether a permission is held at a tier, which is the first entity of from. The rest of
 // from are those above it.
-func (s *State) holds(v fsm.ModuleView, r *Rights, p Permission, from []*fsm.Entity) bool {
+func (s *State) holds(v fsm.ModuleView, r *Rights, p Permission, from []*schema.Entity) bool {
 	if r.Only != nil && !p.IsAmong(r.Only) {
 		return false
 	}
@@ -103,7 +104,8 @@ func (s *State) holds(v fsm.ModuleView, r *Rights, p Permission, from []*fsm.Ent
 	return slices.ContainsFunc(r.Grants, func(g Grant) bool {
 		role := s.Role(r.Account, g.Role)
 		return role != nil && role.Allows(v.Version(), p) && (role.everywhere() ||
-			slices.ContainsFunc(from, func(e *fsm.Entity) bool { return e.ID == g.Entity && role.HeldAt(v.Version(), e.Type) }))
+			slices.ContainsFunc(from,
+				func(e *schema.Entity) bool { return e.ID == g.Entity && role.HeldAt(v.Version(), e.Type) }))
 	})
 }
 
@@ -131,13 +133,13 @@ func (s *State) MayGive(v fsm.ModuleView, by *Rights, to string, role *Role, ent
 }
 
 // MayAppoint reports whether somebody may give a role at an entity to somebody new.
-func (s *State) MayAppoint(v fsm.ModuleView, by *Rights, role *Role, e *fsm.Entity) bool {
+func (s *State) MayAppoint(v fsm.ModuleView, by *Rights, role *Role, e *schema.Entity) bool {
 	return role.givenAt(v.Version(), e.Type) && s.MayGive(v, by, "", role, e.ID) && !s.lacksTeamBudgets(v, by, role, e)
 }
 
 // lacksTeamBudgets reports whether a role would make a team's admin, although by sets none of that team's budgets.
 // Otherwise the lead of a team above would get an admin's rights through an accomplice.
-func (s *State) lacksTeamBudgets(v fsm.ModuleView, by *Rights, role *Role, e *fsm.Entity) bool {
+func (s *State) lacksTeamBudgets(v fsm.ModuleView, by *Rights, role *Role, e *schema.Entity) bool {
 	if role.ID != ProjectAdmin || e.Type != TypeTeam {
 		return false
 	}
@@ -200,12 +202,12 @@ func (s *State) Meets(v fsm.ModuleView, r *Rights, p Permission, entity string) 
 		return true
 	}
 	return slices.ContainsFunc(s.Places(v, r, p), func(at string) bool {
-		return slices.ContainsFunc(pathOf(v, r.Account, at), func(e *fsm.Entity) bool { return e.ID == entity })
+		return slices.ContainsFunc(pathOf(v, r.Account, at), func(e *schema.Entity) bool { return e.ID == entity })
 	})
 }
 
 // pathOf returns an entity and those above it, up to the root; nil if it does not exist.
-func pathOf(v fsm.ModuleView, account, id string) (path []*fsm.Entity) {
+func pathOf(v fsm.ModuleView, account, id string) (path []*schema.Entity) {
 	for id != "" {
 		e := v.Entity(account, id)
 		if e == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -176,23 +177,23 @@ func (s *State) ActorBasis(member string) int64 {
 
 // TokenRights returns what an access token of the cluster may use in an account, or nil if it does not
 // cover the account or is for the data plane. It has its role at the account's root.
-func TokenRights(t *fsm.Token, account string, now int64) *Rights {
+func TokenRights(t *schema.Token, account string, now int64) *Rights {
 	if t == nil || t.Account != "" && t.Account != account || t.ExpiresAt != 0 && t.ExpiresAt <= now {
 		return nil
 	}
 	role := Owner
 	switch t.Role {
-	case fsm.RoleService, fsm.RoleBackup:
+	case schema.RoleService, schema.RoleBackup:
 		return nil
-	case fsm.RoleAuditor:
+	case schema.RoleAuditor:
 		role = Auditor
 	}
 	return &Rights{Account: account, ID: t.ID, Grants: []Grant{{Role: role, Entity: account}}}
 }
 
 // MayHandOut reports whether somebody may give all that an access token with a role does on the control plane.
-func (s *State) MayHandOut(v fsm.ModuleView, by *Rights, role fsm.Role) bool {
-	if role == fsm.RoleAuditor {
+func (s *State) MayHandOut(v fsm.ModuleView, by *Rights, role schema.Role) bool {
+	if role == schema.RoleAuditor {
 		return s.MayGive(v, by, "", s.Role(by.Account, Auditor), by.Account)
 	}
 	return s.Rules(v, by)
@@ -200,7 +201,7 @@ func (s *State) MayHandOut(v fsm.ModuleView, by *Rights, role fsm.Role) bool {
 
 // Backed returns an access token, or nil if a member has made it who could not make it now. A service token
 // stays good, as shared API keys do.
-func (s *State) Backed(v fsm.ModuleView, t *fsm.Token) *fsm.Token {
+func (s *State) Backed(v fsm.ModuleView, t *schema.Token) *schema.Token {
 	if t == nil || !t.EndsWithMaker() {
 		return t
 	}
@@ -239,7 +240,7 @@ func (s *State) rights(v fsm.ModuleView, account string, by By) *Rights {
 
 // Accept returns a member who accepts an invitation, as he will be. Each role is judged again by the
 // present rights of whoever gave it, and left out if he could not give it now.
-func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
+func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *schema.Error) {
 	next := *m
 	next.Status, next.Invitation, next.Joined, next.Vouched, next.UpdatedAt = Active, nil, true, false, v.Now()
 	next.Unproven = false
@@ -256,7 +257,7 @@ func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 
 // acceptLink is Accept for somebody who shows the link. If the one who invited has seen the link, it gives no
 // more than he may give now.
-func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
+func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *schema.Error) {
 	next, err := s.Accept(v, m)
 	mayBeHandedBack := m.Invitation.Unmailed && !v.Old(replay.UnmailedLinksAreUnseen) // the inviter gets it if the mail fails
 	isSeen := m.Invitation.Shown || mayBeHandedBack
@@ -302,7 +303,7 @@ func (s *State) outranksInviter(v fsm.ModuleView, old, next *Member) bool {
 }
 
 // needsNewInvitation is the refusal for outranksInviter.
-func needsNewInvitation(m *Member) *fsm.Error {
+func needsNewInvitation(m *Member) *schema.Error {
 	return conflict("%s needs a new invitation to get this role, because the person who invited them saw the link and could have used it. An owner can invite them again with the role.", message.Member(m.ID))
 }
 
@@ -320,7 +321,7 @@ func (m *Member) owns() bool {
 }
 
 // checkOwner refuses to take the last active owner from an account.
-func (s *State) checkOwner(old, next *Member) *fsm.Error {
+func (s *State) checkOwner(old, next *Member) *schema.Error {
 	if old.owns() && !next.owns() && s.in(old.Account).owners == 1 {
 		return conflict("%s is the only active owner of %s. Make somebody else an owner first.", message.Member(old.ID), message.Account(old.Account))
 	}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestNobodyGivesMoreThanHeHolds(t *testing.T) {
@@ -43,7 +44,7 @@ func TestNobodyGivesMoreThanHeHolds(t *testing.T) {
 	} {
 		name := strings.ReplaceAll(c.what, " ", "-")
 		err := r.apply(Body(invite(c.by, strings.ReplaceAll(name, "'", ""), Grant{Role: c.role, Entity: c.entity})))
-		if (err == nil) != c.want || err != nil && err.Code != fsm.CodeForbid {
+		if (err == nil) != c.want || err != nil && err.Code != schema.CodeForbid {
 			t.Errorf("%s: %v, want %v", c.what, err, c.want)
 		}
 	}
@@ -68,7 +69,7 @@ func TestARoleAllowsNoMoreThanItsAuthorMayDo(t *testing.T) {
 	r.must(Body(PutRole{By: byRoot, Role: Role{Account: "acme", ID: "author", Tier: "account", Permissions: []Permission{"role:read", "role:write", "member:write", "key:write"}}}))
 	r.must(Body(PutRole{By: byRoot, Role: Role{Account: "acme", ID: "reader", Tier: "project", Permissions: []Permission{"key:read"}}}))
 	author := r.member("author", Grant{Role: "author", Entity: "acme"}, Grant{Role: "reader", Entity: "search"})
-	put := func(id, tier string, permissions ...Permission) *fsm.Error {
+	put := func(id, tier string, permissions ...Permission) *schema.Error {
 		return r.apply(Body(PutRole{By: author, Role: Role{Account: "acme", ID: id, Tier: tier, Permissions: permissions}}))
 	}
 	if err := put("auditing", "account", "audit:read"); !forbids(err) {
@@ -166,7 +167,7 @@ func TestALinkWhoseMailFailedGivesNoMoreThanItsSenderMay(t *testing.T) {
 		if isMailed {
 			r.must(Body(NoteMailed{Digest: invitation.Invitation.Digest}))
 		}
-		accept := func() (m *Member, err *fsm.Error) {
+		accept := func() (m *Member, err *schema.Error) {
 			r.m.View(func(v *fsm.View) { m, err = Of(v).acceptLink(v, Of(v).Member("acme", "mem_cfo")) })
 			return m, err
 		}
@@ -295,8 +296,8 @@ func FuzzCommand(f *testing.F) {
 	})
 }
 
-func forbids(err *fsm.Error) bool   { return err != nil && err.Code == fsm.CodeForbid }
-func conflicts(err *fsm.Error) bool { return err != nil && err.Code == fsm.CodeConflict }
+func forbids(err *schema.Error) bool   { return err != nil && err.Code == schema.CodeForbid }
+func conflicts(err *schema.Error) bool { return err != nil && err.Code == schema.CodeConflict }
 
 func TestARoleThatNobodyHoldsChangesItsTier(t *testing.T) {
 	r := newRig(t)

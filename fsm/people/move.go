@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -24,7 +25,7 @@ type MoveMember struct {
 
 func (MoveMember) kind() kind { return kindMoveMember }
 
-func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err != nil {
 		return p, err
@@ -32,7 +33,7 @@ func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	if err := c.check(s, v); err != nil {
 		return p, err
 	}
-	move := s.moveOf(v, old, c.To, func(e *fsm.Entity) bool { return e.Parent == c.From })
+	move := s.moveOf(v, old, c.To, func(e *schema.Entity) bool { return e.Parent == c.From })
 	holdsRoleAt := func(entity string) bool {
 		return slices.ContainsFunc(old.Grants, func(g Grant) bool { return g.Entity == entity })
 	}
@@ -68,10 +69,10 @@ func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 
 // check refuses a move by somebody who does not manage the members of both places. Otherwise a lead could take a
 // colleague's keys out from under another team's budget, or charge their own team's calls to it.
-func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
+func (c MoveMember) check(s *State, v fsm.ModuleView) *schema.Error {
 	by, role := s.rights(v, c.Account, c.By), s.Role(c.Account, Ordinary)
 	managesAll := s.holds(v, by, Write("member"), pathOf(v, c.Account, c.Account))
-	var f fsm.Faults
+	var f schema.Faults
 	for _, place := range []struct{ field, id, receiver string }{{"from", c.From, ""}, {"to", c.To, c.Member}} {
 		switch e := v.Entity(c.Account, place.id); {
 		case e == nil && managesAll:
@@ -93,7 +94,7 @@ func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
 }
 
 // moveOf returns the move of those of a member's entities that are selected.
-func (s *State) moveOf(v fsm.ModuleView, m *Member, to string, selected func(*fsm.Entity) bool) fsm.MemberMove {
+func (s *State) moveOf(v fsm.ModuleView, m *Member, to string, selected func(*schema.Entity) bool) fsm.MemberMove {
 	move := fsm.MemberMove{Account: m.Account, Email: s.Email(m.Account, m.ID), To: to}
 	for _, e := range fsm.MemberEntities(v, m.Account, m.ID) {
 		if e.Parent != to && selected(e) {
@@ -127,7 +128,7 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 		heldByGroup := slices.ContainsFunc(places, func(place string) bool { return v.Within(next.Account, entity, place) })
 		return !s.MaySpendAt(v, next, spendsAt) || joins && !heldByGroup
 	}
-	move := s.moveOf(v, next, to, func(e *fsm.Entity) bool { return follows(e.ID, e.Parent) })
+	move := s.moveOf(v, next, to, func(e *schema.Entity) bool { return follows(e.ID, e.Parent) })
 	move.Stays = s.spendingPlaces(v, next)
 	team := next.Team()
 	changesTeam := !v.Old(replay.TeamsFollowRoles) && team != to && follows(team, team)
@@ -137,7 +138,8 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 		return
 	}
 	if err := t.MoveMember(move); err != nil { // the roles change all the same, and the team's page names the member
-		t.Refuse(actionMove, next.Account, next.ID, "conflict: "+fsm.StoredWords(v.Version(), err.Text), 1, map[string]string{"to": to, "source": source})
+		t.Refuse(actionMove, next.Account, next.ID, "conflict: "+schema.StoredWords(v.Version(), err.Text), 1,
+			map[string]string{"to": to, "source": source})
 		return
 	}
 	if changesTeam {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // MaySpendAt reports whether a member's own keys may spend at an entity, once the member is active. Whatever decides that asks
@@ -51,7 +52,7 @@ func (s *State) MayOwnKeyAt(v fsm.ModuleView, r *Rights, entity string) bool {
 }
 
 // StandsFor reports whether an entity is a member's: its id, or "email" in its metadata, is their email.
-func (s *State) StandsFor(e *fsm.Entity, member string) bool {
+func (s *State) StandsFor(e *schema.Entity, member string) bool {
 	m := s.Member(e.Account, member)
 	return m != nil && slices.ContainsFunc(s.AddressesOf(m), func(email string) bool {
 		return strings.EqualFold(e.ID, email) || strings.EqualFold(e.Metadata["email"], email)

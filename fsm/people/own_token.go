@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -17,14 +18,14 @@ type MakeToken struct {
 
 func (MakeToken) kind() kind { return kindMakeToken }
 
-func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	x := c.Token
 	p, err := s.owner(v, x.Person, c.Epoch)
 	if err != nil {
 		return plan, err
 	}
 	rights := s.rights(v, x.Account, c.By)
-	var f fsm.Faults
+	var f schema.Faults
 	f.Name("name", "token's name", x.Name)
 	if x.ExpiresAt != 0 && x.ExpiresAt <= v.Now() {
 		f.Add("expires_at", "The expiry date is in the past. Choose a later date, or no expiry.")
@@ -76,7 +77,7 @@ type DropToken struct {
 
 func (DropToken) kind() kind { return kindDropToken }
 
-func (c DropToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c DropToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	all := s.Tokens(c.Person, v.Now())
 	at := slices.IndexFunc(all, func(x *Token) bool { return x.ID == c.ID && Reaches(c.In, x.Factors) })
 	if at < 0 {

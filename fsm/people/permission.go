@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Permission is a resource and an action on it: "key:write".
@@ -58,7 +58,7 @@ var permissionLacks = map[Permission]replay.Rule{
 }
 
 // ExistsAt is Valid for a cluster of some version.
-func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && !v.Old(permissionLacks[p]) }
+func (p Permission) ExistsAt(v schema.Version) bool { return p.Valid() && !v.Old(permissionLacks[p]) }
 
 // IsAmong reports whether a list has the permission, or the older one of which it is a part.
 func (p Permission) IsAmong(list []Permission) bool {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (r *rig) allows(by By, p Permission, entity string) (allowed bool) {
@@ -34,7 +35,7 @@ func TestOnlyReadsAreIncludedAndInclusionIsTransitive(t *testing.T) {
 func TestBuiltInRolesListAllThatTheyAllow(t *testing.T) {
 	for _, role := range Builtin {
 		for _, p := range Permissions {
-			if role.Allows(fsm.LatestVersion, p) != slices.Contains(role.Permissions, p) {
+			if role.Allows(schema.LatestVersion, p) != slices.Contains(role.Permissions, p) {
 				t.Errorf("%s allows %s without listing it", role.ID, p)
 			}
 		}
@@ -42,13 +43,13 @@ func TestBuiltInRolesListAllThatTheyAllow(t *testing.T) {
 }
 
 func TestARoleThatWasStoredEarlierSeesWhatItActsOnAfterTheUpgrade(t *testing.T) {
-	r := newRigAt(t, fsm.Version5)
+	r := newRigAt(t, schema.Version5)
 	r.must(Body(PutRole{By: byRoot, Role: Role{Account: "acme", ID: "approver", Tier: "project", Permissions: []Permission{RequestApprove, KeyOwn}}}))
 	ada := r.member("ada", Grant{Role: "approver", Entity: "search"})
 	if r.allows(ada, "request:read", "alice") {
 		t.Error("a cluster that may have nodes of 0.4.0 judges otherwise than they do")
 	}
-	r.must(fsm.Upgrade{To: fsm.Version6})
+	r.must(fsm.Upgrade{To: schema.Version6})
 	for _, p := range Permissions {
 		want := slices.Contains([]Permission{RequestApprove, KeyOwn, "request:read", "entity:read"}, p)
 		if got := r.allows(ada, p, "alice"); got != want || r.allows(ada, p, "bob") {
@@ -61,17 +62,17 @@ func TestARoleThatWasStoredEarlierSeesWhatItActsOnAfterTheUpgrade(t *testing.T) 
 }
 
 func TestATeamLeadLeadsOneTeamAndTakesNothingFromTheAdminAbove(t *testing.T) {
-	r := newRigAt(t, fsm.Version5)
-	r.must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: TypeTeam}}})
-	r.must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+	r := newRigAt(t, schema.Version5)
+	r.must(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: TypeTeam}}})
+	r.must(fsm.PutEntities{Account: "acme", Items: []schema.Entity{
 		{ID: "crawl", Type: TypeTeam, Parent: "search"}, {ID: "rank", Type: TypeTeam, Parent: "search"}, {ID: "cy", Type: "user", Parent: "crawl"},
 	}})
 	leads := Grant{Role: TeamLead, Entity: "crawl"}
-	if err := r.apply(Body(invite(byRoot, "early", leads))); err == nil || err.Code != fsm.CodeInvalid {
+	if err := r.apply(Body(invite(byRoot, "early", leads))); err == nil || err.Code != schema.CodeInvalid {
 		t.Errorf("an old entry that gives the role: %v, want it refused as unknown", err)
 	}
 	r.must(Body(PutRole{By: byRoot, Role: Role{Account: "globex", ID: TeamLead, Tier: TierProject, Permissions: []Permission{"key:read"}}}))
-	r.must(fsm.Upgrade{To: fsm.Version6})
+	r.must(fsm.Upgrade{To: schema.Version6})
 	if got := r.state().Role("globex", TeamLead); got.Account != "globex" {
 		t.Errorf("the upgrade replaced a custom role by %+v", got)
 	}

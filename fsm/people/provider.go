@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -95,7 +96,9 @@ func (s *State) ProvidersFor(m *Member) (ids []string) {
 
 // checkGroupRoles checks what groups shall give, after the faults that f has. The caller must be able to
 // give it himself. source is what has the groups.
-func (s *State) checkGroupRoles(v fsm.ModuleView, f *fsm.Faults, by *Rights, roles []GroupRole, source string) *fsm.Error {
+func (s *State) checkGroupRoles(
+	v fsm.ModuleView, f *schema.Faults, by *Rights, roles []GroupRole, source string,
+) *schema.Error {
 	if len(roles) > MaxGroupRoles {
 		f.Add("roles", "You have listed %d group-to-role mappings, and the limit is %d. Remove some of them.", len(roles), MaxGroupRoles)
 	}
@@ -122,7 +125,7 @@ type PutProvider struct {
 
 func (PutProvider) kind() kind { return kindPutProvider }
 
-func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	p := c.Provider
 	if v.Account(p.Account) == nil {
 		return plan, notFound("There is no account %q.", p.Account)
@@ -131,7 +134,7 @@ func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 	if !s.Rules(v, by) {
 		return plan, forbidden("You need an owner's permissions to add or change an identity provider, because it controls who can sign in to %s. Ask an owner.", message.Account(p.Account))
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	f.ID("id", "identity provider's ID", p.ID)
 	if len(p.Domains) > MaxDomains {
 		f.Add("domains", "The identity provider has %d domains. Keep at most %d.", len(p.Domains), MaxDomains)
@@ -168,7 +171,7 @@ type DeleteProvider struct {
 
 func (DeleteProvider) kind() kind { return kindDeleteProvider }
 
-func (c DeleteProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c DeleteProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	old := s.Provider(c.Account, c.ID)
 	if old == nil {
 		return plan, notFound("There is no identity provider %[2]q.", c.Account, c.ID)

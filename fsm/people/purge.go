@@ -5,11 +5,12 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // RefusesDeletion implements fsm.DeletionJudge.
-func (s *State) RefusesDeletion(account string) *fsm.Error {
+func (s *State) RefusesDeletion(account string) *schema.Error {
 	if account == s.setup.Operators {
 		return conflict("The account %s cannot be deleted, because its owners operate the cluster.", message.Account(account))
 	}

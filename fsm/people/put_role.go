@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -22,7 +23,7 @@ type PutRole struct {
 
 func (PutRole) kind() kind { return kindPutRole }
 
-func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	r, by := &c.Role, s.rights(v, c.Role.Account, c.By)
 	if v.Account(r.Account) == nil {
 		return p, notFound("There is no account %q.", r.Account)
@@ -57,8 +58,8 @@ func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	return p, nil
 }
 
-func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
-	var f fsm.Faults
+func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *schema.Error {
+	var f schema.Faults
 	f.ID("id", "role's ID", r.ID)
 	f.Name("name", "role's name", r.Name)
 	// Scripts that are older than a built-in role may still make their own of that id, unless members hold the built-in one.
@@ -67,7 +68,7 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 		f.Add("id", "A built-in role already has the ID %q. Choose another ID.", r.ID)
 	}
 	switch {
-	case r.Tier == fsm.TypeKey:
+	case r.Tier == schema.TypeKey:
 		f.Add("tier", "A role cannot be given at the %s level. Choose a higher level, such as project.", r.Tier)
 	case !s.isTier(r.Account, r.Tier) && v.EntityType(r.Tier) == nil:
 		f.Add("tier", "There is no level %q. Choose account, org, project or another entity type.", r.Tier)
@@ -93,7 +94,7 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 
 // mayWriteRole refuses a change of a role by which somebody would give more than he holds: at the
 // account's root, and wherever the role is held already.
-func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Permission) *fsm.Error {
+func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Permission) *schema.Error {
 	root := pathOf(v, r.Account, r.Account)
 	if !s.holds(v, by, Write("role"), root) {
 		return forbidden("You need the permission to change roles in %s. Ask an owner.", message.Account(r.Account))
@@ -133,7 +134,7 @@ type DeleteRole struct {
 
 func (DeleteRole) kind() kind { return kindDeleteRole }
 
-func (c DeleteRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c DeleteRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	r := s.roleAt(v, c.Account, c.ID)
 	switch {
 	case v.Account(c.Account) == nil || r == nil:

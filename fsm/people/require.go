@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -33,7 +34,7 @@ func (r Require) Loosens(earlier Require) bool {
 
 // OpensConsole reports whether an access token may have a session in the console. A token has no factors, so under a rule
 // a member's token would be a way around that rule. An operator's token always may, so that somebody gets back in.
-func (s *State) OpensConsole(t *fsm.Token) bool {
+func (s *State) OpensConsole(t *schema.Token) bool {
 	return t.Member == "" || s.Requires(t.Account) == RequireNothing
 }
 
@@ -46,7 +47,7 @@ type RequireSignIn struct {
 
 func (RequireSignIn) kind() kind { return kindRequireSignIn }
 
-func (c RequireSignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c RequireSignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	old := s.Requires(c.Account)
 	switch {
 	case v.Account(c.Account) == nil:

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Reset takes from a person all that he signs in with, and lets him choose another password by a link. It
@@ -18,7 +19,7 @@ type Reset struct {
 
 func (Reset) kind() kind { return kindReset }
 
-func (c Reset) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c Reset) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	old := s.PersonByEmail(strings.ToLower(c.Email))
 	if old == nil {
 		return plan, notFound("Nobody signs in with the email address %q. Check its spelling.", c.Email)

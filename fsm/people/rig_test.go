@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // testStart is when the tests' clock begins: 2026-11-22T10:00:00Z.
@@ -27,22 +28,24 @@ type rig struct {
 	now   int64
 }
 
-func newRig(t testing.TB) *rig { return newRigAt(t, fsm.LatestVersion) }
+func newRig(t testing.TB) *rig { return newRigAt(t, schema.LatestVersion) }
 
-func newRigAt(t testing.TB, version fsm.Version) *rig {
+func newRigAt(t testing.TB, version schema.Version) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), now: testStart}
 	r.open()
 	t.Cleanup(func() { _ = r.m.Close() })
 	for _, b := range []fsm.Body{
-		fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: version}, fsm.PutAccount{ID: "acme"}, fsm.PutAccount{ID: "globex"},
-		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "org"}, {ID: "project"}, {ID: "user"}}},
-		fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+		fsm.Init{
+			ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: version,
+		}, fsm.PutAccount{ID: "acme"}, fsm.PutAccount{ID: "globex"},
+		fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "org"}, {ID: "project"}, {ID: "user"}}},
+		fsm.PutEntities{Account: "acme", Items: []schema.Entity{
 			{ID: "eng", Type: "org"}, {ID: "sales", Type: "org"}, {ID: "search", Type: "project", Parent: "eng"}, {ID: "chatbot", Type: "project", Parent: "eng"},
 			{ID: "crm", Type: "project", Parent: "sales"}, {ID: "alice", Type: "user", Parent: "search"}, {ID: "bob", Type: "user", Parent: "chatbot"},
 		}},
-		fsm.PutToken{Token: fsm.Token{ID: "tok_root", Role: fsm.RoleRoot, Digest: [32]byte{1}}},
-		fsm.PutToken{Token: fsm.Token{ID: "tok_auditor", Role: fsm.RoleAuditor, Digest: [32]byte{2}}},
-		fsm.PutToken{Token: fsm.Token{ID: "tok_globex", Role: fsm.RoleAdmin, Account: "globex", Digest: [32]byte{3}}},
+		fsm.PutToken{Token: schema.Token{ID: "tok_root", Role: schema.RoleRoot, Digest: [32]byte{1}}},
+		fsm.PutToken{Token: schema.Token{ID: "tok_auditor", Role: schema.RoleAuditor, Digest: [32]byte{2}}},
+		fsm.PutToken{Token: schema.Token{ID: "tok_globex", Role: schema.RoleAdmin, Account: "globex", Digest: [32]byte{3}}},
 	} {
 		r.must(b)
 	}
@@ -58,11 +61,11 @@ func (r *rig) open() {
 	r.m = m
 }
 
-func (r *rig) apply(b fsm.Body) *fsm.Error {
+func (r *rig) apply(b fsm.Body) *schema.Error {
 	r.t.Helper()
 	r.index++
 	r.now++
-	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", r.index), At: r.now, Leader: 1, Actor: fsm.Actor{Type: "token", ID: "t"}, Body: b})
+	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", r.index), At: r.now, Leader: 1, Actor: schema.Actor{Type: "token", ID: "t"}, Body: b})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -119,7 +122,7 @@ const kindAccepted kind = 255
 
 func (accepted) kind() kind { return kindAccepted }
 
-func (c accepted) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c accepted) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	m := s.Member("acme", c.Member)
 	if m == nil {
 		return p, notFound("no member %q", c.Member)

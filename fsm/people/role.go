@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Role allows actions at entities of one type.
@@ -44,7 +45,7 @@ var builtInLater = map[string]replay.Rule{
 
 // The tiers that every account has. Each custom role adds its own.
 const (
-	TierAccount = fsm.TypeAccount
+	TierAccount = schema.TypeAccount
 	TierOrg     = "org"
 	TierProject = "project"
 )
@@ -98,13 +99,13 @@ func (s *State) Role(account, id string) *Role {
 }
 
 // ExistsAt reports whether a cluster of some version has the role.
-func (r *Role) ExistsAt(v fsm.Version) bool {
+func (r *Role) ExistsAt(v schema.Version) bool {
 	return r.Account != "" || !v.Old(builtInLater[r.ID])
 }
 
 // Allows reports whether the role has a permission, or one that includes it. Commands are judged by this, and old
 // entries were judged by the listed permissions alone.
-func (r *Role) Allows(v fsm.Version, p Permission) bool {
+func (r *Role) Allows(v schema.Version, p Permission) bool {
 	if p == PersonErase {
 		return r.Account == "" && r.ID == Owner
 	}
@@ -130,7 +131,7 @@ func (s *State) Roles(account string) []*Role {
 }
 
 // GivenBy lists the roles that allow an action at entities of a type.
-func (s *State) GivenBy(v fsm.Version, account string, p Permission, tier string) []string {
+func (s *State) GivenBy(v schema.Version, account string, p Permission, tier string) []string {
 	ids := []string{}
 	for _, r := range s.Roles(account) {
 		if r.HeldAt(v, tier) && r.ExistsAt(v) && r.Allows(v, p) {
@@ -141,7 +142,7 @@ func (s *State) GivenBy(v fsm.Version, account string, p Permission, tier string
 }
 
 // HeldAt reports whether the role counts at entities of a type.
-func (r *Role) HeldAt(v fsm.Version, entityType string) bool {
+func (r *Role) HeldAt(v schema.Version, entityType string) bool {
 	if entityType == r.Tier {
 		return true
 	}
@@ -151,7 +152,7 @@ func (r *Role) HeldAt(v fsm.Version, entityType string) bool {
 }
 
 // givenAt reports whether a command may give the role at entities of a type. Old entries gave none at a team.
-func (r *Role) givenAt(v fsm.Version, entityType string) bool {
+func (r *Role) givenAt(v schema.Version, entityType string) bool {
 	if v.Old(replay.RolesOnlyAtTheirTier) {
 		return entityType == r.Tier
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
@@ -355,7 +356,7 @@ func (s *State) comply(t *fsm.Txn, v fsm.ModuleView, account, id string, back bo
 	}
 	if kept {
 		why := message.New("This member is the account's only active owner, and cannot lose that role. Make somebody else an owner first.")
-		t.Refuse(action, account, id, "conflict: "+fsm.StoredWords(v.Version(), why), 1, nil)
+		t.Refuse(action, account, id, "conflict: "+schema.StoredWords(v.Version(), why), 1, nil)
 	}
 	if next.Status != old.Status || !slices.Equal(next.Grants, old.Grants) {
 		s.storeMember(t, next, action)

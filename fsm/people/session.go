@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Session keeps a browser signed in. Of its cookie, only a digest exists.
@@ -182,7 +183,7 @@ type EndSessions struct {
 
 func (EndSessions) kind() kind { return kindEndSessions }
 
-func (c EndSessions) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+func (c EndSessions) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	var over []*Session
 	for _, x := range s.Sessions(c.Owner, v.Now()) {
 		if (c.ID == "" || x.ID == c.ID) && Reaches(c.In, x.Factors) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // setup is how a cluster gets its first owner, and what follows from that. It is one row.
@@ -75,8 +76,8 @@ type OfferSetup struct {
 
 func (OfferSetup) kind() kind { return kindOfferSetup }
 
-func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
-	var f fsm.Faults
+func (c OfferSetup) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
+	var f schema.Faults
 	if f.ID("node", "node's name", c.Link.Node); f.Err() != nil {
 		return plan, f.Err()
 	}
@@ -111,19 +112,20 @@ func (FirstOwner) kind() kind { return kindFirstOwner }
 
 // Check returns why the command would be refused, apart from what the control plane adds last: the account,
 // the password and the session. So a request that is going to fail creates no account.
-func (c *FirstOwner) Check(s *State, v fsm.ModuleView) *fsm.Error {
+func (c *FirstOwner) Check(s *State, v fsm.ModuleView) *schema.Error {
 	if c.Token == "" && !s.OpensSetup(c.Link, v.Now()) {
 		return ErrSetupLink
 	}
 	if c.Token != "" {
-		if t := v.Token(c.Token); t == nil || t.Account != "" || t.Role != fsm.RoleRoot && t.Role != fsm.RoleAdmin {
+		if t := v.Token(c.Token); t == nil || t.Account != "" ||
+			t.Role != schema.RoleRoot && t.Role != schema.RoleAdmin {
 			return forbidden("This token cannot set up Bursar. Use the setup link, or a root or admin token for all accounts.")
 		}
 		if s.HasOwner() {
 			return ErrHasOwner
 		}
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	email := strings.ToLower(c.Person.Email)
 	if !validEmail(email) {
 		f.Add("email", "The owner's email address %q is not valid. Enter one such as ada@example.com.", email)
@@ -137,7 +139,7 @@ func (c *FirstOwner) Check(s *State, v fsm.ModuleView) *fsm.Error {
 	return f.Err()
 }
 
-func (c FirstOwner) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c FirstOwner) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	if err := c.Check(s, v); err != nil {
 		return plan, err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Proof is how a person showed who he is. The control plane has checked it. Applying a command that has
@@ -20,7 +21,7 @@ type Proof struct {
 }
 
 // check returns the person as he is after the proof.
-func (c *Proof) check(s *State, v fsm.ModuleView) (*Person, *fsm.Error) {
+func (c *Proof) check(s *State, v fsm.ModuleView) (*Person, *schema.Error) {
 	old := s.persons[c.Person]
 	if old == nil || old.Epoch != c.Epoch {
 		return nil, forbidden("Your sign-in settings have just changed. Start signing in again.")
@@ -76,7 +77,7 @@ type SignIn struct {
 
 func (SignIn) kind() kind { return kindSignIn }
 
-func (c SignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c SignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	x := c.Session
 	x.CreatedAt = v.Now()
 	if err := s.checkSession(&x, v.Now()); err != nil {
@@ -119,7 +120,7 @@ func (c *SignIn) signIn(s *State, t *fsm.Txn, p *Person, x *Session) {
 	s.audit(t, p, "session.create", sessionDocument{x.ID, x.Factors, x.Agent})
 }
 
-func (s *State) checkSession(x *Session, now int64) *fsm.Error {
+func (s *State) checkSession(x *Session, now int64) *schema.Error {
 	if x.Digest == [32]byte{} || s.sessions[x.Digest] != nil || x.ID == "" || x.ExpiresAt <= now {
 		return conflict("Bursar could not start a session for you. Sign in again.")
 	}
@@ -137,7 +138,7 @@ type AcceptInvitation struct {
 
 func (AcceptInvitation) kind() kind { return kindAcceptInvitation }
 
-func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	m := s.Invited(c.Invitation)
 	person := ""
 	if m != nil && v.Now() < m.Invitation.ExpiresAt {
@@ -162,7 +163,7 @@ func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *
 		if c.Name != "" {
 			p.Name = c.Name
 		}
-		var f fsm.Faults
+		var f schema.Faults
 		if f.Name("name", "name", p.Name); f.Err() != nil {
 			return plan, f.Err()
 		}
@@ -212,7 +213,7 @@ type Failure struct {
 
 func (CountFailures) kind() kind { return kindCountFailures }
 
-func (c CountFailures) plan(s *State, _ fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c CountFailures) plan(s *State, _ fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	plan.Do = func(t *fsm.Txn) {
 		for _, f := range c.Failures {
 			own := s.ownMembers(f.Person)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -26,7 +27,7 @@ type SignInOIDC struct {
 
 func (SignInOIDC) kind() kind { return kindSignInOIDC }
 
-func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
+func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.Error) {
 	provider := s.Provider(c.Account, c.Provider)
 	if provider == nil || provider.Issuer != c.Identity.Issuer {
 		return plan, forbidden("The SSO settings have just changed. Start signing in again.")
@@ -63,7 +64,7 @@ func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 
 // identified returns the person whom a provider means. An email decides only the first time, because it
 // can change hands.
-func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
+func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) (*Person, *schema.Error) {
 	if len(c.Identity.Subject) > MaxSubjectBytes {
 		return nil, forbidden("The identity provider %q sent a user ID of more than %d bytes, which OpenID Connect does not allow. Tell your admin.", provider.ID, MaxSubjectBytes)
 	}
@@ -83,7 +84,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 			return nil, conflict("Bursar could not sign you in, because it generated a user ID that is already in use. Sign in again.")
 		}
 		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
-		var f fsm.Faults
+		var f schema.Faults
 		if f.Name("name", "name from your identity provider", old.Name); f.Err() != nil {
 			old.Name = ""
 		}
@@ -112,7 +113,7 @@ func (s *State) identitiesLeft(p *Person, account string) []AccountIdentity {
 }
 
 // admitted returns the person's member, with the roles of his groups.
-func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *SignInOIDC) (*Member, *fsm.Error) {
+func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *SignInOIDC) (*Member, *schema.Error) {
 	m := s.memberOf(c.Account, p.ID)
 	switch {
 	case m == nil && s.Member(c.Account, c.Member) != nil:
@@ -128,7 +129,7 @@ func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *Sig
 	case m.Removed || m.Status == Suspended:
 		return nil, forbidden("You are no longer a member of %s. Ask for an invitation.", message.Account(c.Account))
 	case m.Status == Invited:
-		var err *fsm.Error
+		var err *schema.Error
 		if m, err = s.Accept(v, m); err != nil {
 			return nil, err
 		}

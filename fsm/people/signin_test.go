@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // door is a state in which ada may sign in to the account acme.
@@ -25,7 +26,7 @@ func newDoor(t *testing.T) *door {
 	d := &door{t: t, fs: vfs.NewMem(), now: 1_795_341_600_000}
 	d.open()
 	t.Cleanup(func() { _ = d.m.Close() })
-	d.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
+	d.must(fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 	d.must(fsm.PutAccount{ID: "acme", Name: "Acme"})
 	d.must(Body(Invite{By: Cluster,
 		Account: "acme", Member: "mem_1", Person: Person{ID: "per_1", Email: "ada@acme.test", Name: "Ada"}, Grants: []Grant{{Role: Owner, Entity: "acme"}},
@@ -44,11 +45,11 @@ func (d *door) open() {
 	d.m = m
 }
 
-func (d *door) apply(b fsm.Body) *fsm.Error {
+func (d *door) apply(b fsm.Body) *schema.Error {
 	d.t.Helper()
 	d.index++
 	d.now++
-	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", d.index), At: d.now, Leader: 1, Actor: fsm.Actor{Type: "node", ID: "n"}, Body: b})
+	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", d.index), At: d.now, Leader: 1, Actor: schema.Actor{Type: "node", ID: "n"}, Body: b})
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -97,7 +98,7 @@ func TestWhatWorksOnceIsSpentByTheEntryThatTakesIt(t *testing.T) {
 			c := d.signIn(uint16(100 + 10*i + try))
 			c.Proof = proof
 			err := d.apply(Body(c))
-			if (err == nil) != (try == 0) || err != nil && err.Code != fsm.CodeForbid {
+			if (err == nil) != (try == 0) || err != nil && err.Code != schema.CodeForbid {
 				t.Errorf("%v, try %d: %v", proof.Factors, try+1, err)
 			}
 			if err := d.m.Close(); err != nil { // what was spent stays so after a restart
@@ -136,7 +137,7 @@ func TestOnlySoManySessions(t *testing.T) {
 
 func TestASessionOfAnAccessTokenEnds(t *testing.T) {
 	d := newDoor(t)
-	d.must(fsm.PutToken{Token: fsm.Token{ID: "tok_1", Name: "Laptop", Role: fsm.RoleRoot, Digest: [32]byte{5}}})
+	d.must(fsm.PutToken{Token: schema.Token{ID: "tok_1", Name: "Laptop", Role: schema.RoleRoot, Digest: [32]byte{5}}})
 	for n := range byte(2) {
 		d.must(Body(SignIn{Session: Session{Digest: [32]byte{6, n}, ID: fmt.Sprint("ses_", n), Token: "tok_1", ExpiresAt: d.now + 1000}}))
 	}
@@ -248,7 +249,7 @@ func TestWhoConnectsOthersHoldsWhatTheyGive(t *testing.T) {
 		"chooses a provider":    PutProvider{By: clerk, Provider: Provider{Account: "acme", ID: "idp", Issuer: "https://evil.test", Domains: []string{"acme.test"}}},
 		"takes another's token": PutDirectory{By: clerk, Account: "acme", Keep: true, Digest: [32]byte{2}},
 	} {
-		if err := r.apply(Body(c)); err == nil || err.Code != fsm.CodeForbid {
+		if err := r.apply(Body(c)); err == nil || err.Code != schema.CodeForbid {
 			t.Errorf("a clerk %s: %v", name, err)
 		}
 	}

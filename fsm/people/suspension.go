@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -17,12 +18,12 @@ import (
 
 // suspendedFrom returns the path of the entity from which a member was suspended. A suspension by a directory, or by
 // an unknown author, counts as the account's.
-func suspendedFrom(v fsm.ModuleView, m *Member) []*fsm.Entity {
+func suspendedFrom(v fsm.ModuleView, m *Member) []*schema.Entity {
 	return pathOrRoot(v, m.Account, m.SuspendedAt)
 }
 
 // pathOrRoot returns the path of an entity, or the account's if the entity is empty or gone.
-func pathOrRoot(v fsm.ModuleView, account, entity string) []*fsm.Entity {
+func pathOrRoot(v fsm.ModuleView, account, entity string) []*schema.Entity {
 	if path := pathOf(v, account, entity); path != nil {
 		return path
 	}
@@ -30,7 +31,7 @@ func pathOrRoot(v fsm.ModuleView, account, entity string) []*fsm.Entity {
 }
 
 // highestPlace returns the highest entity of a path at which by may write members, or "".
-func (s *State) highestPlace(v fsm.ModuleView, by *Rights, path []*fsm.Entity) string {
+func (s *State) highestPlace(v fsm.ModuleView, by *Rights, path []*schema.Entity) string {
 	for i, e := range slices.Backward(path) {
 		if s.holds(v, by, Write("member"), path[i:]) {
 			return e.ID
@@ -65,7 +66,7 @@ func (s *State) standsOver(v fsm.ModuleView, by *Rights, m *Member) (at string) 
 }
 
 // MayEndSuspension refuses somebody who stands lower than whoever has suspended a member.
-func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
+func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *schema.Error {
 	if v.Old(replay.AnybodyEndsSuspensions) || m.Status != Suspended {
 		return nil
 	}
@@ -106,7 +107,7 @@ func (s *State) raisedRemoval(v fsm.ModuleView, by *Rights, m *Member) *Member {
 
 // MayEndRemoval refuses the invitation of a removed member by somebody who stands lower than whoever has removed them.
 // A peer stands as high, so one team may take on whom another has let go. m may be nil.
-func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
+func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *schema.Error {
 	if v.Old(replay.AnybodyEndsRemovals) || m == nil || !m.Removed {
 		return nil
 	}
@@ -117,7 +118,8 @@ func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Erro
 	for _, id := range s.Places(v, by, Write("member")) {
 		tier := v.Entity(m.Account, id).Type
 		isBelow := id != from[0].ID && v.Within(m.Account, id, from[0].ID)
-		isAsHigh := from[0].Type == TypeTeam || slices.ContainsFunc(from, func(e *fsm.Entity) bool { return e.Type == tier })
+		isAsHigh := from[0].Type == TypeTeam ||
+			slices.ContainsFunc(from, func(e *schema.Entity) bool { return e.Type == tier })
 		if isAsHigh && !isBelow {
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A member's team is the one place whose team limits and models they have. It is a team, a project, or the account for
@@ -37,7 +38,7 @@ func (g Grant) IsOfTeamAdmin(v fsm.ModuleView, account string) bool {
 
 // IsWithinTeam reports whether a grant is at or below a team, so that the team's admin could have given it.
 func (g Grant) IsWithinTeam(v fsm.ModuleView, account string) bool {
-	return slices.ContainsFunc(pathOf(v, account, g.Entity), func(e *fsm.Entity) bool { return e.Type == TypeTeam })
+	return slices.ContainsFunc(pathOf(v, account, g.Entity), func(e *schema.Entity) bool { return e.Type == TypeTeam })
 }
 
 // maxFormerTeams bounds a member's history. The oldest team that is kept stands for all time before it.

@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // nearestFirst yields the chain of an event with the account last, so that the account's cost center
 // or markup applies only if no entity that the event names has one.
-func nearestFirst(e *fsm.Event) iter.Seq[string] {
+func nearestFirst(e *schema.Event) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, id := range e.Chain {
 			if id != e.Account && !yield(id) {
@@ -41,7 +42,7 @@ func presentCenters(m *fsm.Machine, account, key string) *costCenters {
 }
 
 // frozenCenters repeats the assignment of a statement.
-func frozenCenters(list []fsm.CostCenter) *costCenters {
+func frozenCenters(list []schema.CostCenter) *costCenters {
 	c := &costCenters{values: make(map[string]string, len(list))}
 	for _, x := range list {
 		c.values[x.Entity] = x.Value
@@ -49,7 +50,7 @@ func frozenCenters(list []fsm.CostCenter) *costCenters {
 	return c
 }
 
-func (c *costCenters) of(e *fsm.Event) string {
+func (c *costCenters) of(e *schema.Event) string {
 	for id := range nearestFirst(e) {
 		value, known := c.values[id]
 		if !known && c.lookUp != nil {
@@ -64,10 +65,10 @@ func (c *costCenters) of(e *fsm.Event) string {
 }
 
 // used lists the entities that have decided an event's cost center.
-func (c *costCenters) used() (list []fsm.CostCenter) {
+func (c *costCenters) used() (list []schema.CostCenter) {
 	for _, id := range slices.Sorted(maps.Keys(c.values)) {
 		if value := c.values[id]; value != "" {
-			list = append(list, fsm.CostCenter{Entity: id, Value: value})
+			list = append(list, schema.CostCenter{Entity: id, Value: value})
 		}
 	}
 	return list

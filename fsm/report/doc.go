@@ -1,5 +1,5 @@
 // Package report answers usage queries, and drafts and verifies statements. It only reads, and sees an account's
-// history through fsm.Reader, so it does not know whether a line or a sum is in the store or in a file.
+// history through ledger.Reader, so it does not know whether a line or a sum is in the store or in a file.
 //
 // It is not for: anything that is replicated (package fsm); ranking and the API's forms (package admin).
 //

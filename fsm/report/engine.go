@@ -3,17 +3,18 @@ package report
 import (
 	"context"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // Engine adds up archived segments outside this process.
 type Engine interface {
-	// Archive returns the location of the archive that it reads, as in fsm.Segment.
+	// Archive returns the location of the archive that it reads, as in schema.Segment.
 	Archive() string
 	// Subtotals visits sums of the lines that a request selects. It fails unless it has seen each line of the files once.
-	Subtotals(ctx context.Context, r *Request, visit fsm.ShareFunc) error
+	Subtotals(ctx context.Context, r *Request, visit ledger.ShareFunc) error
 }
 
 // Request says which lines an Engine adds up, and which of them it must keep apart. It always keeps models apart, and
@@ -21,11 +22,11 @@ type Engine interface {
 type Request struct {
 	Account string
 	Files   []segment.File
-	Filter  fsm.LedgerFilter // only Entity, Member, Subject, From and To
+	Filter  ledger.Filter // only Entity, Member, Subject, From and To
 
 	FirstAt, LastAt int64 // of the files' lines
 
-	Bucket   fsm.Bucket
+	Bucket   schema.Bucket
 	Zone     period.Zone
 	ByChain  bool
 	ByMember bool

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: an entity's sums and lines go with it when it moves. If Ada spends 444 at one customer and moves to another,
@@ -30,7 +32,7 @@ type Fence struct {
 	err      error
 
 	subjectsMu sync.Mutex
-	subjects   map[EntityRange]map[string]*fsm.Sum // see fence_subjects.go
+	subjects   map[EntityRange]map[string]*ledger.Sum // see fence_subjects.go
 }
 
 type fenceKey struct{}
@@ -38,7 +40,7 @@ type fenceKey struct{}
 // WithFence returns a context whose reads keep to a customer.
 func WithFence(ctx context.Context, m *fsm.Machine, moves *fsm.MoveIndex, early *EarlyIndex, account, customer string) context.Context {
 	f := &Fence{m: m, moves: moves, early: early, serial: early.fences.Add(1), account: account, customer: customer}
-	f.subjects = map[EntityRange]map[string]*fsm.Sum{}
+	f.subjects = map[EntityRange]map[string]*ledger.Sum{}
 	return context.WithValue(ctx, fenceKey{}, f)
 }
 
@@ -99,16 +101,17 @@ func (f *Fence) readArrivals(ctx context.Context) (Arrivals, error) {
 			continue
 		}
 		// An entity that has never moved has been wherever the nearest one above it that has moved has been.
-		f.m.EachEntity(fsm.EntityQuery{Account: f.account, Part: fsm.PartAt(id)}, func(v *fsm.View, e *fsm.Entity) bool {
-			carrier := e
-			for carrier != nil && tree.movesOf[carrier.ID] == nil {
-				carrier = v.Entity(f.account, carrier.Parent)
-			}
-			if carrier != nil && carrier.ID == id && e.CreatedAt <= at {
-				arrivals[e.ID] = at
-			}
-			return true
-		})
+		f.m.EachEntity(fsm.EntityQuery{Account: f.account, Part: fsm.PartAt(id)},
+			func(v *fsm.View, e *schema.Entity) bool {
+				carrier := e
+				for carrier != nil && tree.movesOf[carrier.ID] == nil {
+					carrier = v.Entity(f.account, carrier.Parent)
+				}
+				if carrier != nil && carrier.ID == id && e.CreatedAt <= at {
+					arrivals[e.ID] = at
+				}
+				return true
+			})
 	}
 	return arrivals, nil
 }
@@ -138,10 +141,11 @@ func (f *Fence) arrivalsInGroups(ctx context.Context, p *plan, from int64) (Arri
 	}
 	var ranges []EntityRange
 	if root, kind, ok := p.entityFilter(); ok {
-		f.m.EachEntity(fsm.EntityQuery{Account: f.account, Part: fsm.PartAt(root), Type: kind}, func(_ *fsm.View, e *fsm.Entity) bool {
-			ranges = append(ranges, EntityRange{Entity: e.ID, From: from})
-			return true
-		})
+		f.m.EachEntity(fsm.EntityQuery{Account: f.account, Part: fsm.PartAt(root), Type: kind},
+			func(_ *fsm.View, e *schema.Entity) bool {
+				ranges = append(ranges, EntityRange{Entity: e.ID, From: from})
+				return true
+			})
 	}
 	return f.ArrivalsFor(ctx, ranges...)
 }
@@ -156,8 +160,8 @@ func (f *Fence) divides(ctx context.Context, entity string, from int64) (bool, e
 }
 
 // within passes on the lines that were charged within the customer.
-func (f *Fence) within(visit fsm.ShareFunc) fsm.ShareFunc {
-	return func(e *fsm.Event, events int64) error {
+func (f *Fence) within(visit ledger.ShareFunc) ledger.ShareFunc {
+	return func(e *schema.Event, events int64) error {
 		if !slices.Contains(e.Chain, f.customer) {
 			return nil
 		}
@@ -166,7 +170,7 @@ func (f *Fence) within(visit fsm.ShareFunc) fsm.ShareFunc {
 }
 
 // Hides reports whether a line was charged outside the customer.
-func (f *Fence) Hides(e *fsm.Event) bool {
+func (f *Fence) Hides(e *schema.Event) bool {
 	return f != nil && !slices.Contains(e.Chain, f.customer)
 }
 
@@ -175,12 +179,12 @@ const maxOwnReadings = 16
 
 // Sums returns, by index, the usage within the customer of those ranges whose stored sums may have more. Several may be of
 // one entity.
-func (f *Fence) Sums(ctx context.Context, ranges []EntityRange) (map[int]*fsm.Sum, error) {
+func (f *Fence) Sums(ctx context.Context, ranges []EntityRange) (map[int]*ledger.Sum, error) {
 	arrivals, err := f.ArrivalsFor(ctx, ranges...)
 	if len(arrivals) == 0 || err != nil {
 		return nil, err
 	}
-	sums, readings := map[int]*fsm.Sum{}, lineReadings{}
+	sums, readings := map[int]*ledger.Sum{}, lineReadings{}
 	for i, r := range ranges {
 		if arrivals.mayBeForeign(r.Entity, r.From) {
 			sums[i] = readings.sumOf(f.customer, r)
@@ -189,7 +193,7 @@ func (f *Fence) Sums(ctx context.Context, ranges []EntityRange) (map[int]*fsm.Su
 	if len(sums) == 0 {
 		return nil, nil
 	}
-	return sums, f.m.ReadLedger(ctx, f.account, func(l *fsm.Reader) error {
+	return sums, f.m.ReadLedger(ctx, f.account, func(l *ledger.Reader) error {
 		for filter, byEntity := range readings {
 			if err := f.addLines(l, filter, byEntity); err != nil {
 				return err
@@ -200,24 +204,24 @@ func (f *Fence) Sums(ctx context.Context, ranges []EntityRange) (map[int]*fsm.Su
 }
 
 // lineReadings has the sums that are wanted of a customer's lines, by time and entity.
-type lineReadings map[fsm.LedgerFilter]map[string]*fsm.Sum
+type lineReadings map[ledger.Filter]map[string]*ledger.Sum
 
 // sumOf returns the sum to which addLines will add the customer's lines of a range.
-func (readings lineReadings) sumOf(customer string, r EntityRange) *fsm.Sum {
-	filter := fsm.LedgerFilter{Entity: customer, From: max(0, r.From), To: r.To}
+func (readings lineReadings) sumOf(customer string, r EntityRange) *ledger.Sum {
+	filter := ledger.Filter{Entity: customer, From: max(0, r.From), To: r.To}
 	if readings[filter] == nil {
-		readings[filter] = map[string]*fsm.Sum{}
+		readings[filter] = map[string]*ledger.Sum{}
 	}
 	if readings[filter][r.Entity] == nil {
-		readings[filter][r.Entity] = new(fsm.Sum)
+		readings[filter][r.Entity] = new(ledger.Sum)
 	}
 	return readings[filter][r.Entity]
 }
 
 // addLines adds the customer's lines in the time of a filter to the sums of some entities.
-func (f *Fence) addLines(l *fsm.Reader, filter fsm.LedgerFilter, byEntity map[string]*fsm.Sum) error {
+func (f *Fence) addLines(l *ledger.Reader, filter ledger.Filter, byEntity map[string]*ledger.Sum) error {
 	if len(byEntity) > maxOwnReadings {
-		return l.Totals(&filter, func(e *fsm.Event, events int64) error {
+		return l.Totals(&filter, func(e *schema.Event, events int64) error {
 			for _, id := range e.Chain {
 				if sum := byEntity[id]; sum != nil {
 					sum.Add(e, events)
@@ -228,7 +232,7 @@ func (f *Fence) addLines(l *fsm.Reader, filter fsm.LedgerFilter, byEntity map[st
 	}
 	for id, sum := range byEntity {
 		filter.Entity = id
-		add := func(e *fsm.Event, events int64) error {
+		add := func(e *schema.Event, events int64) error {
 			sum.Add(e, events)
 			return nil
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a call may name an entity that does not exist yet, and the entity then inherits the line. If calls name Ada
@@ -74,7 +76,7 @@ func (f *Fence) newcomers(ranges []EntityRange) (foreign, open []newcomer) {
 		f.m.View(func(v *fsm.View) {
 			for _, r := range some {
 				e := v.Entity(f.account, r.Entity)
-				if e == nil || e.ID == f.customer || e.Type == fsm.TypeKey { // nobody knows a key's id in advance
+				if e == nil || e.ID == f.customer || e.Type == schema.TypeKey { // nobody knows a key's id in advance
 					continue
 				}
 				if e.CreatedAt+maxChainAge <= r.From {
@@ -101,7 +103,7 @@ func (f *Fence) foreignNewcomers(ctx context.Context, ranges []EntityRange) (for
 	if len(open) == 0 {
 		return foreign, nil
 	}
-	err = f.m.ReadLedger(ctx, f.account, func(l *fsm.Reader) error {
+	err = f.m.ReadLedger(ctx, f.account, func(l *ledger.Reader) error {
 		found, err := f.judge(l, open)
 		foreign = append(foreign, found...)
 		return err
@@ -110,7 +112,7 @@ func (f *Fence) foreignNewcomers(ctx context.Context, ranges []EntityRange) (for
 }
 
 // judge returns the newcomers that have early usage outside the customer, and notes each verdict in the index.
-func (f *Fence) judge(l *fsm.Reader, newcomers []newcomer) (foreign []newcomer, err error) {
+func (f *Fence) judge(l *ledger.Reader, newcomers []newcomer) (foreign []newcomer, err error) {
 	position, err := l.Position()
 	if err != nil {
 		return nil, err
@@ -118,7 +120,7 @@ func (f *Fence) judge(l *fsm.Reader, newcomers []newcomer) (foreign []newcomer, 
 	// Most entities have no usage before the hour of their creation, so the lines of that time are read apart.
 	before, around := earlyRanges(l, newcomers)
 	all := slices.Concat(before, around)
-	stored, noEdges := make([]fsm.Sum, len(all)), make([]fsm.Sum, len(newcomers))
+	stored, noEdges := make([]ledger.Sum, len(all)), make([]ledger.Sum, len(newcomers))
 	if err := addHours(l, before, stored[:len(before)], noEdges); err != nil {
 		return nil, err
 	}
@@ -126,7 +128,7 @@ func (f *Fence) judge(l *fsm.Reader, newcomers []newcomer) (foreign []newcomer, 
 		return nil, err
 	}
 	verdicts, readings := make([]earlyVerdict, len(newcomers)), lineReadings{}
-	inside := map[int]*fsm.Sum{} // by index in all
+	inside := map[int]*ledger.Sum{} // by index in all
 	for i, n := range newcomers {
 		parts := [...]int{i, len(before) + i}
 		verdicts[i].events = stored[parts[0]].Events() + stored[parts[1]].Events()
@@ -145,7 +147,7 @@ func (f *Fence) judge(l *fsm.Reader, newcomers []newcomer) (foreign []newcomer, 
 	isUnknown := map[string]bool{}
 	for filter, byEntity := range readings {
 		err := f.addLines(l, filter, byEntity)
-		if errors.Is(err, fsm.ErrConflict) { // some are written off
+		if errors.Is(err, schema.ErrConflict) { // some are written off
 			for id := range byEntity {
 				isUnknown[id] = true
 			}
@@ -169,13 +171,13 @@ func (f *Fence) judge(l *fsm.Reader, newcomers []newcomer) (foreign []newcomer, 
 
 // earlyRanges returns for each newcomer the whole hours before the hour of its creation, and those from then until
 // earlyGrace has passed. They omit the hours whose lines retention has dropped.
-func earlyRanges(l *fsm.Reader, newcomers []newcomer) (before, around []EntityRange) {
+func earlyRanges(l *ledger.Reader, newcomers []newcomer) (before, around []EntityRange) {
 	zone, kept := l.Zone(), int64(0)
 	if until, hasDropped := l.DroppedUntil(); hasDropped {
 		kept = hourAtOrAfter(until+1, zone)
 	}
 	for _, n := range newcomers {
-		hour, _ := fsm.BucketHour.Period(zone, n.createdAt)
+		hour, _ := schema.BucketHour.Period(zone, n.createdAt)
 		end := hourAtOrAfter(n.createdAt+earlyGrace.Milliseconds(), zone)
 		before = append(before, EntityRange{Entity: n.id, From: kept, To: max(kept, hour)})
 		around = append(around, EntityRange{Entity: n.id, From: max(kept, hour), To: max(kept, end)})

@@ -7,15 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // want is a query, without its time, and where its sums go.
 type want struct {
-	q         fsm.UsageQuery
-	perBucket bool                                    // otherwise a key has no start
-	into      func(fsm.SumKey) (fsm.SumTarget, error) // gets names, not pseudonyms; nil passes a sum over
+	q         ledger.UsageQuery
+	perBucket bool                                          // otherwise a key has no start
+	into      func(ledger.SumKey) (ledger.SumTarget, error) // gets names, not pseudonyms; nil passes a sum over
 }
 
 // errNotStored says that only the lines can answer a query.
@@ -61,7 +62,7 @@ func (r *Reader) gatherWholeHours(ctx context.Context, account string, spans []S
 
 // tableOf adds up the lines of a span for some wants.
 func (r *Reader) tableOf(ctx context.Context, account string, span Span, wants []want) (*table, error) {
-	var others []fsm.UsageQuery
+	var others []ledger.UsageQuery
 	for _, w := range wants[1:] {
 		others = append(others, w.q)
 	}
@@ -115,7 +116,7 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 	needsBreakdowns := false
 	for i := range wants {
 		p := storedPlan(account, wants[i].q)
-		if p == nil || len(spans) > 0 && spans[0].Bucket == fsm.BucketMinute {
+		if p == nil || len(spans) > 0 && spans[0].Bucket == schema.BucketMinute {
 			return errNotStored
 		}
 		arrivals, err := FenceOf(ctx).arrivalsInGroups(ctx, p, from)
@@ -126,7 +127,7 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 		readers[i] = &storedReader{plan: p, m: r.m, want: &wants[i], names: names, arrivals: arrivals}
 		needsBreakdowns = needsBreakdowns || p.place != ""
 	}
-	err := r.readLedger(ctx, account, func(l *fsm.Reader) error {
+	err := r.readLedger(ctx, account, func(l *ledger.Reader) error {
 		if needsBreakdowns && len(spans) > 0 {
 			if has, err := l.HasBrokenDown(spans[0].From); err != nil || !has {
 				return cmp.Or(err, errNotStored)
@@ -145,14 +146,14 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 	return cmp.Or(err, names.Err())
 }
 
-func (r *Reader) readLedger(ctx context.Context, account string, f func(*fsm.Reader) error) error {
+func (r *Reader) readLedger(ctx context.Context, account string, f func(*ledger.Reader) error) error {
 	if r.ledger != nil {
 		return f(r.ledger)
 	}
 	return r.m.ReadLedger(ctx, account, f)
 }
 
-// only returns the Values of a fsm.SumRange with one value, or with all for "".
+// only returns the Values of a ledger.SumRange with one value, or with all for "".
 func only(value string) []string {
 	if value == "" {
 		return nil
@@ -161,7 +162,7 @@ func only(value string) []string {
 }
 
 // storedPlan returns the plan by which stored sums answer a query, or nil.
-func storedPlan(account string, q fsm.UsageQuery) *plan {
+func storedPlan(account string, q ledger.UsageQuery) *plan {
 	q = timeless(q)
 	if p, err := newPlan(account, &q); err == nil && isStored(p.dimension) {
 		return p
@@ -172,11 +173,11 @@ func storedPlan(account string, q fsm.UsageQuery) *plan {
 	place := cmp.Or(q.Entity, account)
 	q.Entity = ""
 	p, err := newPlan(account, &q)
-	if err != nil || q.Subject != "" || !fsm.HasBreakdowns(place) {
+	if err != nil || q.Subject != "" || !schema.HasBreakdowns(place) {
 		return nil
 	}
 	byOrigin := p.dimension == byProvider || p.dimension == bySpender
-	if p.dimension != fsm.SumByMember && (!byOrigin || q.Member != "") {
+	if p.dimension != ledger.SumByMember && (!byOrigin || q.Member != "") {
 		return nil
 	}
 	p.place = place
@@ -184,14 +185,15 @@ func storedPlan(account string, q fsm.UsageQuery) *plan {
 }
 
 // sessionPrefix begins the values of sessions among those of subjects.
-const sessionPrefix = fsm.SubjectSession + ":"
+const sessionPrefix = schema.SubjectSession + ":"
 
 // sessionPlan returns the plan of a query for one member's sessions, or nil for any other.
-func sessionPlan(account string, q fsm.UsageQuery) *plan {
+func sessionPlan(account string, q ledger.UsageQuery) *plan {
 	member := q.Member
 	q.Member = ""
 	p, err := newPlan(account, &q)
-	if err != nil || member == "" || p.dimension != fsm.SumBySubject || !strings.HasPrefix(cmp.Or(p.value, p.stem), sessionPrefix) {
+	if err != nil || member == "" || p.dimension != ledger.SumBySubject ||
+		!strings.HasPrefix(cmp.Or(p.value, p.stem), sessionPrefix) {
 		return nil
 	}
 	p.place = member
@@ -202,28 +204,30 @@ func sessionPlan(account string, q fsm.UsageQuery) *plan {
 type storedReader struct {
 	page
 	want  *want
-	names *fsm.Names
+	names *ledger.Names
 
 	arrivals Arrivals
 }
 
-func (s *storedReader) read(l *fsm.Reader, span Span) error {
-	all := fsm.SumRange{Bucket: span.Bucket, From: span.From, To: span.To, Dimension: s.dimension, PerBucket: s.want.perBucket}
+func (s *storedReader) read(l *ledger.Reader, span Span) error {
+	all := ledger.SumRange{
+		Bucket: span.Bucket, From: span.From, To: span.To, Dimension: s.dimension, PerBucket: s.want.perBucket,
+	}
 	switch s.dimension {
 	case byProvider:
 		return s.readProviders(l, all)
 	case bySpender:
 		return s.readSpenders(l, all)
-	case fsm.SumByMember:
+	case ledger.SumByMember:
 		all = s.membersOf(all)
-	case fsm.SumBySubject:
+	case ledger.SumBySubject:
 		if s.place != "" {
 			return s.readSessions(l, all)
 		}
 	}
 	all.Values, all.Prefix = s.forms, s.stem
-	return l.AddSums(all, func(k fsm.SumKey) (fsm.SumTarget, error) {
-		if s.dimension == fsm.SumByEntity && s.arrivals.mayBeForeign(k.Value, span.From) {
+	return l.AddSums(all, func(k ledger.SumKey) (ledger.SumTarget, error) {
+		if s.dimension == ledger.SumByEntity && s.arrivals.mayBeForeign(k.Value, span.From) {
 			return nil, nil // the sums stand in for lines, and this group's part stays in the remainder
 		}
 		return s.named(k)
@@ -231,38 +235,38 @@ func (s *storedReader) read(l *fsm.Reader, span Span) error {
 }
 
 // membersOf turns a range into that of the members of the plan's place.
-func (s *storedReader) membersOf(r fsm.SumRange) fsm.SumRange {
-	if r.Dimension = fsm.SumByMember; s.place != "" && s.place != s.account {
-		r.Dimension, r.Place = fsm.SumByMemberWithin, s.place
+func (s *storedReader) membersOf(r ledger.SumRange) ledger.SumRange {
+	if r.Dimension = ledger.SumByMember; s.place != "" && s.place != s.account {
+		r.Dimension, r.Place = ledger.SumByMemberWithin, s.place
 	}
 	return r
 }
 
 // named returns where a stored sum goes, or nil if the query does not want it.
-func (s *storedReader) named(k fsm.SumKey) (fsm.SumTarget, error) {
+func (s *storedReader) named(k ledger.SumKey) (ledger.SumTarget, error) {
 	if !s.wants(k) {
 		return nil, nil
 	}
 	switch subject, prefix, stored := s.subjectOf(k.Value); subject {
 	case "":
-	case fsm.SubjectMember:
+	case schema.SubjectMember:
 		k.Value = s.memberName(stored)
 	default:
-		k.Value = fsm.FoldedSubject(prefix + s.names.Name(subject, stored))
+		k.Value = schema.FoldedSubject(prefix + s.names.Name(subject, stored))
 	}
 	return s.want.into(k)
 }
 
 func (s *storedReader) memberName(stored string) string {
-	return modelname.Fold(s.names.Name(fsm.SubjectMember, stored))
+	return modelname.Fold(s.names.Name(schema.SubjectMember, stored))
 }
 
-func (s *storedReader) readSpenders(l *fsm.Reader, all fsm.SumRange) (err error) {
+func (s *storedReader) readSpenders(l *ledger.Reader, all ledger.SumRange) (err error) {
 	one := s.q.Spender
 	if one.ID == "" || one.IsKey {
 		keys := all
-		keys.Dimension, keys.Place, keys.Values = fsm.SumBySharedKey, s.place, only(one.ID)
-		err = l.AddSums(keys, func(k fsm.SumKey) (fsm.SumTarget, error) {
+		keys.Dimension, keys.Place, keys.Values = ledger.SumBySharedKey, s.place, only(one.ID)
+		err = l.AddSums(keys, func(k ledger.SumKey) (ledger.SumTarget, error) {
 			k.Value = keySpender + k.Value
 			return s.named(k)
 		})
@@ -271,9 +275,9 @@ func (s *storedReader) readSpenders(l *fsm.Reader, all fsm.SumRange) (err error)
 		return err
 	}
 	members := s.membersOf(all)
-	for _, form := range s.names.Stored(fsm.SubjectMember, one.ID) {
+	for _, form := range s.names.Stored(schema.SubjectMember, one.ID) {
 		members.Values = only(form)
-		err = cmp.Or(err, l.AddSums(members, func(k fsm.SumKey) (fsm.SumTarget, error) {
+		err = cmp.Or(err, l.AddSums(members, func(k ledger.SumKey) (ledger.SumTarget, error) {
 			k.Value = memberSpender + s.memberName(k.Value)
 			return s.named(k)
 		}))
@@ -281,16 +285,16 @@ func (s *storedReader) readSpenders(l *fsm.Reader, all fsm.SumRange) (err error)
 	return err
 }
 
-func (s *storedReader) readSessions(l *fsm.Reader, all fsm.SumRange) (err error) {
+func (s *storedReader) readSessions(l *ledger.Reader, all ledger.SumRange) (err error) {
 	sessions := []string{""}
 	if s.value != "" {
 		sessions = s.forms
 	}
-	all.Dimension = fsm.SumBySessionOf
-	for _, all.Place = range s.names.Stored(fsm.SubjectMember, s.place) {
+	all.Dimension = ledger.SumBySessionOf
+	for _, all.Place = range s.names.Stored(schema.SubjectMember, s.place) {
 		for _, session := range sessions {
 			all.Values = only(strings.TrimPrefix(session, sessionPrefix))
-			err = cmp.Or(err, l.AddSums(all, func(k fsm.SumKey) (fsm.SumTarget, error) {
+			err = cmp.Or(err, l.AddSums(all, func(k ledger.SumKey) (ledger.SumTarget, error) {
 				k.Value = sessionPrefix + k.Value
 				return s.named(k)
 			}))
@@ -300,13 +304,13 @@ func (s *storedReader) readSessions(l *fsm.Reader, all fsm.SumRange) (err error)
 }
 
 // readProviders gives the events that no gateway sent what the providers leave of the place's total.
-func (s *storedReader) readProviders(l *fsm.Reader, all fsm.SumRange) error {
+func (s *storedReader) readProviders(l *ledger.Reader, all ledger.SumRange) error {
 	providers, total := all, all
 	providers.Place, providers.Values = s.place, only(s.value)
 	if err := l.AddSums(providers, s.named); err != nil || s.value != "" {
 		return err
 	}
-	total.Dimension, total.Values = fsm.SumByEntity, only(s.place)
+	total.Dimension, total.Values = ledger.SumByEntity, only(s.place)
 	left, sent := sumsByKey{}, sumsByKey{}
 	if err := cmp.Or(l.AddSums(total, left.ofAllValues), l.AddSums(providers, sent.ofAllValues)); err != nil {
 		return err

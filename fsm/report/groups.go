@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The groups that one query may hold in memory. Callers choose the values of a subject, so there may be millions.
@@ -19,20 +20,20 @@ const (
 var ErrTooManyGroups = conflict("The report has too many groups. Choose a shorter time range, one team or customer, or a broader grouping.")
 
 // sumsByKey are sums that are being added up.
-type sumsByKey map[fsm.SumKey]*fsm.Sum
+type sumsByKey map[ledger.SumKey]*ledger.Sum
 
-func (s sumsByKey) of(k fsm.SumKey) (fsm.SumTarget, error) {
+func (s sumsByKey) of(k ledger.SumKey) (ledger.SumTarget, error) {
 	if s[k] == nil {
 		if len(s) == maxGroups {
 			return nil, ErrTooManyGroups
 		}
-		s[k] = &fsm.Sum{}
+		s[k] = &ledger.Sum{}
 	}
 	return s[k], nil
 }
 
 // ofAllValues is of for one sum that stands for all values.
-func (s sumsByKey) ofAllValues(k fsm.SumKey) (fsm.SumTarget, error) {
+func (s sumsByKey) ofAllValues(k ledger.SumKey) (ledger.SumTarget, error) {
 	k.Value = ""
 	return s.of(k)
 }
@@ -40,17 +41,17 @@ func (s sumsByKey) ofAllValues(k fsm.SumKey) (fsm.SumTarget, error) {
 // subtract takes parts off the sums, and deletes those of which nothing is left.
 func (s sumsByKey) subtract(parts sumsByKey) {
 	for k, part := range parts {
-		s[k] = cmp.Or(s[k], &fsm.Sum{})
+		s[k] = cmp.Or(s[k], &ledger.Sum{})
 		s[k].Subtract(part)
 	}
-	maps.DeleteFunc(s, func(_ fsm.SumKey, sum *fsm.Sum) bool { return sum.IsEmpty() })
+	maps.DeleteFunc(s, func(_ ledger.SumKey, sum *ledger.Sum) bool { return sum.IsEmpty() })
 }
 
 // wantedBy returns the want of a query whose groups are to be added up here. of is one of the methods above.
-func wantedBy(q fsm.UsageQuery, perBucket bool, of func(fsm.SumKey) (fsm.SumTarget, error)) want {
-	byModel := slices.Contains(q.GroupBy, fsm.ByModel)
+func wantedBy(q ledger.UsageQuery, perBucket bool, of func(ledger.SumKey) (ledger.SumTarget, error)) want {
+	byModel := slices.Contains(q.GroupBy, ledger.ByModel)
 	byValue := slices.ContainsFunc(q.GroupBy, hasValues)
-	return want{q: q, perBucket: perBucket, into: func(k fsm.SumKey) (fsm.SumTarget, error) {
+	return want{q: q, perBucket: perBucket, into: func(k ledger.SumKey) (ledger.SumTarget, error) {
 		if !byModel {
 			k.Model = ""
 		}
@@ -61,21 +62,21 @@ func wantedBy(q fsm.UsageQuery, perBucket bool, of func(fsm.SumKey) (fsm.SumTarg
 	}}
 }
 
-func hasValues(d fsm.Dimension) bool { return d != fsm.ByModel && d != fsm.ByCapability }
+func hasValues(d schema.Dimension) bool { return d != ledger.ByModel && d != ledger.ByCapability }
 
-func isSubject(d fsm.Dimension) bool {
+func isSubject(d schema.Dimension) bool {
 	_, ok := d.Subject()
 	return ok
 }
 
 // rows turns the sums of a query into rows, ordered as those of a Source.
-func (s sumsByKey) rows(account string, q fsm.UsageQuery) ([]fsm.UsageRow, error) {
+func (s sumsByKey) rows(account string, q ledger.UsageQuery) ([]ledger.UsageRow, error) {
 	q.From, q.To = 0, 1
 	p := &page{plan: &plan{q: &q, account: account}}
 	if err := p.plan.group(); err != nil {
 		return nil, err
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(s), fsm.SumKey.Compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(s), ledger.SumKey.Compare) {
 		p.at, p.sum = k, s[k]
 		if err := p.endGroup(); err != nil {
 			return nil, err
@@ -85,23 +86,27 @@ func (s sumsByKey) rows(account string, q fsm.UsageQuery) ([]fsm.UsageRow, error
 }
 
 // page returns a page of the sums of a query, which have passed its filters.
-func (s sumsByKey) page(account string, q fsm.UsageQuery, from fsm.SumKey) (rows []fsm.UsageRow, next string, err error) {
+func (s sumsByKey) page(
+	account string, q ledger.UsageQuery, from ledger.SumKey,
+) (rows []ledger.UsageRow, next string, err error) {
 	q.Model = ""
 	p := &page{plan: &plan{q: &q, account: account, selected: true}}
 	if err := p.plan.group(); err != nil {
 		return nil, "", err
 	}
-	next, err = p.read(&tableSums{s, slices.SortedFunc(maps.Keys(s), fsm.SumKey.Compare)}, from)
+	next, err = p.read(&tableSums{s, slices.SortedFunc(maps.Keys(s), ledger.SumKey.Compare)}, from)
 	return p.rows, next, err
 }
 
 // Groups is Pass.Tally for groups that are few enough to be rows, which ascend.
-func (r *Reader) Groups(ctx context.Context, account string, places []string, spans []Span, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
+func (r *Reader) Groups(
+	ctx context.Context, account string, places []string, spans []Span, queries ...ledger.UsageQuery,
+) ([][]ledger.UsageRow, error) {
 	tallies, err := (&Pass{r: r, account: account, shares: 1}).Tally(ctx, places, spans, queries...)
 	if err != nil {
 		return nil, err
 	}
-	rows := make([][]fsm.UsageRow, len(tallies))
+	rows := make([][]ledger.UsageRow, len(tallies))
 	for i, t := range tallies {
 		if len(t.groups) > maxSubjects && slices.ContainsFunc(queries[i].GroupBy, isSubject) {
 			return nil, ErrTooManyGroups
@@ -112,7 +117,7 @@ func (r *Reader) Groups(ctx context.Context, account string, places []string, sp
 }
 
 // Overall returns the query of all that the groups of another are part of.
-func Overall(q fsm.UsageQuery) fsm.UsageQuery {
+func Overall(q ledger.UsageQuery) ledger.UsageQuery {
 	if slices.ContainsFunc(q.GroupBy, hasValues) {
 		q.EntityType = "" // it selects groups, not events
 	}
@@ -121,15 +126,18 @@ func Overall(q fsm.UsageQuery) fsm.UsageQuery {
 }
 
 // HasRemainder reports whether a query's groups may leave events out, and are not made to contain one another.
-func HasRemainder(q fsm.UsageQuery) bool {
-	return slices.ContainsFunc(q.GroupBy, func(d fsm.Dimension) bool {
-		return isSubject(d) || d == fsm.ByMember || d == fsm.ByKey || d == fsm.BySpender || d == fsm.ByEntity && q.EntityType != ""
+func HasRemainder(q ledger.UsageQuery) bool {
+	return slices.ContainsFunc(q.GroupBy, func(d schema.Dimension) bool {
+		return isSubject(d) || d == ledger.ByMember || d == ledger.ByKey || d == ledger.BySpender ||
+			d == ledger.ByEntity && q.EntityType != ""
 	})
 }
 
 // Remainder returns what the groups of a page leave of the total, in each bucket that begins on that page. next is the
 // page's. It is negative where groups overlap.
-func (r *Reader) Remainder(ctx context.Context, account string, q fsm.UsageQuery, next string) ([]fsm.UsageRow, error) {
+func (r *Reader) Remainder(
+	ctx context.Context, account string, q ledger.UsageQuery, next string,
+) ([]ledger.UsageRow, error) {
 	first, err := start(&q)
 	if err != nil || !HasRemainder(q) {
 		return nil, err
@@ -138,7 +146,7 @@ func (r *Reader) Remainder(ctx context.Context, account string, q fsm.UsageQuery
 	if q.After != "" {
 		span.From++
 	}
-	if last, ok := fsm.ParseSumCursor(next); ok {
+	if last, ok := ledger.ParseSumCursor(next); ok {
 		span.To = last.Start + 1
 	}
 	if span.From >= span.To {

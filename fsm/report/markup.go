@@ -3,14 +3,14 @@ package report
 import (
 	"golang.org/x/text/currency"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // markups has the rules of each entity, in the order in which they are tried.
-type markups map[string][]fsm.Markup
+type markups map[string][]schema.Markup
 
-func markupsOf(h *fsm.StatementHead) markups {
+func markupsOf(h *schema.StatementHead) markups {
 	if h.Payable == nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func markupsOf(h *fsm.StatementHead) markups {
 	return by
 }
 
-func (by markups) rate(e *fsm.Event) fsm.Rate {
+func (by markups) rate(e *schema.Event) schema.Rate {
 	if len(by) == 0 {
 		return 0
 	}
@@ -43,12 +43,12 @@ func (by markups) rate(e *fsm.Event) fsm.Rate {
 }
 
 // payableTerms returns the terms of a draft, without amounts.
-func payableTerms(s *fsm.InvoiceSettings, decimals uint8) *fsm.Payable {
+func payableTerms(s *schema.InvoiceSettings, decimals uint8) *schema.Payable {
 	digits := 2
 	if unit, err := currency.ParseISO(s.Currency); err == nil {
 		digits, _ = currency.Standard.Rounding(unit)
 	}
-	p := &fsm.Payable{Markups: s.Markups, TaxRule: s.Tax, ExchangeRate: s.ExchangeRate, Step: 1}
+	p := &schema.Payable{Markups: s.Markups, TaxRule: s.Tax, ExchangeRate: s.ExchangeRate, Step: 1}
 	for range int(decimals) - digits {
 		p.Step *= 10
 	}

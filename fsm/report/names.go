@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -16,9 +17,9 @@ import (
 // subjectOf splits the value of a sum. subject is empty in a dimension that has no names.
 func (p *plan) subjectOf(value string) (subject, prefix, rest string) {
 	switch p.dimension {
-	case fsm.SumByMember:
-		return fsm.SubjectMember, "", value
-	case fsm.SumBySubject:
+	case ledger.SumByMember:
+		return schema.SubjectMember, "", value
+	case ledger.SumBySubject:
 		subject, rest, _ = strings.Cut(value, ":")
 		return subject, subject + ":", rest
 	}
@@ -26,7 +27,7 @@ func (p *plan) subjectOf(value string) (subject, prefix, rest string) {
 }
 
 // storedValues returns the values under which sums have a name, ascending.
-func (p *plan) storedValues(names *fsm.Names, value string) []string {
+func (p *plan) storedValues(names *ledger.Names, value string) []string {
 	subject, prefix, name := p.subjectOf(value)
 	if subject == "" {
 		return []string{value}
@@ -39,14 +40,14 @@ func (p *plan) storedValues(names *fsm.Names, value string) []string {
 }
 
 // translate makes a plan read the stored forms of its one value.
-func (p *plan) translate(names *fsm.Names) {
+func (p *plan) translate(names *ledger.Names) {
 	if values := p.storedValues(names, p.value); p.value != "" && len(p.q.Only) == 0 {
 		p.value, p.forms = values[0], values
 	}
 }
 
 // twinsOf returns the other stored forms of a value that the plan reads.
-func (p *plan) twinsOf(names *fsm.Names, stored string) []string {
+func (p *plan) twinsOf(names *ledger.Names, stored string) []string {
 	if !p.reads(stored) {
 		return nil
 	}
@@ -62,27 +63,27 @@ func (p *plan) twinsOf(names *fsm.Names, stored string) []string {
 }
 
 // name puts names in the place of pseudonyms in a page's rows, and orders the rows by those.
-func (p *page) name(names *fsm.Names) {
+func (p *page) name(names *ledger.Names) {
 	subject := strings.TrimSuffix(p.stem, ":")
-	ignoresCase := p.dimension == fsm.SumByMember || subject == fsm.SubjectEndUser
+	ignoresCase := p.dimension == ledger.SumByMember || subject == schema.SubjectEndUser
 	mayRename := names.Used() || ignoresCase
 	if !mayRename || !p.byValue {
 		return
 	}
 	for i := range p.rows {
 		r := &p.rows[i]
-		r.Member = modelname.Fold(names.Name(fsm.SubjectMember, r.Member))
-		r.Subject = fsm.FoldedValue(subject, names.Name(subject, r.Subject))
+		r.Member = modelname.Fold(names.Name(schema.SubjectMember, r.Member))
+		r.Subject = schema.FoldedValue(subject, names.Name(subject, r.Subject))
 	}
-	slices.SortStableFunc(p.rows, func(a, b fsm.UsageRow) int {
+	slices.SortStableFunc(p.rows, func(a, b ledger.UsageRow) int {
 		return cmp.Or(cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Member, b.Member), cmp.Compare(a.Subject, b.Subject))
 	})
 }
 
 // mergedSums implements sums. In each bucket, it has the sums of all forms of a name under the form that comes first.
 type mergedSums struct {
-	stored  *fsm.SumIterator
-	bucket  func(start int64) (*fsm.SumIterator, error) // opens another iterator, because each goes forward only
+	stored  *ledger.SumIterator
+	bucket  func(start int64) (*ledger.SumIterator, error) // opens another iterator, because each goes forward only
 	twinsOf func(value string) []string
 
 	begun, more bool        // stored has been moved; it is at a sum that is not in group
@@ -91,17 +92,18 @@ type mergedSums struct {
 }
 
 type mergedSum struct {
-	key fsm.SumKey
-	sum fsm.Sum
+	key ledger.SumKey
+	sum ledger.Sum
 }
 
 // Seek implements sums, as the methods below do.
-func (s *mergedSums) Seek(k fsm.SumKey) bool {
+func (s *mergedSums) Seek(k ledger.SumKey) bool {
 	before := func(x mergedSum) bool { return x.key.Compare(k) < 0 }
 	if s.group = slices.DeleteFunc(s.group, before); len(s.group) > 0 {
 		return true
 	}
-	if first := (fsm.SumKey{Start: k.Start, Value: k.Value}); !s.begun || s.more && s.stored.Key().Compare(first) < 0 {
+	if first := (ledger.SumKey{Start: k.Start, Value: k.Value}); !s.begun ||
+		s.more && s.stored.Key().Compare(first) < 0 {
 		s.begun, s.more = true, s.stored.Seek(first)
 	}
 	s.fill()
@@ -114,9 +116,9 @@ func (s *mergedSums) Next() bool {
 	return s.fill()
 }
 
-func (s *mergedSums) Key() fsm.SumKey { return s.group[0].key }
+func (s *mergedSums) Key() ledger.SumKey { return s.group[0].key }
 
-func (s *mergedSums) AddTo(sum *fsm.Sum) error {
+func (s *mergedSums) AddTo(sum *ledger.Sum) error {
 	sum.Merge(&s.group[0].sum)
 	return nil
 }
@@ -137,13 +139,13 @@ func (s *mergedSums) fill() bool {
 }
 
 // takeTwin adds the sums of a twin in the same bucket, and reports whether it has any.
-func (s *mergedSums) takeTwin(at fsm.SumKey, twin string) (found bool) {
+func (s *mergedSums) takeTwin(at ledger.SumKey, twin string) (found bool) {
 	it, err := s.bucket(at.Start)
 	if err != nil {
 		s.err = err
 		return false
 	}
-	if found = it.Seek(fsm.SumKey{Start: at.Start, Value: twin}) && it.Key().Value == twin; found {
+	if found = it.Seek(ledger.SumKey{Start: at.Start, Value: twin}) && it.Key().Value == twin; found {
 		s.take(it, at, twin)
 	}
 	s.err = cmp.Or(s.err, it.Close())
@@ -151,10 +153,11 @@ func (s *mergedSums) takeTwin(at fsm.SumKey, twin string) (found bool) {
 }
 
 // take adds the sums that an iterator has of a value to the group of at, and reports whether it has further ones.
-func (s *mergedSums) take(it *fsm.SumIterator, at fsm.SumKey, value string) (more bool) {
+func (s *mergedSums) take(it *ledger.SumIterator, at ledger.SumKey, value string) (more bool) {
 	for more = true; more && it.Key().Start == at.Start && it.Key().Value == value; more = it.Next() {
 		at.Model = it.Key().Model
-		i, found := slices.BinarySearchFunc(s.group, at, func(x mergedSum, k fsm.SumKey) int { return x.key.Compare(k) })
+		i, found := slices.BinarySearchFunc(s.group, at,
+			func(x mergedSum, k ledger.SumKey) int { return x.key.Compare(k) })
 		if !found {
 			s.group = slices.Insert(s.group, i, mergedSum{key: at})
 		}
@@ -165,14 +168,17 @@ func (s *mergedSums) take(it *fsm.SumIterator, at fsm.SumKey, value string) (mor
 
 // readStored fills the page from an iterator of l.
 func (p *page) readStored(
-	l *fsm.Reader, it *fsm.SumIterator, names *fsm.Names, from fsm.SumKey,
+	l *ledger.Reader, it *ledger.SumIterator, names *ledger.Names, from ledger.SumKey,
 ) (next string, err error) {
 	if subject, _, _ := p.subjectOf(cmp.Or(p.value, p.stem)); subject == "" || !names.HasSeveralForms(subject) {
 		return p.read(it, from)
 	}
 	merged := &mergedSums{
 		stored: it, twinsOf: func(value string) []string { return p.twinsOf(names, value) },
-		bucket: func(start int64) (*fsm.SumIterator, error) { return l.Sums(p.q.Bucket, p.dimension, start, start+1) },
+		bucket: func(start int64) (*ledger.SumIterator, error) {
+			return l.Sums(p.q.Bucket, p.dimension, start,
+				start+1)
+		},
 	}
 	next, err = p.read(merged, from)
 	return next, cmp.Or(err, merged.err)

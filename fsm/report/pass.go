@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -31,7 +31,7 @@ const (
 // InPasses calls f until each group has been in one pass that has succeeded: once, unless the groups do not fit into
 // memory. All passes read the stored sums of one moment. f must have no effect if it returns ErrTooManyGroups.
 func (r *Reader) InPasses(ctx context.Context, account string, f func(*Pass) error) error {
-	return r.m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
+	return r.m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		fixed := *r
 		fixed.ledger = l
 		for left := []Pass{{r: &fixed, account: account, shares: 1}}; len(left) > 0; {
@@ -63,7 +63,9 @@ func (p *Pass) keeps(query int, value string) bool {
 
 // Tally adds up some queries with the same filters over some ascending spans. The queries' own times do not count, and none
 // is by capability. places are entities of which none is below another; nil: the queries' own. Errors: as of a Source.
-func (p *Pass) Tally(ctx context.Context, places []string, spans []Span, queries ...fsm.UsageQuery) ([]*Tally, error) {
+func (p *Pass) Tally(
+	ctx context.Context, places []string, spans []Span, queries ...ledger.UsageQuery,
+) ([]*Tally, error) {
 	tallies, wants := make([]*Tally, len(queries)), make([]want, len(queries))
 	for i, q := range queries {
 		t := &Tally{page: page{plan: &plan{q: &q, account: p.account}}}
@@ -71,7 +73,7 @@ func (p *Pass) Tally(ctx context.Context, places []string, spans []Span, queries
 			return nil, err
 		}
 		tallies[i] = t
-		wants[i] = wantedBy(q, false, func(k fsm.SumKey) (fsm.SumTarget, error) {
+		wants[i] = wantedBy(q, false, func(k ledger.SumKey) (ledger.SumTarget, error) {
 			if t.page.byValue && !p.keeps(i, k.Value) {
 				return nil, nil
 			}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -59,9 +61,9 @@ func (r *Reader) canDoWithout(err error) bool {
 		r.placement.warn("the ledger's archive cannot be read now")
 	case errors.Is(err, ErrTooManyGroups): // further passes have fewer
 		return false
-	case errors.Is(err, fsm.ErrConflict):
+	case errors.Is(err, schema.ErrConflict):
 		r.placement.warn(linesAreDropped)
-	case errors.Is(err, fsm.ErrInvalid):
+	case errors.Is(err, schema.ErrInvalid):
 		r.placement.warn("the time range has too many ledger lines to read")
 	default:
 		return false
@@ -82,10 +84,12 @@ func (p *plan) hasRoot() bool {
 }
 
 // misplacedUntil returns a time from which on the stored sums of a query's groups are right, in some ascending spans.
-func (r *Reader) misplacedUntil(ctx context.Context, account string, q fsm.UsageQuery, spans []Span) (until int64, err error) {
+func (r *Reader) misplacedUntil(
+	ctx context.Context, account string, q ledger.UsageQuery, spans []Span,
+) (until int64, err error) {
 	until = math.MinInt64
 	p := storedPlan(account, q)
-	if p == nil || len(spans) == 0 || spans[0].Bucket == fsm.BucketMinute {
+	if p == nil || len(spans) == 0 || spans[0].Bucket == schema.BucketMinute {
 		return until, nil
 	}
 	root, _, isPlaced := p.placedWithin()
@@ -129,14 +133,14 @@ func (r *Reader) provisionedLateUntil(ctx context.Context, p *plan, spans []Span
 		isWhole[wholeOf[id]] = true
 	}
 	left, grouped, ofKeys := sumsByKey{}, sumsByKey{}, sumsByKey{}
-	hasNewEntity, ignored := map[fsm.SumKey]bool{}, new(fsm.Sum)
-	addTo := func(sums sumsByKey, k fsm.SumKey) (fsm.SumTarget, error) {
+	hasNewEntity, ignored := map[ledger.SumKey]bool{}, new(ledger.Sum)
+	addTo := func(sums sumsByKey, k ledger.SumKey) (ledger.SumTarget, error) {
 		if !isWhole[k.Value] {
 			return ignored, nil
 		}
 		return sums.of(k)
 	}
-	parts := wantedBy(*p.q, true, func(k fsm.SumKey) (fsm.SumTarget, error) {
+	parts := wantedBy(*p.q, true, func(k ledger.SumKey) (ledger.SumTarget, error) {
 		id := k.Value
 		k.Value = wholeOf[id]
 		if isKey[id] {
@@ -151,12 +155,12 @@ func (r *Reader) provisionedLateUntil(ctx context.Context, p *plan, spans []Span
 	if _, kind, _ := p.placedWithin(); kind != "" {
 		wholes = Overall(wholes)
 	}
-	whole := wantedBy(wholes, true, func(k fsm.SumKey) (fsm.SumTarget, error) { return addTo(left, k) })
+	whole := wantedBy(wholes, true, func(k ledger.SumKey) (ledger.SumTarget, error) { return addTo(left, k) })
 	if err := r.gatherStored(ctx, p.account, spans, parts, whole); err != nil {
 		return until, err
 	}
 	left.subtract(grouped)
-	maps.DeleteFunc(ofKeys, func(k fsm.SumKey, _ *fsm.Sum) bool { return left[k] == nil }) // their calls have named an entity beside them
+	maps.DeleteFunc(ofKeys, func(k ledger.SumKey, _ *ledger.Sum) bool { return left[k] == nil }) // their calls have named an entity beside them
 	left.subtract(ofKeys)
 	for k := range left {
 		if hasNewEntity[k] {
@@ -171,17 +175,18 @@ func (r *Reader) provisionedLateUntil(ctx context.Context, p *plan, spans []Span
 func (r *Reader) newEntities(p *plan, since int64) (existsFrom map[string]int64, wholeOf map[string]string, isKey map[string]bool) {
 	root, kind, _ := p.placedWithin()
 	existsFrom, wholeOf, isKey = map[string]int64{}, map[string]string{}, map[string]bool{}
-	r.m.EachEntity(fsm.EntityQuery{Account: p.account, Part: fsm.PartAt(root), Type: kind}, func(_ *fsm.View, e *fsm.Entity) bool {
-		if e.Type == fsm.TypeKey { // nobody knows its id in advance
-			isKey[e.ID] = true
-		} else if at := e.CreatedAt + maxChainAge; at > since && e.ID != root {
-			existsFrom[e.ID] = at
-		}
-		if kind == "" {
-			wholeOf[e.ID] = e.Parent
-		}
-		return true
-	})
+	r.m.EachEntity(fsm.EntityQuery{Account: p.account, Part: fsm.PartAt(root), Type: kind},
+		func(_ *fsm.View, e *schema.Entity) bool {
+			if e.Type == schema.TypeKey { // nobody knows its id in advance
+				isKey[e.ID] = true
+			} else if at := e.CreatedAt + maxChainAge; at > since && e.ID != root {
+				existsFrom[e.ID] = at
+			}
+			if kind == "" {
+				wholeOf[e.ID] = e.Parent
+			}
+			return true
+		})
 	return existsFrom, wholeOf, isKey
 }
 
@@ -240,7 +245,7 @@ func (r *Reader) gatherMisplaced(ctx context.Context, account string, spans []Sp
 // splitAtRetention divides spans into the buckets that have lost lines, of which it warns, and those that have all.
 func (r *Reader) splitAtRetention(ctx context.Context, account string, spans []Span) (dropped, kept []Span, err error) {
 	kept = spans
-	err = r.m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
+	err = r.m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		if until, hasDropped := l.DroppedUntil(); hasDropped {
 			dropped, kept = splitSpans(spans, until+1)
 		}
@@ -253,13 +258,15 @@ func (r *Reader) splitAtRetention(ctx context.Context, account string, spans []S
 }
 
 // placedPage is a page of Stored, or one of the same buckets from gather if their stored sums may be misplaced.
-func (r *Reader) placedPage(ctx context.Context, account string, q fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+func (r *Reader) placedPage(
+	ctx context.Context, account string, q ledger.UsageQuery,
+) (rows []ledger.UsageRow, next string, err error) {
 	if rows, next, err = Stored(ctx, r.m, account)(q); err != nil {
 		return nil, "", err
 	}
 	from, _ := start(&q) // Stored has checked it
 	span := Span{q.Bucket, from.Start, q.To}
-	last, hasNext := fsm.ParseSumCursor(next)
+	last, hasNext := ledger.ParseSumCursor(next)
 	if hasNext {
 		span.To = last.Start + 1
 	}
@@ -273,7 +280,7 @@ func (r *Reader) placedPage(ctx context.Context, account string, q fsm.UsageQuer
 	}
 	rows, next, err = groups.page(account, q, from)
 	if hasNext {
-		next = cmp.Or(next, fsm.SumKey{Start: span.To}.Cursor())
+		next = cmp.Or(next, ledger.SumKey{Start: span.To}.Cursor())
 	}
 	return rows, next, err
 }

@@ -6,13 +6,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // PartsAsCharged divides the groups of a query by entity or key among the nearest entities of a type that were above them.
 // It returns nil if the present tree tells the same, or has to stand in. doubted are the groups that the present tree puts
 // below an entity whose parts do not add up. Errors: as of Tally.
-func (p *Pass) PartsAsCharged(ctx context.Context, spans []Span, q fsm.UsageQuery, above string, doubted []string) (map[string]*Tally, error) {
+func (p *Pass) PartsAsCharged(
+	ctx context.Context, spans []Span, q ledger.UsageQuery, above string, doubted []string,
+) (map[string]*Tally, error) {
 	tree, err := p.r.treeSince(ctx, p.account, spans[0].From)
 	if err != nil {
 		return nil, err
@@ -54,14 +57,14 @@ type division struct {
 	size        int               // of all parts
 }
 
-// add implements fsm.ShareFunc.
-func (d *division) add(e *fsm.Event, events int64) error {
+// add implements ledger.ShareFunc.
+func (d *division) add(e *schema.Event, events int64) error {
 	isOfOtherModel := d.lines.q.Model != "" && d.lines.q.Model != e.Model
 	if isOfOtherModel || !d.lines.enterBucket(e) {
 		return nil
 	}
 	_, kind, _ := d.groups.entityFilter()
-	var sum fsm.Sum
+	var sum ledger.Sum
 	sum.Add(e, events)
 	for _, id := range e.Chain {
 		if d.tree.node(id).kind != kind {

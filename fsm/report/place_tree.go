@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // maxChainAge is how long after a change of the tree a line may still have the chain from before, in milliseconds. A
 // reservation keeps its chain, and an event's time may be ahead of the clock.
-var maxChainAge = (fsm.MaxReserveTTL + 2*fsm.MaxFuture).Milliseconds()
+var maxChainAge = (schema.MaxReserveTTL + 2*schema.MaxFuture).Milliseconds()
 
 // pastTree is an account's tree with the parents that its entities have had since some time. It is for one goroutine.
 type pastTree struct {

@@ -6,16 +6,18 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // The dimensions that have no sums of the whole account. Providers and spenders have breakdowns.
 const (
-	byCenter   fsm.SumDimension = 'c' // cost centers
-	byProvider                  = fsm.SumByProvider
-	bySpender  fsm.SumDimension = 'w'
-	byFeature  fsm.SumDimension = 'f'
+	byCenter   ledger.SumDimension = 'c' // cost centers
+	byProvider                     = ledger.SumByProvider
+	bySpender  ledger.SumDimension = 'w'
+	byFeature  ledger.SumDimension = 'f'
 )
 
 // What the values of bySpender begin with.
@@ -24,18 +26,18 @@ const (
 	memberSpender = "m"
 )
 
-func isStored(d fsm.SumDimension) bool { return !groupsTheRest(d) && d != bySpender }
+func isStored(d ledger.SumDimension) bool { return !groupsTheRest(d) && d != bySpender }
 
 // groupsTheRest reports whether lines without a value are a group of their own.
-func groupsTheRest(d fsm.SumDimension) bool {
+func groupsTheRest(d ledger.SumDimension) bool {
 	return d == byCenter || d == byProvider || d == byFeature
 }
 
 // plan is a query as a walk over sums: those of one dimension, with one value or all of them.
 type plan struct {
-	q         *fsm.UsageQuery
+	q         *ledger.UsageQuery
 	account   string
-	dimension fsm.SumDimension
+	dimension ledger.SumDimension
 	value     string   // the only value, or "" for all
 	forms     []string // the stored forms of value, ascending; see names.go
 	stem      string   // what the values begin with: the name of a subject and a colon
@@ -45,7 +47,7 @@ type plan struct {
 	selected  bool     // forms are the entities that pass the filters
 }
 
-func (p *plan) by(d fsm.Dimension) bool { return slices.Contains(p.q.GroupBy, d) }
+func (p *plan) by(d schema.Dimension) bool { return slices.Contains(p.q.GroupBy, d) }
 
 // reads reports whether the sums of a value belong to the plan.
 func (p *plan) reads(value string) bool {
@@ -56,11 +58,11 @@ func (p *plan) reads(value string) bool {
 
 // entityFilter returns the entities that are a query's groups. ok is false if all are, or if it has other groups.
 func (p *plan) entityFilter() (root, kind string, ok bool) {
-	if !p.byValue || p.dimension != fsm.SumByEntity {
+	if !p.byValue || p.dimension != ledger.SumByEntity {
 		return "", "", false
 	}
-	if kind = p.q.EntityType; p.by(fsm.ByKey) {
-		kind = fsm.TypeKey
+	if kind = p.q.EntityType; p.by(ledger.ByKey) {
+		kind = schema.TypeKey
 	}
 	return p.q.Entity, kind, p.q.Entity != "" || kind != ""
 }
@@ -71,10 +73,11 @@ func (p *plan) selectEntities(m *fsm.Machine) {
 	if !ok || len(p.q.Only) > 0 {
 		return
 	}
-	m.EachEntity(fsm.EntityQuery{Account: p.account, Part: fsm.PartAt(root), Type: kind}, func(_ *fsm.View, e *fsm.Entity) bool {
-		p.forms = grow.Append(p.forms, e.ID)
-		return true
-	})
+	m.EachEntity(fsm.EntityQuery{Account: p.account, Part: fsm.PartAt(root), Type: kind},
+		func(_ *fsm.View, e *schema.Entity) bool {
+			p.forms = grow.Append(p.forms, e.ID)
+			return true
+		})
 	if p.selected = p.forms != nil; !p.selected {
 		p.forms = []string{cmp.Or(root, p.account)} // it has sums even if it was never provisioned
 	}
@@ -93,8 +96,8 @@ func (p *plan) selectFewEntities(m *fsm.Machine) {
 }
 
 // newPlan fails for a query whose filters cannot be told from the sums of its groups; see withoutFilters.
-func newPlan(account string, q *fsm.UsageQuery) (*plan, error) {
-	p := &plan{q: q, account: account, dimension: fsm.SumByEntity, value: account}
+func newPlan(account string, q *ledger.UsageQuery) (*plan, error) {
+	p := &plan{q: q, account: account, dimension: ledger.SumByEntity, value: account}
 	if err := p.group(); err != nil {
 		return nil, err
 	}
@@ -112,27 +115,27 @@ func (p *plan) group() error {
 		name, bySubject := d.Subject()
 		key, byMetadata := d.Metadata()
 		switch {
-		case d == fsm.ByModel || d == fsm.ByCapability:
+		case d == ledger.ByModel || d == ledger.ByCapability:
 			continue
-		case d == fsm.ByEntity || d == fsm.ByKey:
-		case d == fsm.ByEntityType:
-			p.dimension = fsm.SumByType
-		case d == fsm.ByMember:
-			p.dimension = fsm.SumByMember
-		case d == fsm.ByProvider:
+		case d == ledger.ByEntity || d == ledger.ByKey:
+		case d == ledger.ByEntityType:
+			p.dimension = ledger.SumByType
+		case d == ledger.ByMember:
+			p.dimension = ledger.SumByMember
+		case d == ledger.ByProvider:
 			p.dimension = byProvider
-		case d == fsm.ByFeature:
+		case d == ledger.ByFeature:
 			p.dimension = byFeature
-		case d == fsm.BySpender:
+		case d == ledger.BySpender:
 			p.dimension = bySpender
-		case name == fsm.SubjectMember && bySubject:
+		case name == schema.SubjectMember && bySubject:
 			return invalid("group_by", "Members are not a tag, so %q cannot be used. Group by member instead.", d)
 		case !bySubject && !byMetadata:
 			return invalid("group_by", "Usage cannot be grouped by %q. Choose entity, entity_type, key, member, spender, provider, priced_feature, subject:NAME, metadata:KEY, model or capability.", d)
 		case d.GroupFault() != nil:
 			return invalid("group_by", "%s", d.GroupFault())
 		case bySubject:
-			p.dimension, p.stem = fsm.SumBySubject, name+":"
+			p.dimension, p.stem = ledger.SumBySubject, name+":"
 		default:
 			p.dimension, p.metadata = byCenter, key
 		}
@@ -146,7 +149,7 @@ func (p *plan) group() error {
 
 func (p *plan) filter() error {
 	q := p.q
-	if err := fsm.CheckSubjectFilter(q.Subject); err != nil {
+	if err := schema.CheckSubjectFilter(q.Subject); err != nil {
 		return err
 	}
 	switch {
@@ -166,43 +169,44 @@ func (p *plan) filter() error {
 		p.value = keySpender + q.Spender.ID
 	case p.dimension == bySpender && q.Spender.ID != "":
 		p.value = memberSpender + modelname.Fold(q.Spender.ID)
-	case p.dimension == fsm.SumBySubject || q.Subject != "":
-		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
+	case p.dimension == ledger.SumBySubject || q.Subject != "":
+		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != ledger.SumBySubject ||
+			q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
 			return invalid("subject", "This report combines a tag with a team, member, entity type or second tag, which is not supported. Remove one of those filters or groupings, or look at the individual calls in the ledger.")
 		}
-		p.dimension = fsm.SumBySubject
-		p.value = fsm.FoldedSubject(q.Subject)
-	case p.dimension == fsm.SumByMember:
+		p.dimension = ledger.SumBySubject
+		p.value = schema.FoldedSubject(q.Subject)
+	case p.dimension == ledger.SumByMember:
 		p.value = modelname.Fold(q.Member)
 	case q.Member != "" && (p.byValue || q.Entity != ""):
 		return invalid("member", "You filtered this report by member, so you cannot also filter or group it by team or entity type. Remove one of the two.")
 	case q.Member != "":
-		p.dimension, p.value = fsm.SumByMember, modelname.Fold(q.Member)
-	case p.dimension == fsm.SumByType || q.EntityType != "" && !p.byValue:
-		p.dimension, p.value = fsm.SumByType, q.EntityType
+		p.dimension, p.value = ledger.SumByMember, modelname.Fold(q.Member)
+	case p.dimension == ledger.SumByType || q.EntityType != "" && !p.byValue:
+		p.dimension, p.value = ledger.SumByType, q.EntityType
 	case q.Entity != "" && !p.byValue:
 		p.value = q.Entity
 	case len(q.Only) > 0 && p.byValue:
 		p.value, p.forms = q.Only[0], q.Only
 	}
 	switch {
-	case q.Entity != "" && p.dimension != fsm.SumByEntity:
+	case q.Entity != "" && p.dimension != ledger.SumByEntity:
 		return invalid("entity", "A report on one team or customer cannot be grouped by entity type or member. Remove the filter or the grouping.")
-	case q.EntityType != "" && p.dimension == fsm.SumByMember:
+	case q.EntityType != "" && p.dimension == ledger.SumByMember:
 		return invalid("entity_type", "Usage by member cannot be filtered by entity type. Remove that filter, or look at the calls in the ledger.")
 	}
 	return nil
 }
 
 // timeless returns a query for a plan, which does not depend on the time.
-func timeless(q fsm.UsageQuery) fsm.UsageQuery {
+func timeless(q ledger.UsageQuery) ledger.UsageQuery {
 	q.From, q.To = 0, 1
 	return q
 }
 
 // withoutFilters returns a query for sums of lines that have passed the filters of another.
-func withoutFilters(q fsm.UsageQuery, passed *fsm.UsageQuery) *fsm.UsageQuery {
-	selectsGroups := slices.Contains(q.GroupBy, fsm.ByEntity) || slices.Contains(q.GroupBy, fsm.ByKey)
+func withoutFilters(q ledger.UsageQuery, passed *ledger.UsageQuery) *ledger.UsageQuery {
+	selectsGroups := slices.Contains(q.GroupBy, ledger.ByEntity) || slices.Contains(q.GroupBy, ledger.ByKey)
 	if q.Entity == passed.Entity && !selectsGroups {
 		q.Entity = ""
 	}
@@ -215,10 +219,10 @@ func withoutFilters(q fsm.UsageQuery, passed *fsm.UsageQuery) *fsm.UsageQuery {
 	return &q
 }
 
-func invalid(field, format string, args ...any) *fsm.Error {
-	return fsm.Invalid(field, format, args...)
+func invalid(field, format string, args ...any) *schema.Error {
+	return schema.Invalid(field, format, args...)
 }
 
-func conflict(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeConflict, format, args...)
+func conflict(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeConflict, format, args...)
 }

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -24,9 +26,9 @@ type EntityRange struct {
 
 // RangeSums returns the usage in some ranges of different entities. Where retention has dropped the lines of an edge, it
 // moves that end of the range on to the next whole hour.
-func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []EntityRange) ([]fsm.Sum, error) {
-	sums, ofEdgeHours := make([]fsm.Sum, len(ranges)), make([]fsm.Sum, len(ranges))
-	err := m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
+func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []EntityRange) ([]ledger.Sum, error) {
+	sums, ofEdgeHours := make([]ledger.Sum, len(ranges)), make([]ledger.Sum, len(ranges))
+	err := m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		if err := addHours(l, ranges, sums, ofEdgeHours); err != nil {
 			return err
 		}
@@ -66,20 +68,20 @@ func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []Ent
 
 // edgeLines is what was found of an entity in the hours that the edges of its range cut.
 type edgeLines struct {
-	inRange       fsm.Sum
+	inRange       ledger.Sum
 	eventsOfHours int64 // inside the range or not
 }
 
 // readEdges reads the lines of the edges' hours, for the ranges with some indexes.
-func readEdges(l *fsm.Reader, account string, ranges []EntityRange, indexes []int, edges []edgeLines) error {
-	readings := map[fsm.LedgerFilter]map[string]int{}
+func readEdges(l *ledger.Reader, account string, ranges []EntityRange, indexes []int, edges []edgeLines) error {
+	readings := map[ledger.Filter]map[string]int{}
 	for _, i := range indexes {
 		for _, s := range ExactSpans(ranges[i].From, ranges[i].To, l.Zone()) {
 			if !s.isEdge() {
 				continue
 			}
-			f := fsm.LedgerFilter{Entity: ranges[i].Within}
-			f.From, f.To = fsm.BucketHour.Period(l.Zone(), s.From)
+			f := ledger.Filter{Entity: ranges[i].Within}
+			f.From, f.To = schema.BucketHour.Period(l.Zone(), s.From)
 			if readings[f] == nil {
 				readings[f] = map[string]int{}
 			}
@@ -90,7 +92,7 @@ func readEdges(l *fsm.Reader, account string, ranges []EntityRange, indexes []in
 		return err
 	}
 	for f, byEntity := range readings {
-		err := l.Lines(&f, func(*fsm.Segment) bool { return false }, func(e *fsm.Event, events int64) error {
+		err := l.Lines(&f, func(*schema.Segment) bool { return false }, func(e *schema.Event, events int64) error {
 			for _, id := range e.Chain {
 				i, isWanted := byEntity[id]
 				if !isWanted {
@@ -115,19 +117,22 @@ const linesPerReading = 100
 
 // joinReadings replaces the readings of an hour by one of all its lines, where that is less work. On the day of a
 // migration, thousands of customers' periods begin in one hour.
-func joinReadings(l *fsm.Reader, account string, readings map[fsm.LedgerFilter]map[string]int) error {
-	byHour := map[fsm.LedgerFilter][]fsm.LedgerFilter{}
+func joinReadings(l *ledger.Reader, account string, readings map[ledger.Filter]map[string]int) error {
+	byHour := map[ledger.Filter][]ledger.Filter{}
 	for f := range readings {
-		hour := fsm.LedgerFilter{Entity: account, From: f.From, To: f.To}
+		hour := ledger.Filter{Entity: account, From: f.From, To: f.To}
 		byHour[hour] = append(byHour[hour], f)
 	}
 	for hour, parts := range byHour {
 		if len(parts) == 1 {
 			continue
 		}
-		var all fsm.Sum
-		stored := fsm.SumRange{Bucket: fsm.BucketHour, From: hour.From, To: hour.To, Dimension: fsm.SumByEntity, Values: []string{account}}
-		if err := l.AddSums(stored, func(fsm.SumKey) (fsm.SumTarget, error) { return &all, nil }); err != nil {
+		var all ledger.Sum
+		stored := ledger.SumRange{
+			Bucket: schema.BucketHour, From: hour.From, To: hour.To, Dimension: ledger.SumByEntity,
+			Values: []string{account},
+		}
+		if err := l.AddSums(stored, func(ledger.SumKey) (ledger.SumTarget, error) { return &all, nil }); err != nil {
 			return err
 		}
 		if all.Events() > int64(linesPerReading*len(parts)) {
@@ -147,18 +152,20 @@ func joinReadings(l *fsm.Reader, account string, readings map[fsm.LedgerFilter]m
 type Bounds struct{ Least, Most int64 }
 
 // RangeBounds is RangeSums for one capability, in one walk through the sums of days or months. The entities must ascend.
-func RangeBounds(ctx context.Context, m *fsm.Machine, account, capability string, bucket fsm.Bucket, ranges []EntityRange) ([]Bounds, error) {
+func RangeBounds(
+	ctx context.Context, m *fsm.Machine, account, capability string, bucket schema.Bucket, ranges []EntityRange,
+) ([]Bounds, error) {
 	bounds, index := make([]Bounds, len(ranges)), make(map[string]int, len(ranges))
-	stored := fsm.SumRange{Bucket: bucket, From: period.MaxTime, Dimension: fsm.SumByEntity, PerBucket: true}
+	stored := ledger.SumRange{Bucket: bucket, From: period.MaxTime, Dimension: ledger.SumByEntity, PerBucket: true}
 	stored.Values = make([]string, len(ranges))
 	for i, r := range ranges {
 		index[r.Entity], stored.Values[i] = i, r.Entity
 		stored.From, stored.To = min(stored.From, r.From), max(stored.To, r.To)
 	}
-	err := m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
+	err := m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		var start, end int64 // of the bucket that is being read
 		stored.From, _ = bucket.Period(l.Zone(), stored.From)
-		return l.AddSums(stored, func(k fsm.SumKey) (fsm.SumTarget, error) {
+		return l.AddSums(stored, func(k ledger.SumKey) (ledger.SumTarget, error) {
 			if k.Start != start {
 				start, end = bucket.Period(l.Zone(), k.Start)
 			}
@@ -186,8 +193,8 @@ type boundsTarget struct {
 	isEdge     bool
 }
 
-// Merge implements fsm.SumTarget.
-func (t *boundsTarget) Merge(s *fsm.Sum) {
+// Merge implements ledger.SumTarget.
+func (t *boundsTarget) Merge(s *ledger.Sum) {
 	least := AmountOf(s, t.capability)
 	most := least
 	if t.isEdge {
@@ -197,7 +204,7 @@ func (t *boundsTarget) Merge(s *fsm.Sum) {
 }
 
 // AmountOf returns a sum's total of a capability, or the largest integer if it is beyond that.
-func AmountOf(s *fsm.Sum, capability string) int64 {
+func AmountOf(s *ledger.Sum, capability string) int64 {
 	for i := range s.Capabilities() {
 		switch a := s.Amount(i); {
 		case a.Capability != capability:
@@ -211,33 +218,33 @@ func AmountOf(s *fsm.Sum, capability string) int64 {
 }
 
 // addHours adds the stored sums of each range's whole hours, and apart from those the sums of its edges' hours.
-func addHours(l *fsm.Reader, ranges []EntityRange, whole, ofEdgeHours []fsm.Sum) error {
+func addHours(l *ledger.Reader, ranges []EntityRange, whole, ofEdgeHours []ledger.Sum) error {
 	zone := l.Zone()
 	droppedUntil, hasDropped := l.DroppedUntil()
 	index, entities := make(map[string]int, len(ranges)), map[Span][]string{}
 	for i := range ranges {
 		r := &ranges[i]
 		for _, at := range []*int64{&r.From, &r.To} {
-			if hour, _ := fsm.BucketHour.Period(zone, *at); hasDropped && hour <= droppedUntil {
+			if hour, _ := schema.BucketHour.Period(zone, *at); hasDropped && hour <= droppedUntil {
 				*at = hourAtOrAfter(*at, zone)
 			}
 		}
 		index[r.Entity] = i
 		for _, s := range ExactSpans(r.From, r.To, zone) {
 			if s.isEdge() {
-				s.From, s.To = fsm.BucketHour.Period(zone, s.From)
+				s.From, s.To = schema.BucketHour.Period(zone, s.From)
 			}
 			entities[s] = append(entities[s], r.Entity)
 		}
 	}
 	for s, ids := range entities {
 		slices.Sort(ids)
-		stored := fsm.SumRange{Bucket: s.Bucket, From: s.From, To: s.To, Dimension: fsm.SumByEntity, Values: ids}
+		stored := ledger.SumRange{Bucket: s.Bucket, From: s.From, To: s.To, Dimension: ledger.SumByEntity, Values: ids}
 		into := whole
 		if s.isEdge() {
-			stored.Bucket, into = fsm.BucketHour, ofEdgeHours
+			stored.Bucket, into = schema.BucketHour, ofEdgeHours
 		}
-		target := func(k fsm.SumKey) (fsm.SumTarget, error) { return &into[index[k.Value]], nil }
+		target := func(k ledger.SumKey) (ledger.SumTarget, error) { return &into[index[k.Value]], nil }
 		if err := l.AddSums(stored, target); err != nil {
 			return err
 		}

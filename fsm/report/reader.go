@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -29,7 +31,7 @@ type Reader struct {
 	m       *fsm.Machine
 	engine  Engine
 	readers chan struct{}
-	ledger  *fsm.Reader // whose stored sums it reads, in a Pass; nil: the present ones
+	ledger  *ledger.Reader // whose stored sums it reads, in a Pass; nil: the present ones
 
 	moves     *fsm.MoveIndex
 	placement *Placement // nil: nobody asks
@@ -45,14 +47,14 @@ func NewReader(m *fsm.Machine, engine Engine) *Reader {
 
 // Source returns a page of an account's sums, sorted by bucket, group and model. next is empty at the end.
 //
-// Errors: a *fsm.Error with CodeInvalid for a wrong query or one beyond a bound, or with CodeConflict for a sum beyond
+// Errors: a *schema.Error with CodeInvalid for a wrong query or one beyond a bound, or with CodeConflict for a sum beyond
 // int64 or lines that retention has dropped; a *segment.UnavailableError; an *EngineError.
-type Source func(fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error)
+type Source func(ledger.UsageQuery) (rows []ledger.UsageRow, next string, err error)
 
 // Stored returns the source of the stored sums, which refuses a query that they cannot answer. The sums of one page are of
 // one moment, so a later page may include lines that an earlier one does not.
 func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
-	return func(q fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+	return func(q ledger.UsageQuery) (rows []ledger.UsageRow, next string, err error) {
 		p := &page{m: m}
 		if p.plan, err = newPlan(account, &q); err != nil {
 			return nil, "", err
@@ -66,7 +68,7 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 		}
 		names := m.Names(account)
 		p.translate(names)
-		err = m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
+		err = m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 			p.selectFewEntities(m)
 			it, err := l.Sums(q.Bucket, p.dimension, from.Start, q.To)
 			if err != nil {
@@ -85,13 +87,13 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 
 // Source returns the source for q, for other queries with the same filters, and for narrower ones, each with any bucket
 // and time. Where it adds up lines, an entity counts under the type that it has now. It is for one goroutine.
-func (r *Reader) Source(ctx context.Context, account string, q fsm.UsageQuery, others ...fsm.UsageQuery) Source {
+func (r *Reader) Source(ctx context.Context, account string, q ledger.UsageQuery, others ...ledger.UsageQuery) Source {
 	fromLines := r.linesSource(ctx, account, q, others)
-	if storedPlan(account, q) == nil || q.Bucket == fsm.BucketMinute {
+	if storedPlan(account, q) == nil || q.Bucket == schema.BucketMinute {
 		return fromLines
 	}
 	var gathered *table // of the latest query
-	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+	return func(asked ledger.UsageQuery) (rows []ledger.UsageRow, next string, err error) {
 		isDivided, err := FenceOf(ctx).divides(ctx, q.Entity, asked.From)
 		if err != nil {
 			return nil, "", err
@@ -123,7 +125,7 @@ func (r *Reader) Source(ctx context.Context, account string, q fsm.UsageQuery, o
 }
 
 // storedTable gathers the stored sums of a query from a time on. Errors: errNotStored, too.
-func (r *Reader) storedTable(ctx context.Context, account string, q fsm.UsageQuery, from int64) (*table, error) {
+func (r *Reader) storedTable(ctx context.Context, account string, q ledger.UsageQuery, from int64) (*table, error) {
 	p := storedPlan(account, q)
 	if p == nil {
 		return nil, errNotStored
@@ -133,13 +135,18 @@ func (r *Reader) storedTable(ctx context.Context, account string, q fsm.UsageQue
 		return nil, err
 	}
 	p.q.Bucket = q.Bucket
-	return &table{plans: []*plan{p}, rows: map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum{p.dimension: sums}, order: map[fsm.SumDimension][]fsm.SumKey{}}, nil
+	return &table{
+		plans: []*plan{p}, rows: map[ledger.SumDimension]map[ledger.SumKey]*ledger.Sum{p.dimension: sums},
+		order: map[ledger.SumDimension][]ledger.SumKey{},
+	}, nil
 }
 
 // linesSource is Source for queries that are added up from lines.
-func (r *Reader) linesSource(ctx context.Context, account string, q fsm.UsageQuery, others []fsm.UsageQuery) Source {
+func (r *Reader) linesSource(
+	ctx context.Context, account string, q ledger.UsageQuery, others []ledger.UsageQuery,
+) Source {
 	tables := map[Span]*table{}
-	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+	return func(asked ledger.UsageQuery) (rows []ledger.UsageRow, next string, err error) {
 		p := &page{m: r.m}
 		if p.plan, err = newPlan(account, withoutFilters(asked, &q)); err != nil {
 			return nil, "", err
@@ -165,20 +172,22 @@ func (r *Reader) linesSource(ctx context.Context, account string, q fsm.UsageQue
 }
 
 // check refuses what a plan does not look at.
-func check(q *fsm.UsageQuery) error {
+func check(q *ledger.UsageQuery) error {
 	switch q.Bucket {
-	case fsm.BucketHour, fsm.BucketDay, fsm.BucketMonth, edge:
-	case fsm.BucketMinute:
+	case schema.BucketHour, schema.BucketDay, schema.BucketMonth, edge:
+	case schema.BucketMinute:
 		if q.From <= 0 || q.To > q.From+(maxMinuteHours*time.Hour).Milliseconds() {
 			return invalid("from", "Usage by minute needs a start time, and covers at most %d hours. Choose a shorter time range.", maxMinuteHours)
 		}
 	default:
 		return invalid("bucket", "Usage cannot be summed by %q. Choose minute, hour, day or month.", q.Bucket)
 	}
-	return fsm.CheckSubjectFilter(q.Subject)
+	return schema.CheckSubjectFilter(q.Subject)
 }
 
-func (r *Reader) addUp(ctx context.Context, account string, q fsm.UsageQuery, others []fsm.UsageQuery) (*table, error) {
+func (r *Reader) addUp(
+	ctx context.Context, account string, q ledger.UsageQuery, others []ledger.UsageQuery,
+) (*table, error) {
 	t, err := newTable(r.m, account, q, others)
 	if err != nil {
 		return nil, err
@@ -210,15 +219,15 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 	if isDivided {
 		t.visit, t.isFenced = fence.within(t.visit), true
 	}
-	var archived []fsm.Segment
-	err = r.m.ReadLedger(ctx, t.account, func(l *fsm.Reader) (err error) {
+	var archived []schema.Segment
+	err = r.m.ReadLedger(ctx, t.account, func(l *ledger.Reader) (err error) {
 		t.begin(l.Zone())
 		for i := 0; i < len(t.filters) && err == nil; i++ { // each leaves the same segments to the engine
 			archived, err = r.read(l, t, &t.filters[i])
 		}
 		return err
 	})
-	if errors.Is(err, fsm.ErrTooManyLines) {
+	if errors.Is(err, ledger.ErrTooManyLines) {
 		advice := "Choose a shorter time range, or ask an operator to set up ClickHouse (--clickhouse-url)."
 		if t.needsMetadata() {
 			advice = "Choose a shorter time range, such as a month or a week. After an upgrade, wait until Bursar has totaled the older ledger lines."
@@ -229,7 +238,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 	}
 	for i := 0; i < len(t.filters) && err == nil && len(archived) > 0; i++ {
 		err = r.engine.Subtotals(ctx, t.request(t.filters[i], archived), t.visit)
-		if _, refused := errors.AsType[*fsm.Error](err); err != nil && !refused && ctx.Err() == nil {
+		if _, refused := errors.AsType[*schema.Error](err); err != nil && !refused && ctx.Err() == nil {
 			err = &EngineError{err}
 		}
 	}
@@ -237,7 +246,7 @@ func (r *Reader) fill(ctx context.Context, t *table) error {
 }
 
 // read adds up the lines of one of a table's filters, except for the segments that it returns for the engine.
-func (r *Reader) read(l *fsm.Reader, t *table, f *fsm.LedgerFilter) (archived []fsm.Segment, err error) {
+func (r *Reader) read(l *ledger.Reader, t *table, f *ledger.Filter) (archived []schema.Segment, err error) {
 	if until, dropped := l.DroppedUntil(); dropped && f.From <= until {
 		return nil, conflict("This report cannot include calls up to %s, because they were deleted when their retention period ended. Choose a later start. For earlier dates, you can still get hourly, daily or monthly totals by team, member or tag.", message.Time(until))
 	}
@@ -246,7 +255,7 @@ func (r *Reader) read(l *fsm.Reader, t *table, f *fsm.LedgerFilter) (archived []
 	}
 	l.Limit(r.MaxLines)
 	lines := uint64(0)
-	err = l.Lines(f, func(s *fsm.Segment) bool {
+	err = l.Lines(f, func(s *schema.Segment) bool {
 		suitsEngine := !t.needsMetadata() && t.q.Bucket != edge // an engine keeps no metadata apart, and cuts no bucket
 		if r.engine == nil || !suitsEngine || !s.IsAt(r.engine.Archive()) {
 			return false

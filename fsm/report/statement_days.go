@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxDayRows bounds the rows of StatementDays.
@@ -13,7 +14,7 @@ const maxDayRows = 200_000
 // StatementDays adds up the lines of a statement's own range again, for each day, group, entity and
 // model. A row's Period is the start of its day, and corrections count for the day of their event.
 // Errors are those of DraftStatement, and CodeConflict if retention has dropped some of the lines.
-func StatementDays(ctx context.Context, m *fsm.Machine, s *fsm.Statement) (rows []fsm.StatementRow, err error) {
+func StatementDays(ctx context.Context, m *fsm.Machine, s *schema.Statement) (rows []schema.StatementRow, err error) {
 	sum := recomputeRows(s)
 	sum.daily, sum.markups, sum.maxRows = true, nil, maxDayRows
 	if err := m.ReadLedger(ctx, s.Account, sum.read); err != nil {
@@ -34,15 +35,15 @@ func StatementDays(ctx context.Context, m *fsm.Machine, s *fsm.Statement) (rows 
 }
 
 // addDay is Add for StatementDays.
-func (s *StatementSum) addDay(l *fsm.Line, lines int64) {
+func (s *StatementSum) addDay(l *schema.Line, lines int64) {
 	at := l.Event.At
 	if at < s.head.From {
 		return
 	}
 	if at < s.period.start || at >= s.period.end {
-		s.period.start, s.period.end = fsm.BucketDay.Period(s.head.Zone(), at)
+		s.period.start, s.period.end = schema.BucketDay.Period(s.head.Zone(), at)
 	}
-	l.Event.EachShare(lines*l.Counts(), func(e *fsm.Event, events int64) {
+	l.Event.EachShare(lines*l.Counts(), func(e *schema.Event, events int64) {
 		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events, lines)
 	})
 }

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -20,10 +22,12 @@ import (
 // it. Errors: *Error with CodeNotFound for an unknown account, CodeInvalid, CodeTooLarge beyond
 // MaxStatementRows or MaxStatementBytes, and CodeConflict for a sum beyond int64, or if there is
 // neither a line nor a range.
-func DraftStatement(ctx context.Context, m *fsm.Machine, account string, q fsm.StatementQuery) (out *fsm.Statement, err error) {
-	err = m.ReadLedger(ctx, account, func(l *fsm.Reader) error {
+func DraftStatement(
+	ctx context.Context, m *fsm.Machine, account string, q fsm.StatementQuery,
+) (out *schema.Statement, err error) {
+	err = m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		d := &draft{m: m, ledger: l, account: account, timezone: l.Zone()}
-		if d.LedgerPosition, err = l.Position(); err == nil {
+		if d.Position, err = l.Position(); err == nil {
 			out, err = d.draft(&q)
 		}
 		return err
@@ -33,19 +37,19 @@ func DraftStatement(ctx context.Context, m *fsm.Machine, account string, q fsm.S
 
 // draft is a statement that is being drafted.
 type draft struct {
-	fsm.LedgerPosition
+	ledger.Position
 	m        *fsm.Machine
-	ledger   *fsm.Reader
+	ledger   *ledger.Reader
 	account  string
 	timezone period.Zone
 }
 
-func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
+func (d *draft) draft(q *fsm.StatementQuery) (*schema.Statement, error) {
 	settings, latest, err := d.ledger.Billing()
 	if err != nil {
 		return nil, err
 	}
-	head := fsm.StatementHead{
+	head := schema.StatementHead{
 		Account: d.account, Timezone: d.timezone.Name, ZoneRules: d.timezone.Rules,
 		Through: d.Last, Index: d.Index, Layout: settings.Layout, Invoice: settings.DraftInvoice(),
 	}
@@ -58,7 +62,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	if err := d.span(&head, q, latest); err != nil {
 		return nil, err
 	}
-	var opening []fsm.StatementTotal
+	var opening []schema.StatementTotal
 	if latest != nil {
 		if head.Loose = head.From != latest.To; !head.Loose {
 			head.Previous, head.After, opening = latest.ID, latest.Through, latest.Totals
@@ -94,7 +98,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	key, _ := head.Layout.GroupBy.Metadata()
 	sum := newStatementSum(head, d.under(head.Layout), presentCenters(d.m, d.account, key))
 	if q.ForExport {
-		sum.maxRows, sum.maxAmounts = fsm.MaxExportRows, maxExportAmounts
+		sum.maxRows, sum.maxAmounts = schema.MaxExportRows, maxExportAmounts
 	}
 	sum.keepParts(billed)
 	if err := sum.read(d.ledger); err != nil {
@@ -111,7 +115,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	}
 	out.Centers = sum.centers.used()
 	addNames(d.m, out)
-	d.m.View(func(v *fsm.View) { out.SetStyle(v, &settings) })
+	d.m.View(func(v *fsm.View) { fsm.SetInvoiceStyle(&out.StatementHead, v, &settings) })
 	if q.ForExport {
 		return out, nil
 	}
@@ -124,7 +128,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 
 // kept refuses a range of which lines have been dropped. That cannot happen to a draft that
 // continues the chain, because only lines in a finalized statement are dropped.
-func (d *draft) kept(head *fsm.StatementHead) error {
+func (d *draft) kept(head *schema.StatementHead) error {
 	if until, dropped := d.ledger.DroppedUntil(); head.Loose && dropped && head.From <= until {
 		return conflict("You cannot preview a statement for this time range, because the calls up to %s were deleted when their retention period ended. Choose a later start, or open a finalized statement.", message.Time(until))
 	}
@@ -132,10 +136,10 @@ func (d *draft) kept(head *fsm.StatementHead) error {
 }
 
 // span sets the range of a draft.
-func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm.StatementHead) (err error) {
+func (d *draft) span(head *schema.StatementHead, q *fsm.StatementQuery, latest *schema.StatementHead) (err error) {
 	switch {
 	case q.Month != "":
-		head.From, head.To, err = fsm.MonthOf(d.timezone, q.Month)
+		head.From, head.To, err = schema.MonthOf(d.timezone, q.Month)
 		head.ID = q.Month
 		return err
 	case q.From != 0 || q.To != 0:
@@ -163,7 +167,7 @@ func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm
 
 // mayFinalize refuses what applying would refuse, an invoice without its exchange rate, and a chain that would begin with
 // empty months. Applying refuses a draft whose rate has changed since.
-func (d *draft) mayFinalize(head, latest *fsm.StatementHead, settings *fsm.InvoiceSettings, at int64) error {
+func (d *draft) mayFinalize(head, latest *schema.StatementHead, settings *schema.InvoiceSettings, at int64) error {
 	if err := head.MayFinalize(latest, settings.CloseLagMS, at); err != nil {
 		return err
 	}
@@ -182,8 +186,8 @@ func (d *draft) mayFinalize(head, latest *fsm.StatementHead, settings *fsm.Invoi
 }
 
 // checkSkipsNoUsage refuses a first statement that has an opening balance, because earlier months could never be finalized.
-func (d *draft) checkSkipsNoUsage(head *fsm.StatementHead) error {
-	if !slices.ContainsFunc(head.Totals, func(t fsm.StatementTotal) bool { return t.Opening != 0 }) {
+func (d *draft) checkSkipsNoUsage(head *schema.StatementHead) error {
+	if !slices.ContainsFunc(head.Totals, func(t schema.StatementTotal) bool { return t.Opening != 0 }) {
 		return nil
 	}
 	start, _, err := d.firstMonth()
@@ -196,22 +200,22 @@ func (d *draft) checkSkipsNoUsage(head *fsm.StatementHead) error {
 
 // firstMonth returns the start of the first month with a line.
 func (d *draft) firstMonth() (start int64, ok bool, err error) {
-	it, err := d.ledger.Sums(fsm.BucketMonth, fsm.SumByEntity, math.MinInt64, math.MaxInt64)
+	it, err := d.ledger.Sums(schema.BucketMonth, ledger.SumByEntity, math.MinInt64, math.MaxInt64)
 	if err != nil {
 		return 0, false, err
 	}
-	ok = it.Seek(fsm.SumKey{Start: math.MinInt64})
+	ok = it.Seek(ledger.SumKey{Start: math.MinInt64})
 	return it.Key().Start, ok, it.Close()
 }
 
 // under returns a function that says to which entity a line belongs. It ignores entities that were
 // made after the draft began. Otherwise lines that were read before and after that could belong to
 // different ones.
-func (d *draft) under(y fsm.StatementLayout) func(e *fsm.Event) string {
+func (d *draft) under(y schema.StatementLayout) func(e *schema.Event) string {
 	if y.EntityType == "" {
 		return byDepth(y)
 	}
-	return func(e *fsm.Event) (id string) {
+	return func(e *schema.Event) (id string) {
 		d.m.View(func(v *fsm.View) {
 			id = firstOfChain(e, func(id string) bool {
 				x := v.Entity(d.account, id)
@@ -224,22 +228,23 @@ func (d *draft) under(y fsm.StatementLayout) func(e *fsm.Event) string {
 
 // read adds all lines that may belong to the statement: first those of its range, up to the end of
 // the statement before, then everything before the end of its range.
-func (s *StatementSum) read(ledger *fsm.Reader) error {
+func (s *StatementSum) read(reader *ledger.Reader) error {
 	head := &s.head
-	whole := func(x *fsm.Segment) (bool, error) { return s.addSegment(ledger, x) }
-	add := func(l *fsm.Line) error { return cmp.Or(s.Add(l), s.err()) }
-	inRange := fsm.LedgerFilter{From: head.From, To: head.To, Entity: head.Entity, SkipWrittenOff: true}
+	whole := func(x *schema.Segment) (bool, error) { return s.addSegment(reader, x) }
+	add := func(l *schema.Line) error { return cmp.Or(s.Add(l), s.err()) }
+	inRange := ledger.Filter{From: head.From, To: head.To, Entity: head.Entity, SkipWrittenOff: true}
 	if head.Loose || head.Entity != "" && head.Previous == "" { // a part has no opening
-		return ledger.Walk(&inRange, 0, head.Through, whole, add)
+		return reader.Walk(&inRange, 0, head.Through, whole, add)
 	}
-	if err := ledger.Walk(&inRange, 0, head.After, whole, add); err != nil {
+	if err := reader.Walk(&inRange, 0, head.After, whole, add); err != nil {
 		return err
 	}
-	return ledger.Walk(&fsm.LedgerFilter{To: head.To, Entity: head.Entity, SkipWrittenOff: true}, head.After, head.Through, whole, add)
+	return reader.Walk(&ledger.Filter{To: head.To, Entity: head.Entity, SkipWrittenOff: true}, head.After, head.Through,
+		whole, add)
 }
 
 // addNames adds what the lines do not have: units of capabilities and names of entities.
-func addNames(m *fsm.Machine, s *fsm.Statement) {
+func addNames(m *fsm.Machine, s *schema.Statement) {
 	m.View(func(v *fsm.View) {
 		for i := range s.Totals {
 			if c := v.Capability(s.Totals[i].Capability); c != nil {
@@ -250,7 +255,7 @@ func addNames(m *fsm.Machine, s *fsm.Statement) {
 	})
 }
 
-func nameRows(v *fsm.View, account string, lists ...[]fsm.StatementRow) {
+func nameRows(v *fsm.View, account string, lists ...[]schema.StatementRow) {
 	for _, rows := range lists {
 		for i := range rows {
 			if e := v.Entity(account, rows[i].Entity); e != nil {

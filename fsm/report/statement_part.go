@@ -6,14 +6,18 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // StatementPart returns an entity's part of a final statement. If the statement does not keep it, reading is called
 // first, and the part is added up from the statement's lines. Errors: those of reading and of DraftStatement, and
 // CodeConflict if some of those lines are gone.
-func StatementPart(ctx context.Context, m *fsm.Machine, whole *fsm.Statement, entity string, reading func() error) (*fsm.Statement, error) {
-	if i := slices.IndexFunc(whole.Parts, func(p fsm.StatementPart) bool { return p.Entity == entity }); i >= 0 {
+func StatementPart(
+	ctx context.Context, m *fsm.Machine, whole *schema.Statement, entity string, reading func() error,
+) (*schema.Statement, error) {
+	if i := slices.IndexFunc(whole.Parts, func(p schema.StatementPart) bool { return p.Entity == entity }); i >= 0 {
 		return partOf(whole, &whole.Parts[i])
 	}
 	if err := reading(); err != nil {
@@ -47,7 +51,7 @@ func (s *StatementSum) keepParts(entities []string) {
 }
 
 // addToParts adds a line, or a subtotal of so many lines, to the part of each entity that it is charged to.
-func (s *StatementSum) addToParts(l *fsm.Line, lines int64, late bool) {
+func (s *StatementSum) addToParts(l *schema.Line, lines int64, late bool) {
 	if len(s.parts) == 0 || s.opens(&l.Event) {
 		return
 	}
@@ -64,18 +68,22 @@ func (s *StatementSum) addToParts(l *fsm.Line, lines int64, late bool) {
 }
 
 // part returns what has been added up for one of the entities of keepParts.
-func (s *StatementSum) part(entity string) (fsm.StatementPart, error) {
+func (s *StatementSum) part(entity string) (schema.StatementPart, error) {
 	p := s.parts[entity]
 	out, err := p.finish(nil)
 	if err != nil {
-		return fsm.StatementPart{}, err
+		return schema.StatementPart{}, err
 	}
-	return fsm.StatementPart{Entity: entity, Lines: p.lines.Count, Late: p.lines.Late, Usage: out.Usage, Adjustments: out.Adjustments}, nil
+	return schema.StatementPart{
+		Entity: entity, Lines: p.lines.Count, Late: p.lines.Late, Usage: out.Usage, Adjustments: out.Adjustments,
+	}, nil
 }
 
 // draftParts returns the parts that a new statement keeps. It leaves out those that cannot be stated.
-func draftParts(m *fsm.Machine, sum *StatementSum, whole *fsm.Statement, entities []string) ([]fsm.StatementPart, error) {
-	var parts []fsm.StatementPart
+func draftParts(
+	m *fsm.Machine, sum *StatementSum, whole *schema.Statement, entities []string,
+) ([]schema.StatementPart, error) {
+	var parts []schema.StatementPart
 	for _, id := range entities {
 		if part, err := sum.part(id); err == nil {
 			parts = append(parts, part)
@@ -93,13 +101,13 @@ func draftParts(m *fsm.Machine, sum *StatementSum, whole *fsm.Statement, entitie
 }
 
 // nameAsIn gives a part the names that its statement has, because entities may have been renamed since.
-func nameAsIn(whole *fsm.Statement, part *fsm.StatementPart) {
+func nameAsIn(whole *schema.Statement, part *schema.StatementPart) {
 	names := map[string]string{}
 	for _, r := range slices.Concat(whole.Usage, whole.Adjustments) {
 		names[r.Entity] = r.Name
 	}
 	part.Name = names[part.Entity]
-	for _, rows := range [][]fsm.StatementRow{part.Usage, part.Adjustments} {
+	for _, rows := range [][]schema.StatementRow{part.Usage, part.Adjustments} {
 		for i := range rows {
 			rows[i].Name = names[rows[i].Entity]
 		}
@@ -108,8 +116,8 @@ func nameAsIn(whole *fsm.Statement, part *fsm.StatementPart) {
 
 // partOf makes a statement of a part. It has no opening. Its first and last line and its hash are those of the whole
 // statement, because segments' subtotals do not tell a part's.
-func partOf(whole *fsm.Statement, part *fsm.StatementPart) (*fsm.Statement, error) {
-	out := &fsm.Statement{StatementHead: whole.StatementHead}
+func partOf(whole *schema.Statement, part *schema.StatementPart) (*schema.Statement, error) {
+	out := &schema.Statement{StatementHead: whole.StatementHead}
 	out.Usage, out.Adjustments, out.Centers = part.Usage, part.Adjustments, whole.Centers
 	out.Lines.Count, out.Lines.Late = part.Lines, part.Late
 	address(&out.StatementHead, part.Entity, part.Name, whole.Buyers)
@@ -117,12 +125,13 @@ func partOf(whole *fsm.Statement, part *fsm.StatementPart) (*fsm.Statement, erro
 		out.Invoice.Number += "-" + part.Entity
 	}
 	var err error
-	if out.Totals, err = totalsOf(&fsm.Sum{}, sumOfRows(part.Usage), sumOfRows(part.Adjustments)); err != nil {
+	if out.Totals, err = totalsOf(&ledger.Sum{}, sumOfRows(part.Usage), sumOfRows(part.Adjustments)); err != nil {
 		return nil, err
 	}
 	for i := range out.Totals {
 		t := &out.Totals[i]
-		if j := slices.IndexFunc(whole.Totals, func(w fsm.StatementTotal) bool { return w.Capability == t.Capability }); j >= 0 {
+		if j := slices.IndexFunc(whole.Totals,
+			func(w schema.StatementTotal) bool { return w.Capability == t.Capability }); j >= 0 {
 			t.Unit, t.Decimals = whole.Totals[j].Unit, whole.Totals[j].Decimals
 		}
 	}
@@ -130,23 +139,23 @@ func partOf(whole *fsm.Statement, part *fsm.StatementPart) (*fsm.Statement, erro
 }
 
 // address makes a head that of an entity's part.
-func address(h *fsm.StatementHead, entity, name string, buyers fsm.Buyers) {
+func address(h *schema.StatementHead, entity, name string, buyers schema.Buyers) {
 	h.Entity, h.EntityName = entity, cmp.Or(name, entity)
 	if buyer, ok := buyers.Of(entity); ok {
 		h.Invoice.Buyer = buyer
 	}
 }
 
-func sumOfRows(rows []fsm.StatementRow) *fsm.Sum {
-	sum := new(fsm.Sum)
+func sumOfRows(rows []schema.StatementRow) *ledger.Sum {
+	sum := new(ledger.Sum)
 	for i := range rows {
-		sum.Add(&fsm.Event{Usage: rows[i].Usage}, 0)
+		sum.Add(&schema.Event{Usage: rows[i].Usage}, 0)
 	}
 	return sum
 }
 
 // checkParts compares the parts that a statement keeps with what its lines give.
-func (s *StatementSum) checkParts(differs func(string, ...any), stored []fsm.StatementPart) {
+func (s *StatementSum) checkParts(differs func(string, ...any), stored []schema.StatementPart) {
 	for i := range stored {
 		want := &stored[i]
 		got, err := s.part(want.Entity)

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -17,37 +19,37 @@ const maxTableSums = 250_000
 type table struct {
 	m       *fsm.Machine
 	account string
-	q       fsm.UsageQuery
+	q       ledger.UsageQuery
 	plans   []*plan // the first is q's
-	filter  fsm.LedgerFilter
-	filters []fsm.LedgerFilter // filter, with each stored form of its names
-	names   *fsm.Names
+	filter  ledger.Filter
+	filters []ledger.Filter // filter, with each stored form of its names
+	names   *ledger.Names
 	zone    period.Zone
-	tree    *pastTree     // nil: no plan has a root
-	visit   fsm.ShareFunc // gets the lines; usually add
+	tree    *pastTree        // nil: no plan has a root
+	visit   ledger.ShareFunc // gets the lines; usually add
 
 	isFenced bool // visit looks at chains, whatever the plans do
 
-	rows       map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum
+	rows       map[ledger.SumDimension]map[ledger.SumKey]*ledger.Sum
 	size       int
-	order      map[fsm.SumDimension][]fsm.SumKey // made when it is first read
-	start, end int64                             // the bucket of the latest line
-	centerOf   func(*fsm.Event) string
+	order      map[ledger.SumDimension][]ledger.SumKey // made when it is first read
+	start, end int64                                   // the bucket of the latest line
+	centerOf   func(*schema.Event) string
 	types      map[string]string // by entity
 	values     []string
 }
 
-func newTable(m *fsm.Machine, account string, q fsm.UsageQuery, others []fsm.UsageQuery) (*table, error) {
+func newTable(m *fsm.Machine, account string, q ledger.UsageQuery, others []ledger.UsageQuery) (*table, error) {
 	t := &table{
 		m: m, account: account, q: q, names: m.Names(account), types: map[string]string{},
-		rows: map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum{}, order: map[fsm.SumDimension][]fsm.SumKey{},
+		rows: map[ledger.SumDimension]map[ledger.SumKey]*ledger.Sum{}, order: map[ledger.SumDimension][]ledger.SumKey{},
 	}
-	for _, each := range append([]fsm.UsageQuery{q}, others...) {
+	for _, each := range append([]ledger.UsageQuery{q}, others...) {
 		p, err := newPlan(account, withoutFilters(timeless(each), &q))
 		if err != nil {
 			return nil, err
 		}
-		t.plans, t.rows[p.dimension] = append(t.plans, p), map[fsm.SumKey]*fsm.Sum{}
+		t.plans, t.rows[p.dimension] = append(t.plans, p), map[ledger.SumKey]*ledger.Sum{}
 	}
 	t.centerOf, t.visit = presentCenters(m, account, t.plans[0].metadata).of, t.add
 	return t, nil
@@ -62,7 +64,7 @@ func (t *table) begin(zone period.Zone) {
 		}
 		return at
 	}
-	t.zone, t.filter = zone, fsm.LedgerFilter{Entity: q.Entity, Member: q.Member, Subject: q.Subject, Model: q.Model}
+	t.zone, t.filter = zone, ledger.Filter{Entity: q.Entity, Member: q.Member, Subject: q.Subject, Model: q.Model}
 	if q.From > 0 {
 		t.filter.From = up(q.From)
 	}
@@ -78,26 +80,27 @@ func (t *table) begin(zone period.Zone) {
 	t.filters = t.names.Filters(t.filter)
 }
 
-func (t *table) has(d fsm.SumDimension) bool { return t.rows[d] != nil }
+func (t *table) has(d ledger.SumDimension) bool { return t.rows[d] != nil }
 
 // fitsSubtotals reports whether a segment's subtotals can tell what its lines add.
 func (t *table) fitsSubtotals() bool {
-	hasWholeHours := t.q.Bucket != fsm.BucketMinute && t.q.Bucket != edge
-	return hasWholeHours && t.filter.Subject == "" && !t.has(fsm.SumBySubject) && !t.needsMetadata()
+	hasWholeHours := t.q.Bucket != schema.BucketMinute && t.q.Bucket != edge
+	return hasWholeHours && t.filter.Subject == "" && !t.has(ledger.SumBySubject) && !t.needsMetadata()
 }
 
 // needsMetadata reports whether a line's group follows from its metadata.
 func (t *table) needsMetadata() bool { return t.has(byProvider) || t.has(byFeature) }
 
-func (t *table) request(f fsm.LedgerFilter, segments []fsm.Segment) *Request {
+func (t *table) request(f ledger.Filter, segments []schema.Segment) *Request {
 	r := &Request{
-		Account: t.account, Filter: f, FirstAt: fsm.Forever, Bucket: t.q.Bucket, Zone: t.zone,
-		ByMember: t.has(fsm.SumByMember) || t.has(bySpender),
+		Account: t.account, Filter: f, FirstAt: schema.Forever, Bucket: t.q.Bucket, Zone: t.zone,
+		ByMember: t.has(ledger.SumByMember) || t.has(bySpender),
 		Subject:  strings.TrimSuffix(t.plans[0].stem, ":"),
 	}
 	r.Filter.Model = "" // a page leaves out other models
 	r.ByChain = t.isFenced || slices.ContainsFunc(t.plans, func(p *plan) bool {
-		return p.dimension == fsm.SumByType || p.dimension == byCenter || p.dimension == bySpender || p.dimension == fsm.SumByEntity && p.value != t.account
+		return p.dimension == ledger.SumByType || p.dimension == byCenter || p.dimension == bySpender ||
+			p.dimension == ledger.SumByEntity && p.value != t.account
 	})
 	for i := range segments {
 		r.FirstAt, r.LastAt = min(r.FirstAt, segments[i].FirstAt), max(r.LastAt, segments[i].LastAt)
@@ -107,15 +110,15 @@ func (t *table) request(f fsm.LedgerFilter, segments []fsm.Segment) *Request {
 }
 
 // enterBucket makes an event's bucket the present one, and reports whether the query has it. The filter may have no end.
-func (t *table) enterBucket(e *fsm.Event) bool {
+func (t *table) enterBucket(e *schema.Event) bool {
 	if e.At < t.start || e.At >= t.end {
 		t.start, t.end = t.q.Bucket.Period(t.zone, e.At)
 	}
 	return t.start < t.q.To
 }
 
-// add implements fsm.ShareFunc.
-func (t *table) add(e *fsm.Event, events int64) error {
+// add implements ledger.ShareFunc.
+func (t *table) add(e *schema.Event, events int64) error {
 	if !t.enterBucket(e) {
 		return nil
 	}
@@ -128,11 +131,11 @@ func (t *table) add(e *fsm.Event, events int64) error {
 			if hasNoRow || isRepeated || !t.counts(p, e, value) || slices.ContainsFunc(t.plans[:i], counted) {
 				continue
 			}
-			rows, k := t.rows[p.dimension], fsm.SumKey{Start: t.start, Value: value, Model: e.Model}
+			rows, k := t.rows[p.dimension], ledger.SumKey{Start: t.start, Value: value, Model: e.Model}
 			sum := rows[k]
 			if sum == nil {
-				sum, t.size = &fsm.Sum{}, t.size+1
-				rows[fsm.SumKey{Start: k.Start, Value: strings.Clone(value), Model: strings.Clone(e.Model)}] = sum // or it would keep the whole line
+				sum, t.size = &ledger.Sum{}, t.size+1
+				rows[ledger.SumKey{Start: k.Start, Value: strings.Clone(value), Model: strings.Clone(e.Model)}] = sum // or it would keep the whole line
 			}
 			sum.Add(e, events)
 		}
@@ -144,7 +147,7 @@ func (t *table) add(e *fsm.Event, events int64) error {
 }
 
 // counts reports whether an event counts under a value in a plan's sums.
-func (t *table) counts(p *plan, e *fsm.Event, value string) bool {
+func (t *table) counts(p *plan, e *schema.Event, value string) bool {
 	root, kind, _ := p.entityFilter()
 	if root == "" || !p.reads(value) {
 		return p.reads(value)
@@ -154,12 +157,12 @@ func (t *table) counts(p *plan, e *fsm.Event, value string) bool {
 }
 
 // valuesOf returns under which values of a dimension an event counts. The result is valid until the next call.
-func (t *table) valuesOf(e *fsm.Event, d fsm.SumDimension) []string {
+func (t *table) valuesOf(e *schema.Event, d ledger.SumDimension) []string {
 	t.values = t.values[:0]
 	switch d {
-	case fsm.SumByEntity:
+	case ledger.SumByEntity:
 		return e.Chain
-	case fsm.SumByType:
+	case ledger.SumByType:
 		for _, id := range e.Chain {
 			kind, known := t.types[id]
 			if !known {
@@ -168,16 +171,17 @@ func (t *table) valuesOf(e *fsm.Event, d fsm.SumDimension) []string {
 			}
 			t.values = append(t.values, kind)
 		}
-	case fsm.SumByMember:
-		t.values = append(t.values, modelname.Fold(t.names.Name(fsm.SubjectMember, e.Member)))
-	case fsm.SumBySubject:
+	case ledger.SumByMember:
+		t.values = append(t.values, modelname.Fold(t.names.Name(schema.SubjectMember, e.Member)))
+	case ledger.SumBySubject:
 		for subject, value := range e.Subjects.All() {
-			t.values = append(t.values, fsm.FoldedSubject(string(subject)+":"+t.names.Name(string(subject), string(value))))
+			t.values = append(t.values,
+				schema.FoldedSubject(string(subject)+":"+t.names.Name(string(subject), string(value))))
 		}
 	case byCenter:
 		t.values = append(t.values, t.centerOf(e))
 	case byProvider:
-		t.values = append(t.values, e.Metadata[fsm.MetadataProvider])
+		t.values = append(t.values, e.Metadata[schema.MetadataProvider])
 	case byFeature:
 		t.values = append(t.values, e.FeatureGroup())
 	case bySpender:
@@ -186,9 +190,9 @@ func (t *table) valuesOf(e *fsm.Event, d fsm.SumDimension) []string {
 	return t.values
 }
 
-func (t *table) spenderOf(e *fsm.Event) string {
+func (t *table) spenderOf(e *schema.Event) string {
 	if e.Member != "" {
-		return memberSpender + modelname.Fold(t.names.Name(fsm.SubjectMember, e.Member))
+		return memberSpender + modelname.Fold(t.names.Name(schema.SubjectMember, e.Member))
 	}
 	if key := e.SharedKey(); key != "" {
 		return keySpender + key
@@ -196,22 +200,22 @@ func (t *table) spenderOf(e *fsm.Event) string {
 	return ""
 }
 
-func (t *table) sums(d fsm.SumDimension) sums {
+func (t *table) sums(d ledger.SumDimension) sums {
 	if t.order[d] == nil {
-		t.order[d] = slices.SortedFunc(maps.Keys(t.rows[d]), fsm.SumKey.Compare)
+		t.order[d] = slices.SortedFunc(maps.Keys(t.rows[d]), ledger.SumKey.Compare)
 	}
 	return &tableSums{t.rows[d], t.order[d]}
 }
 
 // tableSums implements sums.
 type tableSums struct {
-	rows map[fsm.SumKey]*fsm.Sum
-	left []fsm.SumKey
+	rows map[ledger.SumKey]*ledger.Sum
+	left []ledger.SumKey
 }
 
 // Seek implements sums, as the methods below do.
-func (s *tableSums) Seek(k fsm.SumKey) bool {
-	i, _ := slices.BinarySearchFunc(s.left, k, fsm.SumKey.Compare)
+func (s *tableSums) Seek(k ledger.SumKey) bool {
+	i, _ := slices.BinarySearchFunc(s.left, k, ledger.SumKey.Compare)
 	s.left = s.left[i:]
 	return len(s.left) > 0
 }
@@ -221,9 +225,9 @@ func (s *tableSums) Next() bool {
 	return len(s.left) > 0
 }
 
-func (s *tableSums) Key() fsm.SumKey { return s.left[0] }
+func (s *tableSums) Key() ledger.SumKey { return s.left[0] }
 
-func (s *tableSums) AddTo(sum *fsm.Sum) error {
+func (s *tableSums) AddTo(sum *ledger.Sum) error {
 	sum.Merge(s.rows[s.left[0]])
 	return nil
 }

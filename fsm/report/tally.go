@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -71,7 +72,7 @@ func (k groupKey) compare(o groupKey) int {
 	return strings.Compare(k.model, o.model)
 }
 
-func (t *Tally) of(k groupKey, maxGroups int) (fsm.SumTarget, error) {
+func (t *Tally) of(k groupKey, maxGroups int) (ledger.SumTarget, error) {
 	if g := t.find(k); g != nil {
 		return g, nil
 	}
@@ -98,8 +99,8 @@ func (t *Tally) column(capability string, guess int) int {
 	return len(t.capabilities) - 1
 }
 
-// Merge implements fsm.SumTarget.
-func (g *Group) Merge(s *fsm.Sum) {
+// Merge implements ledger.SumTarget.
+func (g *Group) Merge(s *ledger.Sum) {
 	t := g.tally
 	g.Events += s.Events()
 	for i := range s.Capabilities() {
@@ -149,9 +150,9 @@ func (g *Group) Amounts() iter.Seq2[string, int64] {
 }
 
 // Labels returns the group's row without its events and amounts.
-func (g *Group) Labels() fsm.UsageRow {
+func (g *Group) Labels() ledger.UsageRow {
 	p := &g.tally.page
-	p.at = fsm.SumKey{Value: g.key.value, Model: g.key.model}
+	p.at = ledger.SumKey{Value: g.key.value, Model: g.key.model}
 	return p.group()
 }
 
@@ -168,7 +169,7 @@ func (t *Tally) Total() *Group {
 }
 
 // Keep deletes the groups for whose labels keep returns false.
-func (t *Tally) Keep(keep func(fsm.UsageRow) bool) {
+func (t *Tally) Keep(keep func(ledger.UsageRow) bool) {
 	t.groups = slices.DeleteFunc(t.groups, func(g *Group) bool {
 		isKept := keep(g.Labels())
 		if !isKept {
@@ -179,15 +180,16 @@ func (t *Tally) Keep(keep func(fsm.UsageRow) bool) {
 }
 
 // rows returns the groups as the rows of a Source.
-func (t *Tally) rows() (rows []fsm.UsageRow) {
+func (t *Tally) rows() (rows []ledger.UsageRow) {
 	slices.SortFunc(t.groups, func(a, b *Group) int { return a.key.compare(b.key) })
 	for _, g := range t.groups {
 		row := g.Labels()
 		row.Events = g.Events
 		for capability, amount := range g.Amounts() {
-			row.Usage = append(row.Usage, fsm.Quantity{Capability: capability, Amount: amount})
+			row.Usage = append(row.Usage, schema.Quantity{Capability: capability, Amount: amount})
 		}
-		slices.SortFunc(row.Usage, func(a, b fsm.Quantity) int { return strings.Compare(a.Capability, b.Capability) })
+		slices.SortFunc(row.Usage,
+			func(a, b schema.Quantity) int { return strings.Compare(a.Capability, b.Capability) })
 		if t.page.q.Capability == "" || len(row.Usage) > 0 {
 			rows = append(rows, row)
 		}

@@ -5,25 +5,26 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/verify"
 )
 
 // Books is a running node's fsm.Machine, or the fsm.OfflineState of one that is stopped.
 type Books interface {
-	VerifyLedger(ctx context.Context, account string, o fsm.VerifyOptions) (*fsm.LedgerVerification, error)
+	VerifyLedger(ctx context.Context, account string, o verify.Options) (*verify.Report, error)
 }
 
 // Verify recomputes from an account's lines everything that is derived from them. Package fsm compares its own rows,
-// and each finalized statement is added up again here. step is that of fsm.VerifyOptions, and may be nil.
-func Verify(ctx context.Context, b Books, account string, step func(done, total uint64) error) (*fsm.LedgerVerification, error) {
-	recompute := func(s *fsm.Statement) fsm.StatementCheck { return RecomputeStatement(s) }
-	return b.VerifyLedger(ctx, account, fsm.VerifyOptions{Step: step, Recompute: recompute})
+// and each finalized statement is added up again here. step is that of verify.Options, and may be nil.
+func Verify(ctx context.Context, b Books, account string, step func(done, total uint64) error) (*verify.Report, error) {
+	recompute := func(s *schema.Statement) verify.StatementCheck { return RecomputeStatement(s) }
+	return b.VerifyLedger(ctx, account, verify.Options{Step: step, Recompute: recompute})
 }
 
 // Check compares the sum with the statement that RecomputeStatement was called with, and with the
 // one before that, which is nil for the first. It returns the differences as short texts.
-func (s *StatementSum) Check(stored *fsm.Statement, previous *fsm.StatementHead) []string {
-	var opening []fsm.StatementTotal
+func (s *StatementSum) Check(stored *schema.Statement, previous *schema.StatementHead) []string {
+	var opening []schema.StatementTotal
 	var wrong []string
 	differs := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	if previous != nil {
@@ -55,7 +56,7 @@ func (s *StatementSum) Check(stored *fsm.Statement, previous *fsm.StatementHead)
 	return wrong
 }
 
-func compareLists(differs func(string, ...any), list string, got, stored []fsm.StatementRow) {
+func compareLists(differs func(string, ...any), list string, got, stored []schema.StatementRow) {
 	if len(got) != len(stored) {
 		differs("it has %d rows of %s, and the ledger gives %d", len(stored), list, len(got))
 		return
@@ -69,7 +70,7 @@ func compareLists(differs func(string, ...any), list string, got, stored []fsm.S
 	}
 }
 
-func compareTotals(differs func(string, ...any), got, stored []fsm.StatementTotal) {
+func compareTotals(differs func(string, ...any), got, stored []schema.StatementTotal) {
 	if len(got) != len(stored) {
 		differs("it has totals of %d metrics, and the ledger gives %d", len(stored), len(got))
 		return
@@ -84,7 +85,7 @@ func compareTotals(differs func(string, ...any), got, stored []fsm.StatementTota
 }
 
 // payableText returns the sums as text, to be compared.
-func payableText(p *fsm.Payable) string {
+func payableText(p *schema.Payable) string {
 	if p == nil {
 		return "nothing"
 	}

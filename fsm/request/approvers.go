@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -56,7 +57,7 @@ func approvesAt(v fsm.ModuleView, rights *people.Rights, r *Request) bool {
 
 // IsSetAbove reports whether a budget comes from a default or a plan that was set above an approver who may not set
 // the budget. a may be nil.
-func IsSetAbove(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+func IsSetAbove(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment) bool {
 	// Alerts name the approvers, and old entries must write the same. Embedded views have their own ceilings.
 	if a == nil || v.Old(replay.ApproversRaiseAnyBudget) || rights.Within != "" {
 		return false
@@ -101,7 +102,7 @@ func LeadsTeamOf(v fsm.ModuleView, rights *people.Rights, m *people.Member) bool
 }
 
 // MayGive reports whether a member may raise another's budget unasked, within fsm.ApprovalLeft.
-func MayGive(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+func MayGive(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment) bool {
 	if people.Of(v).Member(rights.Account, rights.ID) == nil || isOwnBudget(v, rights, a) {
 		return false
 	}
@@ -112,14 +113,14 @@ func MayGive(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
 }
 
 // MayLower reports whether a lead may cut a budget: it is a member's, and counts their calls in the lead's team.
-func MayLower(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+func MayLower(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment) bool {
 	m := MemberOfSubject(v, rights.Account, a.Subject)
 	return LeadsTeamOf(v, rights, m) && v.Within(m.Account, m.Team(), a.Entity)
 }
 
 // MayUndo reports whether a lead may end a raise: one that they have approved, or one that a lead has made unasked and
 // that they could make.
-func MayUndo(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment, g *fsm.Raise) bool {
+func MayUndo(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment, g *schema.Raise) bool {
 	if g.Amount < 0 {
 		return g.Unasked && MayLower(v, rights, a)
 	}
@@ -130,22 +131,22 @@ func MayUndo(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment, g *fsm.
 }
 
 // MayChange reports whether a lead may give to a budget, or lower it.
-func MayChange(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+func MayChange(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment) bool {
 	return MayGive(v, rights, a) || MayLower(v, rights, a)
 }
 
 // isOwnBudget reports whether a budget is the member's: by its subject, or at or below their key or their entity.
-func isOwnBudget(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+func isOwnBudget(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment) bool {
 	if m := MemberOfSubject(v, rights.Account, a.Subject); m != nil {
 		return m.ID == rights.ID
 	}
-	return slices.ContainsFunc(fsm.MemberEntities(v, rights.Account, rights.ID), func(own *fsm.Entity) bool {
+	return slices.ContainsFunc(fsm.MemberEntities(v, rights.Account, rights.ID), func(own *schema.Entity) bool {
 		return v.Within(rights.Account, a.Entity, own.ID) || slices.Contains(a.Scope, own.ID)
 	})
 }
 
 // SpendsFrom reports whether a member's own calls can draw on a budget: it is their own, or they share it with a team.
-func SpendsFrom(v fsm.ModuleView, m *people.Member, a *fsm.Assignment) bool {
+func SpendsFrom(v fsm.ModuleView, m *people.Member, a *schema.Assignment) bool {
 	if isOwnBudget(v, m.Rights(), a) {
 		return true
 	}
@@ -209,7 +210,7 @@ func Delegated(v fsm.ModuleView, r *Request) (_ *people.Member, left int64) {
 
 // MemberOfSubject returns the member that a budget's subject names, or nil.
 func MemberOfSubject(v fsm.ModuleView, account, subject string) *people.Member {
-	if email, ok := strings.CutPrefix(subject, fsm.SubjectMember+":"); ok {
+	if email, ok := strings.CutPrefix(subject, schema.SubjectMember+":"); ok {
 		return people.Of(v).MemberByAnyAddress(account, email)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a client cancels a waiting tool call by another message, which a load balancer may send to another
@@ -28,12 +29,14 @@ type Cancellation struct {
 	at int64 // of its entry
 }
 
-func (c *Cancellation) family() fsm.EntityID { return fsm.EntityID{Account: c.Account, ID: c.Top} }
+func (c *Cancellation) family() schema.EntityID {
+	return schema.EntityID{Account: c.Account, ID: c.Top}
+}
 
 // cancellations has the recent ones, oldest first.
 type cancellations struct {
 	all      []*Cancellation
-	byFamily map[fsm.EntityID][]*Cancellation
+	byFamily map[schema.EntityID][]*Cancellation
 }
 
 // MayCancel reports whether a cancellation's key has room for it.
@@ -64,7 +67,7 @@ func (s *State) cancel(v fsm.ModuleView, c *Cancellation) fsm.Plan {
 			}
 		}
 		if l.byFamily == nil {
-			l.byFamily = map[fsm.EntityID][]*Cancellation{}
+			l.byFamily = map[schema.EntityID][]*Cancellation{}
 		}
 		l.all, l.byFamily[c.family()] = append(l.all, c), append(l.byFamily[c.family()], c)
 	}}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -34,10 +35,10 @@ type Decide struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -52,18 +53,19 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.Cancel != nil:
 		return s.cancel(v, c.Cancel), nil
 	}
-	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+	return fsm.Plan{}, &schema.Error{Code: schema.CodeCorrupt, Message: "the command is empty"}
 }
 
-func conflict(format string, args ...any) *fsm.Error {
-	return fsm.Refusal(fsm.CodeConflict, format, args...)
+func conflict(format string, args ...any) *schema.Error {
+	return schema.Refusal(schema.CodeConflict, format, args...)
 }
 
 // make plans a new request. With replace, the requester's pending one for the budget is withdrawn.
-func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm.Error) {
+func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *schema.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil || a.Account != r.Account {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no budget with the ID %[2]q.", r.Account, r.Assignment)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no budget with the ID %[2]q.", r.Account,
+			r.Assignment)
 	}
 	if err := check(v, r, a.Capability); err != nil {
 		return fsm.Plan{}, err
@@ -99,20 +101,21 @@ func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm
 		}
 		s.store(t, r)
 		t.Audit("request.create", r.Account, r.ID, nil, r.document())
-		t.Alert(r.alert(fsm.EventRequestMade), r.document())
+		t.Alert(r.alert(schema.EventRequestMade), r.document())
 	}}, nil
 }
 
-func check(v fsm.ModuleView, r *Request, capability string) *fsm.Error {
-	var f fsm.Faults
+func check(v fsm.ModuleView, r *Request, capability string) *schema.Error {
+	var f schema.Faults
 	f.ID("id", "request's ID", r.ID)
-	if r.Amount < 1 || r.Amount > fsm.MaxAmount {
-		f.Add("amount", "The amount to ask for must be more than 0, and at most %[3]s.", r.Amount, fsm.MaxAmount, v.Amount(capability, fsm.MaxAmount))
+	if r.Amount < 1 || r.Amount > schema.MaxAmount {
+		f.Add("amount", "The amount to ask for must be more than 0, and at most %[3]s.", r.Amount, schema.MaxAmount,
+			v.Amount(capability, schema.MaxAmount))
 	}
 	if r.Until <= v.Now() {
 		f.Add("until", "The end date is in the past. Choose the date until which you need the extra budget.")
 	}
-	f.Text("reason", "reason", r.Reason, fsm.MaxReasonBytes)
+	f.Text("reason", "reason", r.Reason, schema.MaxReasonBytes)
 	return f.Err()
 }
 
@@ -121,10 +124,10 @@ func (s *State) store(t *fsm.Txn, r *Request) {
 	t.Put(row(r.Account, r.ID), r)
 }
 
-func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
+func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *schema.Error) {
 	old := s.Request(c.Account, c.ID)
 	if old == nil {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeNotFound, "There is no request %[2]q.", c.Account, c.ID)
+		return fsm.Plan{}, schema.Refusal(schema.CodeNotFound, "There is no request %[2]q.", c.Account, c.ID)
 	}
 	if status := old.StatusAt(v.Now()); status != Pending {
 		return fsm.Plan{}, conflict("This request is %[2]s. Only a pending request can be approved, denied or withdrawn.", c.ID, status)
@@ -136,8 +139,8 @@ func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 		}
 		return fsm.Plan{}, conflict("Only the requester can withdraw a request. Deny it instead.")
 	}
-	var f fsm.Faults
-	if f.Text("reason", "reason", c.Answer, fsm.MaxReasonBytes); f.Err() != nil {
+	var f schema.Faults
+	if f.Text("reason", "reason", c.Answer, schema.MaxReasonBytes); f.Err() != nil {
 		return fsm.Plan{}, f.Err()
 	}
 	next := *old
@@ -150,13 +153,13 @@ func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 		if err != nil {
 			return fsm.Plan{}, err
 		}
-		plan.Raise, next.Raise, event = raise, c.Raise, fsm.EventApproved
+		plan.Raise, next.Raise, event = raise, c.Raise, schema.EventApproved
 		if !v.Old(replay.ApprovalsKeepNoGrant) {
 			next.Granted = raise.Raise.Amount
 			next.GrantedUntil = raise.Raise.Until
 		}
 	case Denied:
-		event = fsm.EventDenied
+		event = schema.EventDenied
 	}
 	plan.Do = func(t *fsm.Txn) {
 		s.store(t, &next)
@@ -172,7 +175,7 @@ func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 var verbs = map[Status]string{Approved: "approve", Denied: "deny", Withdrawn: "withdraw"}
 
 // raise returns the raise that approves a request.
-func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Error) {
+func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *schema.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil {
 		return nil, conflict("This request is for a budget of %[2]s that was deleted. Deny the request.", r.ID, message.Entity(r.Entity))
@@ -183,7 +186,7 @@ func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Erro
 		err.Numbers = map[string]int64{"asked_at_limit": r.Limit, "limit": limit}
 		return nil, err
 	}
-	g := fsm.Raise{ID: c.Raise, Amount: r.Amount, Until: r.Until, Reason: r.Reason, Request: r.ID}
+	g := schema.Raise{ID: c.Raise, Amount: r.Amount, Until: r.Until, Reason: r.Reason, Request: r.ID}
 	if c.Amount != 0 {
 		g.Amount = c.Amount
 	}
@@ -191,7 +194,7 @@ func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Erro
 		g.Until = c.Until
 	}
 	if g.Amount < 0 {
-		var f fsm.Faults
+		var f schema.Faults
 		f.Add("amount", "An approval cannot be for a negative amount (%[2]s). Enter a positive amount, or deny the request.", g.Amount, v.Amount(a.Capability, g.Amount))
 		return nil, f.Err()
 	}

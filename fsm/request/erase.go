@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var _ fsm.Eraser = (*State)(nil)
 
 // PlanErasure implements fsm.Eraser. A member's own requests lose their reasons and answers, and others the name.
-func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	for _, id := range slices.Sorted(maps.Keys(s.accounts[x.Account])) {
 		old := s.accounts[x.Account][id]
 		next := *old

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 var (
@@ -27,7 +28,7 @@ func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, membe
 }
 
 // Upgraded implements fsm.UpgradeListener, for the members who were removed earlier.
-func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
+func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	if !from.Old(replay.LeaversKeepRequests) || v.Old(replay.LeaversKeepRequests) {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // IDPrefix begins the id of every request.
@@ -36,7 +37,7 @@ type Request struct {
 	Limit      int64  `msgpack:"l"` // of the budget when the request was made, with its raises
 
 	By       string `msgpack:"b"`           // the member, access token or API key that asks
-	ByType   string `msgpack:"t"`           // as in fsm.Actor
+	ByType   string `msgpack:"t"`           // as in schema.Actor
 	KeyOwner string `msgpack:"k"`           // the member whose API key asks; may be empty
 	ByCall   bool   `msgpack:"o,omitempty"` // a waiting call has filed it
 	Call     *Call  `msgpack:"h,omitempty"` // that call
@@ -114,6 +115,6 @@ func (r *Request) document() document {
 	}
 }
 
-func (r *Request) alert(event string) fsm.Alert {
-	return fsm.Alert{Event: event, Account: r.Account, Entity: r.Entity, Target: r.ID}
+func (r *Request) alert(event string) schema.Alert {
+	return schema.Alert{Event: event, Account: r.Account, Entity: r.Entity, Target: r.ID}
 }

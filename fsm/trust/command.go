@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -27,10 +28,10 @@ type Name struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[Command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, data []byte) (fsm.Plan, *schema.Error) {
 	var c Command
 	switch err := fsm.DecodeModule(data, &c); {
 	case err != nil:
@@ -42,18 +43,18 @@ func (s *State) Plan(v fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
 	case c.Publish != nil && len(c.Publish.JWKS) <= MaxKeySetBytes:
 		return s.publish(v, c.Publish), nil
 	}
-	return fsm.Plan{}, rejection(fsm.CodeCorrupt, "the command cannot be read")
+	return fsm.Plan{}, rejection(schema.CodeCorrupt, "the command cannot be read")
 }
 
-func rejection(code fsm.Code, format string, args ...any) *fsm.Error {
-	return fsm.Refusal(code, format, args...)
+func rejection(code schema.Code, format string, args ...any) *schema.Error {
+	return schema.Refusal(code, format, args...)
 }
 
-func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
+func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *schema.Error) {
 	if v.Account(x.Account) == nil {
-		return p, rejection(fsm.CodeNotFound, "There is no account %q.", x.Account)
+		return p, rejection(schema.CodeNotFound, "There is no account %q.", x.Account)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	old := s.Trust(x.Account, x.ID)
 	x.checkForm(&f, v.Version())
 	isExempt := v.Old(replay.UnsafeTrustsWork) && x.sameAs(old)
@@ -68,10 +69,10 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 		return p, err
 	}
 	if slices.ContainsFunc(s.byIssuer[x.Issuer], func(o *Trust) bool { return o.Audience == x.Audience && o.Account != x.Account }) {
-		return p, rejection(fsm.CodeConflict, "This issuer and audience are already in use. Have the tokens issued for another audience, such as %q.", "bursar:"+x.Account)
+		return p, rejection(schema.CodeConflict, "This issuer and audience are already in use. Have the tokens issued for another audience, such as %q.", "bursar:"+x.Account)
 	}
 	if old == nil && len(s.byAccount[x.Account]) >= MaxTrusts {
-		return p, rejection(fsm.CodeConflict, "The account %s has %d trusts, which is the limit. Delete one, or replace several with one trust whose claims use a * pattern.", message.Account(x.Account), MaxTrusts)
+		return p, rejection(schema.CodeConflict, "The account %s has %d trusts, which is the limit. Delete one, or replace several with one trust whose claims use a * pattern.", message.Account(x.Account), MaxTrusts)
 	}
 	if x.sameAs(old) {
 		return p, nil
@@ -90,10 +91,10 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 	return p, nil
 }
 
-func (s *State) delete(n Name) (p fsm.Plan, err *fsm.Error) {
+func (s *State) delete(n Name) (p fsm.Plan, err *schema.Error) {
 	old := s.Trust(n.Account, n.ID)
 	if old == nil {
-		return p, rejection(fsm.CodeNotFound, "There is no trust %q.", n.ID)
+		return p, rejection(schema.CodeNotFound, "There is no trust %q.", n.ID)
 	}
 	p.Do = func(t *fsm.Txn) {
 		s.drop(old)
@@ -110,7 +111,7 @@ func (s *State) delete(n Name) (p fsm.Plan, err *fsm.Error) {
 // changed follows a change of a trust. old is its earlier form, or nil.
 func (s *State) changed(t *fsm.Txn, old *Trust) {
 	if old != nil && s.Published(old.Account, old.Issuer) != nil && !s.fetches(old.Account, old.Issuer) {
-		delete(s.published, fsm.EntityID{Account: old.Account, ID: old.Issuer})
+		delete(s.published, schema.EntityID{Account: old.Account, ID: old.Issuer})
 		t.Delete(row(rowPublished, old.Account, old.Issuer))
 	}
 	t.TouchTokens()
@@ -123,7 +124,7 @@ func (s *State) publish(v fsm.ModuleView, k *PublishedKeys) (p fsm.Plan) {
 		return p
 	}
 	p.Do = func(t *fsm.Txn) {
-		s.published[fsm.EntityID{Account: k.Account, ID: k.Issuer}] = k
+		s.published[schema.EntityID{Account: k.Account, ID: k.Issuer}] = k
 		t.Put(row(rowPublished, k.Account, k.Issuer), k)
 		t.TouchTokens()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a public issuer signs tokens for anybody who has an account there, with any audience. Most claims,
@@ -107,7 +108,7 @@ func (x *Trust) Unsafe() string {
 }
 
 // CheckOwner refuses an unsafe trust.
-func (x *Trust) CheckOwner(f *fsm.Faults) {
+func (x *Trust) CheckOwner(f *schema.Faults) {
 	if why := x.Unsafe(); why != "" {
 		f.Add("claims", "%s", why)
 	}
@@ -119,7 +120,7 @@ func (x *Trust) sameAs(other *Trust) bool { return reflect.DeepEqual(x.document(
 func (x *Trust) AcceptsTokens() bool { return x.Unsafe() == "" }
 
 // Upgraded implements fsm.UpgradeListener. It raises an alert for each unsafe trust when that is found, and when it stops.
-func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
+func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	areFound := from.Old(replay.TrustsNeedNoOwner) && !v.Old(replay.TrustsNeedNoOwner)
 	areStopped := from.Old(replay.UnsafeTrustsWork) && !v.Old(replay.UnsafeTrustsWork)
 	if !areFound && !areStopped {
@@ -130,7 +131,9 @@ func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
 			if x.Unsafe() == "" {
 				continue
 			}
-			t.Alert(fsm.Alert{Event: fsm.EventTrustUnsafe, Account: account, Target: x.ID}, unsafeDetails{x.Issuer, Map(x.Claims)})
+			t.Alert(schema.Alert{
+				Event: schema.EventTrustUnsafe, Account: account, Target: x.ID,
+			}, unsafeDetails{x.Issuer, Map(x.Claims)})
 			if areStopped {
 				t.TrustEnded(account, x.ID, x.Key)
 				t.TouchTokens()

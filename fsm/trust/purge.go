@@ -1,6 +1,9 @@
 package trust
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // PurgeRules implements fsm.AccountPurger.
 func (s *State) PurgeRules() []fsm.PurgeRule {
@@ -10,7 +13,7 @@ func (s *State) PurgeRules() []fsm.PurgeRule {
 			p.TouchTokens()
 		}),
 		fsm.PurgeRows(rowPublished, func(_ *fsm.Purge, _ string, k *PublishedKeys) {
-			delete(s.published, fsm.EntityID{Account: k.Account, ID: k.Issuer})
+			delete(s.published, schema.EntityID{Account: k.Account, ID: k.Issuer})
 		}),
 	}
 }

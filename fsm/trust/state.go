@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ID is the module's number in the replicated state.
@@ -14,9 +15,9 @@ const ID = access.TrustsModule
 
 // State is the module. Read it only inside fsm.Machine.View. What it returns is never changed in place.
 type State struct {
-	byAccount map[string][]*Trust             // ascending by id
-	byIssuer  map[string][]*Trust             // ascending by account, then by id
-	published map[fsm.EntityID]*PublishedKeys // by account and issuer
+	byAccount map[string][]*Trust                // ascending by id
+	byIssuer  map[string][]*Trust                // ascending by account, then by id
+	published map[schema.EntityID]*PublishedKeys // by account and issuer
 }
 
 // PublishedKeys are the signing keys that an issuer had when a node last found them changed. Every node has
@@ -30,7 +31,10 @@ type PublishedKeys struct {
 
 // New returns the empty module.
 func New() *State {
-	return &State{byAccount: map[string][]*Trust{}, byIssuer: map[string][]*Trust{}, published: map[fsm.EntityID]*PublishedKeys{}}
+	return &State{
+		byAccount: map[string][]*Trust{}, byIssuer: map[string][]*Trust{},
+		published: map[schema.EntityID]*PublishedKeys{},
+	}
 }
 
 var empty = New()
@@ -70,7 +74,7 @@ func (s *State) OfIssuer(issuer string) []*Trust { return s.byIssuer[issuer] }
 
 // Published returns the keys that were fetched from an issuer for an account, or nil.
 func (s *State) Published(account, issuer string) *PublishedKeys {
-	return s.published[fsm.EntityID{Account: account, ID: issuer}]
+	return s.published[schema.EntityID{Account: account, ID: issuer}]
 }
 
 // The module's rows.
@@ -86,7 +90,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 	s := New()
 	return s, errors.Join(
 		fsm.EachRow(r, rowTrust, func(_ string, x *Trust) { s.keep(x) }),
-		fsm.EachRow(r, rowPublished, func(_ string, k *PublishedKeys) { s.published[fsm.EntityID{Account: k.Account, ID: k.Issuer}] = k }),
+		fsm.EachRow(r, rowPublished, func(_ string, k *PublishedKeys) { s.published[schema.EntityID{Account: k.Account, ID: k.Issuer}] = k }),
 	)
 }
 

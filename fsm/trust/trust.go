@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -66,9 +67,9 @@ func Map(pairs []Pair) map[string]string {
 var publicIssuers = []string{"https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io"}
 
 // CheckForm adds what is wrong with a trust whatever the state is.
-func (x *Trust) CheckForm(f *fsm.Faults) { x.checkForm(f, fsm.LatestVersion) }
+func (x *Trust) CheckForm(f *schema.Faults) { x.checkForm(f, schema.LatestVersion) }
 
-func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
+func (x *Trust) checkForm(f *schema.Faults, version schema.Version) {
 	f.ID("id", "trust's ID", x.ID)
 	required := func(field, noun, text, fix string) {
 		if f.Text(field, noun, text, MaxTextBytes); text == "" {
@@ -84,11 +85,11 @@ func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 		required("claims", "claim's name", c.Name, "Give each claim a name.")
 		required("claims."+c.Name, "claim's value", c.Value, "Enter the value that tokens must have. Use * for any text.")
 	}
-	if len(x.Subjects) > fsm.MaxSubjects {
-		f.Add("subjects", "The trust has %d tags. Keep at most %d.", len(x.Subjects), fsm.MaxSubjects)
+	if len(x.Subjects) > schema.MaxSubjects {
+		f.Add("subjects", "The trust has %d tags. Keep at most %d.", len(x.Subjects), schema.MaxSubjects)
 	}
 	for _, s := range x.Subjects {
-		if _, err := fsm.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == fsm.SubjectMember {
+		if _, err := schema.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == schema.SubjectMember {
 			f.Add("subjects.member", "The tag name \"member\" is reserved. Rename or remove this tag. To identify members, set the trust's member claim instead, such as to \"email\".")
 		} else if err != nil {
 			f.Add("subjects", "The trust cannot have the tag %.40q. %s", s.Name, err)
@@ -121,8 +122,8 @@ func (x *Trust) narrowed() bool {
 }
 
 // checkTarget adds what is wrong with the key or the entity that a trust names.
-func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
-	if e := v.Entity(x.Account, x.Entity); x.Entity != "" && (e == nil || e.Type == fsm.TypeKey) {
+func (x *Trust) checkTarget(f *schema.Faults, v fsm.ModuleView) {
+	if e := v.Entity(x.Account, x.Entity); x.Entity != "" && (e == nil || e.Type == schema.TypeKey) {
 		f.Add("entity", "There is no team or customer with this ID to charge. Choose an existing one.")
 	}
 	if x.Key == "" {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ID is the module's number in the log and in the store.
@@ -87,10 +88,10 @@ func Put(k Keyset) fsm.Body { return command{Keyset: &k}.body() }
 func PutSigner(x Signer) fsm.Body { return command{Signer: &x}.body() }
 
 // DecodeCommand implements fsm.CommandDecoder.
-func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[command](data) }
+func (*State) DecodeCommand(data []byte) (any, *schema.Error) { return fsm.DecodeAs[command](data) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(_ fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(_ fsm.ModuleView, data []byte) (fsm.Plan, *schema.Error) {
 	var c command
 	if err := fsm.DecodeModule(data, &c); err == nil && c.Keyset != nil {
 		return s.putKeyset(c.Keyset)
@@ -100,7 +101,7 @@ func (s *State) Plan(_ fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
 	return fsm.Plan{}, corrupt("the command has neither a keyset nor a signer")
 }
 
-func (s *State) putKeyset(k *Keyset) (fsm.Plan, *fsm.Error) {
+func (s *State) putKeyset(k *Keyset) (fsm.Plan, *schema.Error) {
 	if len(k.Wrapped) == 0 || len(k.Wrapped) > maxKeysetBytes {
 		return fsm.Plan{}, corrupt("the keyset cannot be read")
 	}
@@ -109,7 +110,8 @@ func (s *State) putKeyset(k *Keyset) (fsm.Plan, *fsm.Error) {
 		last = s.keyset.Version
 	}
 	if k.Version != last+1 {
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "Another encryption key was created at the same time. Retry.")
+		return fsm.Plan{}, schema.Refusal(schema.CodeConflict,
+			"Another encryption key was created at the same time. Retry.")
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		s.keyset = k
@@ -118,10 +120,10 @@ func (s *State) putKeyset(k *Keyset) (fsm.Plan, *fsm.Error) {
 	}}, nil
 }
 
-func (s *State) putSigner(x *Signer) (fsm.Plan, *fsm.Error) {
+func (s *State) putSigner(x *Signer) (fsm.Plan, *schema.Error) {
 	switch {
 	case s.signer != nil:
-		return fsm.Plan{}, fsm.Refusal(fsm.CodeConflict, "The cluster already has a signing key.")
+		return fsm.Plan{}, schema.Refusal(schema.CodeConflict, "The cluster already has a signing key.")
 	case len(x.Sealed) == 0 || len(x.Sealed) > maxKeysetBytes || x.Verifier == "" || len(x.Verifier) > maxVerifierBytes:
 		return fsm.Plan{}, corrupt("the signer cannot be read")
 	}
@@ -142,8 +144,8 @@ func (s *State) DiscardKeys(t *fsm.Txn) {
 	t.Delete(rowSigner)
 }
 
-func corrupt(message string) *fsm.Error {
-	return &fsm.Error{Code: fsm.CodeCorrupt, Message: message}
+func corrupt(message string) *schema.Error {
+	return &schema.Error{Code: schema.CodeCorrupt, Message: message}
 }
 
 // version is what the audit trail keeps of a keyset.

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -40,7 +41,7 @@ type listAccountsInput struct {
 }
 
 func (h *Handlers) listAccounts(ctx context.Context, in *listAccountsInput) (*api.Response[client.List[client.Account]], error) {
-	if in.After != "" && !fsm.ValidID(in.After) {
+	if in.After != "" && !schema.ValidID(in.After) {
 		return nil, api.BadCursor()
 	}
 	out := &api.Response[client.List[client.Account]]{Index: h.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
@@ -123,7 +124,7 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 
 // checkFrozenKept refuses a PUT that is meant to freeze an account.
 func (h *Handlers) checkFrozenKept(in *putAccountInput) error {
-	var stored fsm.Account
+	var stored schema.Account
 	h.Machine().View(func(v *fsm.View) { stored = *cmp.Or(v.Account(in.Account), &stored) })
 	if in.Body.Frozen && !stored.Frozen {
 		return api.Conflict("A PUT request cannot freeze an account. Leave \"frozen\" out of the body. To freeze the account, use POST /v1/accounts/%s/freeze.", in.Account)
@@ -208,7 +209,7 @@ func describeAccount(registry huma.Registry) {
 		{Required: []string{"help_text"}}, {Required: []string{"help_url"}}, {Required: []string{"refuse_unknown_entities"}}}
 }
 
-func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
+func wireAccount(v *fsm.View, x *schema.Account) client.Account {
 	out := client.Account{
 		ID: x.ID, Name: x.Name, Timezone: x.Zone(), TimezoneRules: string(v.ZoneRules()), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),

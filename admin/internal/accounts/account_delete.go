@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxAgeToPurgeNow keeps a stolen token from destroying an account at once. A younger one is a trial or a benchmark's.
@@ -72,7 +73,7 @@ func (h *Handlers) listDeletions(_ context.Context, in *listDeletionsInput) (*ap
 	if err != nil {
 		return nil, err
 	}
-	return &api.Response[client.List[client.Deletion]]{Index: index, Body: api.ListOf(items, next, func(d *fsm.Deletion) (out client.Deletion) {
+	return &api.Response[client.List[client.Deletion]]{Index: index, Body: api.ListOf(items, next, func(d *schema.Deletion) (out client.Deletion) {
 		h.Machine().View(func(v *fsm.View) { out = wireDeletion(v, d) })
 		return out
 	})}, nil
@@ -95,12 +96,12 @@ func (h *Handlers) getDeletion(_ context.Context, in *deletionInput) (out *api.R
 	return out, err
 }
 
-func wireDeletion(v *fsm.View, d *fsm.Deletion) client.Deletion {
+func wireDeletion(v *fsm.View, d *schema.Deletion) client.Deletion {
 	out := client.Deletion{
 		Account: d.Account, Status: string(d.Stage), DeletedAt: api.Moment(d.DeletedAt), PurgeAt: api.Moment(d.PurgeAt), PurgedAt: api.MomentOrNull(d.PurgedAt),
 		PendingNodes: []string{},
 	}
-	if d.Stage != fsm.DeletionPurged {
+	if d.Stage != schema.DeletionPurged {
 		return out
 	}
 	for _, n := range wireScrub(v).Nodes {

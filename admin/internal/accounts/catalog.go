@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The catalog is what all accounts share: entity types and capabilities.
@@ -43,9 +44,9 @@ func (h *Handlers) listEntityTypes(_ context.Context, in *listCatalogInput) (*ap
 type putEntityTypesInput struct{ Body client.EntityTypes }
 
 func (h *Handlers) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*api.Response[client.EntityTypes], error) {
-	put := fsm.PutEntityTypes{Items: make([]fsm.EntityType, len(in.Body.EntityTypes))}
+	put := fsm.PutEntityTypes{Items: make([]schema.EntityType, len(in.Body.EntityTypes))}
 	for i, t := range in.Body.EntityTypes {
-		put.Items[i] = fsm.EntityType{ID: t.ID, Name: t.Name, Parents: t.Parents}
+		put.Items[i] = schema.EntityType{ID: t.ID, Name: t.Name, Parents: t.Parents}
 	}
 	h.Machine().View(func(v *fsm.View) {
 		for _, t := range put.Items {
@@ -77,7 +78,7 @@ func (h *Handlers) listCapabilities(ctx context.Context, in *listCatalogInput) (
 		return nil, err
 	}
 	if s := api.Caller(ctx).Screen(); s != nil {
-		items = slices.DeleteFunc(items, func(c fsm.Capability) bool { return s.Hides(c.ID) })
+		items = slices.DeleteFunc(items, func(c schema.Capability) bool { return s.Hides(c.ID) })
 		for i := range items {
 			items[i].FromCost = nil // an amount and its rate give the cost
 		}
@@ -88,7 +89,7 @@ func (h *Handlers) listCapabilities(ctx context.Context, in *listCatalogInput) (
 type putCapabilitiesInput struct{ Body client.Capabilities }
 
 func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*api.Response[client.Capabilities], error) {
-	put := fsm.PutCapabilities{Items: make([]fsm.Capability, len(in.Body.Capabilities))}
+	put := fsm.PutCapabilities{Items: make([]schema.Capability, len(in.Body.Capabilities))}
 	for i, c := range in.Body.Capabilities {
 		from, err := domainDerivation(i, c.FromCost)
 		if err != nil {
@@ -98,7 +99,7 @@ func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 		if err != nil {
 			return nil, err
 		}
-		put.Items[i] = fsm.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals), FromCost: from, Features: features} // 0 to 18, by the schema
+		put.Items[i] = schema.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals), FromCost: from, Features: features} // 0 to 18, by the schema
 	}
 	h.Machine().View(func(v *fsm.View) {
 		for _, c := range put.Items {
@@ -123,11 +124,11 @@ func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 	return &out, err
 }
 
-func wireEntityType(x *fsm.EntityType) client.EntityType {
+func wireEntityType(x *schema.EntityType) client.EntityType {
 	return client.EntityType{ID: x.ID, Name: x.Name, Parents: api.OrNone(x.Parents)}
 }
 
-func wireCapability(x *fsm.Capability) client.Capability {
+func wireCapability(x *schema.Capability) client.Capability {
 	c := client.Capability{ID: x.ID, Unit: x.Unit, Decimals: int(x.Decimals), Builtin: x.Builtin, FromCost: wireDerivation(x.FromCost)}
 	if rates := x.Features.Now().Texts(); rates != nil {
 		c.FeatureRates = &rates
@@ -135,7 +136,7 @@ func wireCapability(x *fsm.Capability) client.Capability {
 	return c
 }
 
-func wireDerivation(d *fsm.Derivation) *client.FromCost {
+func wireDerivation(d *schema.Derivation) *client.FromCost {
 	if d == nil {
 		return nil
 	}
@@ -147,44 +148,44 @@ func wireDerivation(d *fsm.Derivation) *client.FromCost {
 }
 
 // domainDerivation reads the from_cost of the i-th capability of a request.
-func domainDerivation(i int, x *client.FromCost) (d *fsm.Derivation, err error) {
+func domainDerivation(i int, x *client.FromCost) (d *schema.Derivation, err error) {
 	if x == nil {
 		return nil, nil
 	}
 	if x.Rate == "" && len(x.Exceptions) == 0 {
-		return &fsm.Derivation{End: true}, nil
+		return &schema.Derivation{End: true}, nil
 	}
-	rate := func(field, text string) fsm.CostRate {
-		r, ok := fsm.ParseCostRate(text)
+	rate := func(field, text string) schema.CostRate {
+		r, ok := schema.ParseCostRate(text)
 		if !ok && err == nil {
 			err = api.InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "%q is not a valid rate. Enter how many units equal one dollar, as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point.", api.Shown(text))
 		}
 		return r
 	}
-	d = &fsm.Derivation{Rate: rate("rate", x.Rate)}
+	d = &schema.Derivation{Rate: rate("rate", x.Rate)}
 	for n, e := range x.Exceptions {
-		d.Exceptions = append(d.Exceptions, fsm.RateException{Models: fsm.NewModels(e.Models), Rate: rate(fmt.Sprintf("exceptions[%d].rate", n), e.Rate)})
+		d.Exceptions = append(d.Exceptions, schema.RateException{Models: schema.NewModels(e.Models), Rate: rate(fmt.Sprintf("exceptions[%d].rate", n), e.Rate)})
 	}
 	return d, err
 }
 
 // domainFeatures reads the feature_rates of the i-th capability of a request. nil keeps the stored ones.
-func (h *Handlers) domainFeatures(i int, given *map[string]string) (*fsm.FeaturePrices, error) {
+func (h *Handlers) domainFeatures(i int, given *map[string]string) (*schema.FeaturePrices, error) {
 	if given == nil {
 		return nil, nil
 	}
 	texts := *given
-	var rates fsm.FeatureRates
+	var rates schema.FeatureRates
 	for _, feature := range slices.Sorted(maps.Keys(texts)) {
 		if texts[feature] == "" {
 			continue
 		}
-		rate, ok := fsm.ParseCostRate(texts[feature])
+		rate, ok := schema.ParseCostRate(texts[feature])
 		if !ok {
 			const format = "%q is not a valid price for %q. Enter the price of one unit as a decimal such as 10 or 0.5, with at most 9 digits on each side of the point."
 			return nil, api.InvalidField(fmt.Sprintf("capabilities[%d].feature_rates", i), format, api.Shown(texts[feature]), api.Shown(feature))
 		}
-		rates = append(rates, fsm.FeatureRate{Feature: feature, Rate: rate})
+		rates = append(rates, schema.FeatureRate{Feature: feature, Rate: rate})
 	}
-	return &fsm.FeaturePrices{Rates: rates}, nil
+	return &schema.FeaturePrices{Rates: rates}, nil
 }

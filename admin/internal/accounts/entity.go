@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) entityRoutes() {
@@ -45,14 +46,15 @@ func (h *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*ap
 		return nil, err
 	}
 	q := fsm.EntityQuery{Account: in.Account, Part: h.PartSeen(ctx, in.Account, "entity:read"), Type: in.Type}
-	pick := func(_ *fsm.View, e *fsm.Entity) *fsm.Entity {
-		if in.Observing && e.Observe != fsm.SwitchObserve {
+	pick := func(_ *fsm.View, e *schema.Entity) *schema.Entity {
+		if in.Observing && e.Observe != schema.SwitchObserve {
 			return nil
 		}
 		return e
 	}
-	items, next, err := api.ListPart(ctx, h.API, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
-		func(after string, limit int) ([]fsm.Entity, string, error) {
+	items, next, err := api.ListPart(ctx, h.API, in.Account, "entity:read", in.After, in.Limit,
+		func(_ *fsm.View, e *schema.Entity, may func(string) bool) bool { return may(e.ID) },
+		func(after string, limit int) ([]schema.Entity, string, error) {
 			q.After = after
 			return fsm.PageOfEntities(h.Machine(), q, limit, pick)
 		})
@@ -71,9 +73,9 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 	if err := h.keepSwitches(ctx, in.Account, &in.Body); err != nil {
 		return nil, err
 	}
-	put := fsm.PutEntities{Account: in.Account, Items: make([]fsm.Entity, len(in.Body.Entities))}
+	put := fsm.PutEntities{Account: in.Account, Items: make([]schema.Entity, len(in.Body.Entities))}
 	for i, e := range in.Body.Entities {
-		put.Items[i] = fsm.Entity{
+		put.Items[i] = schema.Entity{
 			Account: in.Account, ID: e.ID, Type: e.Type, Parent: api.OrEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
 		}
 	}
@@ -209,7 +211,7 @@ func (h *Handlers) readEntity(account, id string) (*api.Response[client.Entity],
 	return &out, err
 }
 
-func wireEntity(x *fsm.Entity) client.Entity {
+func wireEntity(x *schema.Entity) client.Entity {
 	e := client.Entity{
 		ID: x.ID, Type: x.Type, Parent: api.OrNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),

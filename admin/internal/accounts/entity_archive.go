@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -32,7 +33,7 @@ func (h *Handlers) archive(archived bool) func(context.Context, *api.ObjectInput
 func (h *Handlers) checkArchivedKept(ctx context.Context, account string, rows []client.Entity) error {
 	stated := sync.OnceValue(func() []change.Object { return change.Objects(api.StatedBody(ctx)["entities"]) })
 	for i, row := range rows {
-		var stored fsm.Entity
+		var stored schema.Entity
 		h.Machine().View(func(v *fsm.View) { stored = *cmp.Or(v.Entity(account, row.ID), &stored) })
 		switch {
 		case row.Archived == stored.Archived:
@@ -48,7 +49,7 @@ func (h *Handlers) checkArchivedKept(ctx context.Context, account string, rows [
 }
 
 // stillArchived warns the writer of an archived entity, who may have meant to add it again.
-func stillArchived(ctx context.Context, v *fsm.View, e *fsm.Entity) string {
+func stillArchived(ctx context.Context, v *fsm.View, e *schema.Entity) string {
 	const format = "%s stays archived, so its calls are refused. To restore it, unarchive %s."
 	return api.WordsIn(ctx, v, e.Account, format, message.Entity(e.ID), message.Entity(e.ArchivedBy))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -17,7 +18,7 @@ func (h *Handlers) keepSwitches(ctx context.Context, account string, body *clien
 	var switched client.Entities
 	h.Machine().View(func(v *fsm.View) {
 		for _, e := range body.Entities {
-			if stored := v.Entity(account, e.ID); stored != nil && stored.Observe != fsm.SwitchUnset {
+			if stored := v.Entity(account, e.ID); stored != nil && stored.Observe != schema.SwitchUnset {
 				switched.Entities = append(switched.Entities, wireEntity(stored))
 			}
 		}
@@ -37,11 +38,11 @@ func (h *Handlers) turnSwitches(ctx context.Context, put *fsm.PutEntities, body 
 			stored := v.Entity(put.Account, item.ID)
 			position := switchOf(body[i].Observe)
 			switch {
-			case stored == nil && position != fsm.SwitchUnset:
+			case stored == nil && position != schema.SwitchUnset:
 				item.Observe = position
 				parentsOfNew = append(parentsOfNew, cmp.Or(item.Parent, put.Account))
 			case stored != nil && position != stored.Observe:
-				item.Observe = cmp.Or(position, fsm.SwitchClear)
+				item.Observe = cmp.Or(position, schema.SwitchClear)
 				existing = append(existing, item.ID)
 			}
 		}
@@ -52,21 +53,21 @@ func (h *Handlers) turnSwitches(ctx context.Context, put *fsm.PutEntities, body 
 	return h.AllowBelow(ctx, put.Account, "assignment:write", parentsOfNew...)
 }
 
-func switchOf(observe *bool) fsm.Switch {
+func switchOf(observe *bool) schema.Switch {
 	switch {
 	case observe == nil:
-		return fsm.SwitchUnset
+		return schema.SwitchUnset
 	case *observe:
-		return fsm.SwitchObserve
+		return schema.SwitchObserve
 	}
-	return fsm.SwitchEnforce
+	return schema.SwitchEnforce
 }
 
 // allowMoveToObserved judges a move that ends the enforcement of an entity's limits as a change of its switch.
 func (h *Handlers) allowMoveToObserved(ctx context.Context, account, id, parent string) error {
 	becomesObserved := false
 	h.Machine().View(func(v *fsm.View) {
-		if e := v.Entity(account, id); e != nil && e.Observe == fsm.SwitchUnset {
+		if e := v.Entity(account, id); e != nil && e.Observe == schema.SwitchUnset {
 			becomesObserved = v.Observes(account, parent) && !v.Observes(account, id)
 		}
 	})

@@ -9,9 +9,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// maxSyncBytes bounds the body of a sync. Its command repeats the names of some fields, and must fit fsm.MaxCommandBytes.
+// maxSyncBytes bounds the body of a sync. Its command repeats the names of some fields, and must fit schema.MaxCommandBytes.
 const maxSyncBytes = 8 << 20
 
 type syncEntitiesInput struct {
@@ -71,7 +72,7 @@ func (h *Handlers) planSync(in *syncEntitiesInput) (plan fsm.SyncPlan, err error
 		sync.Rows = append(sync.Rows, fsm.SyncRow(row))
 	}
 	_, err = h.View(func(v *fsm.View) error {
-		var refusal *fsm.Error
+		var refusal *schema.Error
 		plan, refusal = v.PlanSync(sync)
 		if refusal != nil {
 			return refusal
@@ -130,7 +131,7 @@ func (h *Handlers) allowSync(ctx context.Context, plan *fsm.SyncPlan) error {
 func (h *Handlers) destinations(account, id string, parents map[string]string) (places []string) {
 	h.Machine().View(func(v *fsm.View) {
 		place := parents[id]
-		for range fsm.MaxDepth {
+		for range schema.MaxDepth {
 			e := v.Entity(account, place)
 			if e == nil {
 				place = parents[place]

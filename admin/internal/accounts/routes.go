@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Handlers serve this package's routes on one node.
@@ -16,7 +16,7 @@ type Handlers struct {
 	budgets *budgets.Handlers
 
 	purgeAfter time.Duration
-	refusals   func(context.Context, enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+	refusals   func(context.Context, enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
 }
 
 // New returns the handlers. They serve nothing before Register.

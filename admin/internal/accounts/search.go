@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) searchRoutes() {
@@ -42,7 +44,7 @@ func (h *Handlers) search(ctx context.Context, in *searchInput) (*api.Response[c
 	out.Body.Items = append(out.Body.Items, h.keysByHint(ctx, in.Account, text, in.Limit-len(out.Body.Items))...)
 	for _, f := range h.found(ctx, in.Account, text, in.Limit-len(out.Body.Items)) {
 		kind := "entity"
-		if f.Entity.Type == fsm.TypeKey {
+		if f.Entity.Type == schema.TypeKey {
 			kind = "key"
 		}
 		out.Body.Items = append(out.Body.Items, client.Found{Kind: kind, ID: f.Entity.ID, Type: f.Entity.Type, Name: f.Entity.Name, Path: api.OrNone(f.Above)})
@@ -61,7 +63,7 @@ func (h *Handlers) keysByHint(ctx context.Context, account, text string, limit i
 			if sees == nil || sees(k.ID) {
 				path := access.Chain(v, account, k.Entity)
 				slices.Reverse(path)
-				found = append(found, client.Found{Kind: "key", ID: k.ID, Type: fsm.TypeKey, Name: k.Name, Path: path})
+				found = append(found, client.Found{Kind: "key", ID: k.ID, Type: schema.TypeKey, Name: k.Name, Path: path})
 			}
 		}
 	})
@@ -99,7 +101,7 @@ func (h *Handlers) hasEvent(ctx context.Context, account, id string) (bool, erro
 
 // seesEvent reports whether the caller may read an event: one that is charged to his part of the account.
 func (h *Handlers) seesEvent(ctx context.Context, account, id string) (ok bool) {
-	lines, _, err := h.ListLines(ctx, account, fsm.LedgerFilter{EventID: id}, 0, 1)
+	lines, _, err := h.ListLines(ctx, account, ledger.Filter{EventID: id}, 0, 1)
 	h.Machine().View(func(v *fsm.View) {
 		see := api.Sees(ctx, v, account, "ledger:read")
 		ok = see == nil || err == nil && len(lines) > 0 && slices.ContainsFunc(lines[0].Event.Chain, see)

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // FakeCluster is a cluster of one node without raft: a command is encoded,
@@ -33,7 +34,7 @@ type FakeCluster struct {
 	guesses  guess.Counter
 }
 
-func (c *FakeCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
+func (c *FakeCluster) Propose(ctx context.Context, actor schema.Actor, body fsm.Body) (uint64, error) {
 	c.Mu.Lock()
 	propose := c.propose
 	c.Mu.Unlock()
@@ -53,7 +54,7 @@ func (c *FakeCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Bod
 }
 
 // Apply commits a command without the hooks and the lock.
-func (c *FakeCluster) Apply(actor fsm.Actor, body fsm.Body) (uint64, error) {
+func (c *FakeCluster) Apply(actor schema.Actor, body fsm.Body) (uint64, error) {
 	id := ulid.Make().String()
 	if _, hot := body.(fsm.Reconcile); hot {
 		id = ""
@@ -125,14 +126,14 @@ func (c *FakeCluster) Status() cluster.Status {
 	}
 }
 
-func (c *FakeCluster) Remove(ctx context.Context, actor fsm.Actor, name string) error {
+func (c *FakeCluster) Remove(ctx context.Context, actor schema.Actor, name string) error {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.Removed = append(c.Removed, name)
 	return c.fail
 }
 
-func (c *FakeCluster) RemoveAcceptingLoss(ctx context.Context, actor fsm.Actor, name string) error {
+func (c *FakeCluster) RemoveAcceptingLoss(ctx context.Context, actor schema.Actor, name string) error {
 	return c.Remove(ctx, actor, name+" with its segments")
 }
 

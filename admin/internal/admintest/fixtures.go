@@ -5,7 +5,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Company gives acme a tree: acme → team-a (alice, bob) and team-b (carol), with budgets.
@@ -24,7 +26,7 @@ func (p *Plane) Company() {
 }
 
 // Assignment returns the stored assignment of a capability to an entity of acme.
-func (p *Plane) Assignment(entity, capability string) fsm.Assignment {
+func (p *Plane) Assignment(entity, capability string) schema.Assignment {
 	p.T.Helper()
 	items, _, err := p.Machine.ListAssignments("acme", fsm.AssignmentFilter{Entity: entity, Capability: capability}, "", 10)
 	if err != nil || len(items) != 1 {
@@ -34,15 +36,15 @@ func (p *Plane) Assignment(entity, capability string) fsm.Assignment {
 }
 
 // Settle records an event that charges one budget of acme.
-func (p *Plane) Settle(id string, a fsm.Assignment, amount int64) {
+func (p *Plane) Settle(id string, a schema.Assignment, amount int64) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
 	start, _ := period.Newest().Period(a.Cadence, at)
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{a.Entity}, Chain: []string{a.Entity, "acme"},
-		Model: "gpt-4o", Usage: []fsm.Quantity{{Capability: a.Capability, Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
+		Model: "gpt-4o", Usage: []schema.Quantity{{Capability: a.Capability, Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		Metadata: map[string]string{"trace": "a,b\n\"c\""},
-		Charges:  []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: amount}},
+		Charges:  []lease.Charge{{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: amount}},
 	}}}}})
 }
 
@@ -59,13 +61,15 @@ func (p *Plane) CreditBudget(entity string) string {
 func (p *Plane) Priced(id, model string, input, usd int64, version uint64) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
-	e := fsm.Event{
+	e := schema.Event{
 		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"}, Model: model,
-		Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: input}, {Capability: fsm.CapTokens, Amount: input}, {Capability: fsm.CapUSD, Amount: usd}},
-		At:    at, ReceivedAt: at, Node: 1, Pricing: &fsm.Pricing{Version: version, Model: model},
+		Usage: []schema.Quantity{
+			{Capability: schema.CapInputTokens, Amount: input}, {Capability: schema.CapTokens, Amount: input}, {Capability: schema.CapUSD, Amount: usd},
+		},
+		At: at, ReceivedAt: at, Node: 1, Pricing: &schema.Pricing{Version: version, Model: model},
 	}
 	copy(e.Hash[:], id)
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{e}}}})
 }
 
 // Used records that alice used a request and so many nano-dollars of a model at a time.
@@ -75,13 +79,13 @@ func (p *Plane) Used(id, at, model string, usd int64) {
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	e := fsm.Event{
+	e := schema.Event{
 		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"}, Model: model,
-		Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}, {Capability: fsm.CapUSD, Amount: usd}},
+		Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapUSD, Amount: usd}},
 		At:    t.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}
 	copy(e.Hash[:], id)
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{e}}}})
 }
 
 // EachMember is the body of a daily default budget for members.

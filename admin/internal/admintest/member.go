@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // enroll makes a person an active member of an account, with these roles alone.
@@ -22,7 +23,7 @@ func (p *Plane) enroll(account, member string, person people.Person, grants ...p
 	_, digest := api.NewSecret("")
 	p.Apply(people.Body(people.Invite{
 		By: people.Cluster, Account: account, Member: member, Person: person, Grants: grants,
-		Invitation: people.Invitation{Digest: digest, ExpiresAt: fsm.Forever},
+		Invitation: people.Invitation{Digest: digest, ExpiresAt: schema.Forever},
 	}))
 	p.Apply(people.Body(people.AcceptInvitation{Invitation: digest, SignIn: people.SignIn{Proof: people.Proof{Person: person.ID}}}))
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/sentences"
 	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
@@ -76,11 +78,11 @@ func NewPlane(t testing.TB) *Plane {
 }
 
 // NewPlaneAt is NewPlane for a cluster that is still to be upgraded.
-func NewPlaneAt(t testing.TB, version fsm.Version) *Plane {
+func NewPlaneAt(t testing.TB, version schema.Version) *Plane {
 	t.Helper()
 	m := OpenMachine(t)
 	first := &Plane{T: t, Machine: m, Cluster: &FakeCluster{machine: m}}
-	first.Apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: version})
+	first.Apply(fsm.Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: version})
 	return PlaneOver(t, m, func(l net.Listener) net.Listener { return briefListener{l} })
 }
 
@@ -114,13 +116,13 @@ func planeWithoutServer(t testing.TB, m *fsm.Machine) *Plane {
 	}
 	testclock.SameDay(20 * time.Second)
 	p := &Plane{T: t, Machine: m, Cluster: &FakeCluster{machine: m}, Logs: &LockedBuffer{}, Reserved: map[uint64]int64{}}
-	p.Apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
+	p.Apply(fsm.Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 	for i, name := range []string{"n1", "n2"} {
 		p.Apply(fsm.AdmitNode{Name: name, Addr: fmt.Sprintf("127.0.0.1:%d", i+1)})
-		p.Apply(fsm.BootNode{Node: fsm.NodeNum(i + 1), Boot: 1})
+		p.Apply(fsm.BootNode{Node: lease.NodeNum(i + 1), Boot: 1})
 	}
 	p.Apply(fsm.PutAccount{ID: "acme", Name: "Acme"})
-	p.Root = p.Token(fsm.RoleRoot, "")
+	p.Root = p.Token(schema.RoleRoot, "")
 	return p
 }
 
@@ -145,7 +147,7 @@ func (d directTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (p *Plane) Config() api.Config {
 	return api.Config{
 		Cluster: p.Cluster, Machine: p.Machine, NodeName: "n1",
-		Reserved: func(_ context.Context, keys []fsm.BudgetKey) ([]int64, error) {
+		Reserved: func(_ context.Context, keys []lease.BudgetKey) ([]int64, error) {
 			p.Mu.Lock()
 			defer p.Mu.Unlock()
 			out := make([]int64, len(keys))
@@ -171,7 +173,7 @@ func (p *Plane) Config() api.Config {
 			}
 			return p.Rejected(ctx, account)
 		},
-		Refusals: func(_ context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum) {
+		Refusals: func(_ context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum) {
 			found := slices.DeleteFunc(slices.Clone(p.Refusals), func(x enforcer.NodeRefusal) bool {
 				lacksSubject := q.Subject != "" && !strings.Contains(string(x.Subjects), q.Subject)
 				isTooNew := q.Before != 0 && x.At >= q.Before
@@ -199,7 +201,7 @@ func (p *Plane) Apply(body fsm.Body) uint64 {
 	p.T.Helper()
 	p.Cluster.Mu.Lock()
 	defer p.Cluster.Mu.Unlock()
-	index, err := p.Cluster.Apply(fsm.Actor{Type: "node", ID: "n1"}, body)
+	index, err := p.Cluster.Apply(schema.Actor{Type: "node", ID: "n1"}, body)
 	if err != nil {
 		p.T.Fatalf("%T: %v", body, err)
 	}
@@ -207,10 +209,10 @@ func (p *Plane) Apply(body fsm.Body) uint64 {
 }
 
 // Token makes a token and returns its secret.
-func (p *Plane) Token(role fsm.Role, account string) string {
+func (p *Plane) Token(role schema.Role, account string) string {
 	p.T.Helper()
 	secret, digest := api.NewToken()
-	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_" + ulid.Make().String(), Name: string(role), Role: role, Account: account, Digest: digest}})
+	p.Apply(fsm.PutToken{Token: schema.Token{ID: "tok_" + ulid.Make().String(), Name: string(role), Role: role, Account: account, Digest: digest}})
 	return secret
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Walk is a control plane with two projects. Everything of the project "zebra" has that word in its id, and
@@ -40,7 +41,7 @@ func NewWalk(t *testing.T) *Walk {
 	w.Victims["roles"] = "keeper"
 	w.Victims["members"] = p.Must("POST", "/v1/accounts/acme/members", `{"email":"quagga@acme.test","name":"quagga","roles":[{"role":"keeper","entity":"zebra"}]}`).JSON["id"].(string)
 	w.Victims["tokens"] = "tok_zebra"
-	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: api.TokenDigest("zebra")}})
+	p.Apply(fsm.PutToken{Token: schema.Token{ID: "tok_zebra", Name: "quagga", Role: schema.RoleAdmin, Account: "acme", Digest: api.TokenDigest("zebra")}})
 	w.Event("zebra-event", "quagga", "zebra-user", "zebra", "eng", "acme")
 	at := time.Now().UnixMilli()
 	p.Refusals = []enforcer.NodeRefusal{{Node: 1, At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}
@@ -50,9 +51,9 @@ func NewWalk(t *testing.T) *Walk {
 // Event records an event of the first entity of a chain.
 func (w *Walk) Event(id, model string, chain ...string) {
 	at := time.Now().UnixMilli()
-	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: chain[:1], Chain: chain, Model: model,
-		Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: at, ReceivedAt: at, Node: 1, Metadata: map[string]string{"model": model},
+		Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 7}}, At: at, ReceivedAt: at, Node: 1, Metadata: map[string]string{"model": model},
 	}}}}})
 }
 
@@ -61,8 +62,8 @@ func (w *Walk) Colleague(name, entity string) (member, budget string) {
 	email := name + "@acme.test"
 	member = w.Must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).JSON["id"].(string)
 	w.Apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, api.TokenDigest(name), access.Seed{name[0]})))
-	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
-	w.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
+	sp := schema.Spender{Entity: "acme", Subject: "member:" + email}
+	w.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{sp}, Called: true})
 	w.Machine.View(func(v *fsm.View) {
 		if all := v.BudgetsOf("acme", sp); len(all) > 0 {
 			budget = all[0].ID
@@ -74,9 +75,9 @@ func (w *Walk) Colleague(name, entity string) (member, budget string) {
 // Spent records a call of a member, some days ago.
 func (w *Walk) Spent(email, model string, usd int64, daysAgo int) {
 	at, id := time.Now().AddDate(0, 0, -daysAgo).UnixMilli(), fmt.Sprint(email, model, usd, daysAgo)
-	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 		Account: "acme", ID: id, Hash: api.TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
+		Usage: []schema.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
 	}}}}})
 }
 

@@ -18,18 +18,20 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/price/listing"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/quiet"
 )
 
 // Cluster is what the control plane needs from *cluster.Node.
 type Cluster interface {
-	Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (index uint64, err error)
+	Propose(ctx context.Context, actor schema.Actor, body fsm.Body) (index uint64, err error)
 	Barrier(ctx context.Context) (index uint64, err error)
 	Status() cluster.Status
-	Remove(ctx context.Context, actor fsm.Actor, name string) error
-	RemoveAcceptingLoss(ctx context.Context, actor fsm.Actor, name string) error
+	Remove(ctx context.Context, actor schema.Actor, name string) error
+	RemoveAcceptingLoss(ctx context.Context, actor schema.Actor, name string) error
 	TransferLeadership(ctx context.Context, to string) error
 	Guess(ctx context.Context, r guess.Request) (guess.Answer, error)
 }
@@ -40,12 +42,12 @@ type Config struct {
 	Machine *fsm.Machine
 	// Reserved returns, in the same order, what the live nodes have set aside of the budgets: live
 	// reservations, and events on their way into the ledger.
-	Reserved func(ctx context.Context, budgets []fsm.BudgetKey) ([]int64, error)
+	Reserved func(ctx context.Context, budgets []lease.BudgetKey) ([]int64, error)
 	// Rejected returns what each live node knows of an account's rejected events. Account "" is for
 	// events that name no existing account.
 	Rejected func(ctx context.Context, account string) []enforcer.NodeRejected
 	// Refusals returns the latest refused checks of all live nodes, newest first, and the nodes that did not answer.
-	Refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+	Refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
 	// Providers returns how requests to providers have gone lately, by what gateways told the live nodes; nil: nothing is known.
 	Providers func(ctx context.Context, account string) []enforcer.ProviderStats
 	// Local returns, without secrets, the providers that this node's gateway has beside the stored ones: the built-in demo

@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Refused writes are on the audit trail, too. A refused caller could fill the log with them, so equal
@@ -28,7 +29,7 @@ const (
 // denials writes refused writes to the audit trail.
 type denials struct {
 	node    string
-	propose func(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error)
+	propose func(ctx context.Context, actor schema.Actor, body fsm.Body) (uint64, error)
 	log     *slog.Logger
 
 	mu      sync.Mutex
@@ -39,7 +40,7 @@ type denials struct {
 
 // denial is one or more equal refusals.
 type denial struct {
-	actor   fsm.Actor
+	actor   schema.Actor
 	note    fsm.Note
 	written chan struct{} // closed once it is on the trail, or given up
 }
@@ -51,16 +52,16 @@ func (x *denial) equals(y *denial) bool {
 
 // add counts a refusal. The channel is closed when its entry has been written. It is nil if others
 // have to be written before, which may take long.
-func (s *denials) add(actor fsm.Actor, note fsm.Note) <-chan struct{} {
+func (s *denials) add(actor schema.Actor, note fsm.Note) <-chan struct{} {
 	actor.Basis = 0 // he was refused, whatever has become of him since
-	note.Count, note.Reason = 1, cut(WithoutSecrets(note.Reason), fsm.MaxRefusalBytes)
-	note.Target = cut(WithoutSecrets(note.Target), fsm.MaxIDBytes)
+	note.Count, note.Reason = 1, cut(WithoutSecrets(note.Reason), schema.MaxRefusalBytes)
+	note.Target = cut(WithoutSecrets(note.Target), schema.MaxIDBytes)
 	x := &denial{actor, note, make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) >= maxRefused-1 && !slices.ContainsFunc(s.waiting, x.equals) {
 		// Too many different ones: the rest is only counted.
-		x.actor, x.note = fsm.Actor{Type: fsm.ActorNode, ID: s.node, Name: s.node}, fsm.Note{Action: "write.refuse", Reason: "too many to list", Count: 1}
+		x.actor, x.note = schema.Actor{Type: fsm.ActorNode, ID: s.node, Name: s.node}, fsm.Note{Action: "write.refuse", Reason: "too many to list", Count: 1}
 	}
 	if i := slices.IndexFunc(s.waiting, x.equals); i >= 0 {
 		s.waiting[i].note.Count++
@@ -183,5 +184,5 @@ func SenderOf(r *http.Request) (ip, agent string) {
 	if err != nil {
 		ip = r.RemoteAddr
 	}
-	return ip, cut(r.UserAgent(), fsm.MaxAgentBytes)
+	return ip, cut(r.UserAgent(), schema.MaxAgentBytes)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // trail is a cluster that only remembers what was to be noted.
@@ -21,7 +22,7 @@ type trail struct {
 	began time.Time
 }
 
-func (c *trail) propose(_ context.Context, _ fsm.Actor, body fsm.Body) (uint64, error) {
+func (c *trail) propose(_ context.Context, _ schema.Actor, body fsm.Body) (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.notes, c.at = append(c.notes, body.(fsm.Note)), append(c.at, time.Since(c.began))
@@ -34,7 +35,7 @@ func TestRefusedWritesAreCountedAndWrittenSlowly(t *testing.T) {
 		s := denials{node: "n1", propose: c.propose, log: slog.Default()}
 		const tries, kinds = 100_000, 200
 		for i := range tries {
-			s.add(fsm.Actor{Type: fsm.ActorToken, ID: fmt.Sprint("tok_", i%kinds)}, fsm.Note{Action: "key.create", Reason: "forbidden"})
+			s.add(schema.Actor{Type: fsm.ActorToken, ID: fmt.Sprint("tok_", i%kinds)}, fsm.Note{Action: "key.create", Reason: "forbidden"})
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(2 * maxRefused * refusedPause)
@@ -64,7 +65,7 @@ func TestARefusedWritePutsNoSecretOnTheTrail(t *testing.T) {
 	token, _ := NewToken()
 	for _, secret := range []string{key, token} {
 		s := denials{writing: true} // so that the refusal waits
-		s.add(fsm.Actor{}, fsm.Note{Target: secret, Reason: MayNot("key:write", secret).Error()})
+		s.add(schema.Actor{}, fsm.Note{Target: secret, Reason: MayNot("key:write", secret).Error()})
 		if n := s.waiting[0].note; strings.Contains(n.Target+n.Reason, secret[3:]) {
 			t.Errorf("target %q, reason %q", n.Target, n.Reason)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // identityKey is the context key of the caller's identity.
@@ -22,7 +23,7 @@ func Caller(ctx context.Context) Identity { return ctx.Value(identityKey{}).(Ide
 // Identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
 // some accounts: a person, or anything else that an entry of credentials recognises.
 type Identity struct {
-	token   *fsm.Token       // the access token; nil: another caller
+	token   *schema.Token    // the access token; nil: another caller
 	rights  []*people.Rights // of another caller, one for each account that he reaches
 	person  *people.Person   // who is signed in, or whose personal token it is; may be nil
 	session *people.Session  // by which he is signed in; may be nil
@@ -35,7 +36,7 @@ type Identity struct {
 	closed  []closedAccount  // accounts of the person that take another way to sign in
 	screen  *Screen          // of an embedded view, or of a key that pays in credits; may be nil
 
-	actor   fsm.Actor
+	actor   schema.Actor
 	account string       // in the request's path
 	target  string       // the id in the request's path
 	request string       // its id in the logs
@@ -47,7 +48,7 @@ type Identity struct {
 }
 
 // Token returns the caller's access token of the cluster; nil: another caller.
-func (i Identity) Token() *fsm.Token { return i.token }
+func (i Identity) Token() *schema.Token { return i.token }
 
 // Person returns who is signed in, or whose token asks; it may be nil.
 func (i Identity) Person() *people.Person { return i.person }
@@ -83,7 +84,7 @@ func (i Identity) Screen() *Screen { return i.screen }
 func (i Identity) IsView() bool { return i.actor.Type == fsm.ActorEmbed }
 
 // Actor returns the caller as the audit trail names them.
-func (i Identity) Actor() fsm.Actor { return i.actor }
+func (i Identity) Actor() schema.Actor { return i.actor }
 
 // AcceptsStale reports whether the caller accepts what this node knows by itself.
 func (i Identity) AcceptsStale() bool { return i.stale }
@@ -163,9 +164,9 @@ func (i Identity) Accounts() (all []string) {
 func (i Identity) Confined() error {
 	switch {
 	case i.token == nil:
-	case i.token.Role == fsm.RoleService:
+	case i.token.Role == schema.RoleService:
 		return errServiceToken
-	case i.token.Role == fsm.RoleBackup:
+	case i.token.Role == schema.RoleBackup:
 		return errBackupToken
 	}
 	return nil
@@ -210,14 +211,14 @@ func (i *Identity) hideNameFrom(account string) {
 
 // AsPerson returns a context in which p proposes changes about himself.
 func AsPerson(ctx context.Context, p *people.Person) context.Context {
-	ctx = AsActor(ctx, fsm.Actor{Type: "member", ID: p.ID, Name: PersonName(p), IP: BrowserOf(ctx).IP()})
+	ctx = AsActor(ctx, schema.Actor{Type: "member", ID: p.ID, Name: PersonName(p), IP: BrowserOf(ctx).IP()})
 	who := Caller(ctx)
 	who.person = p
 	return context.WithValue(ctx, identityKey{}, who)
 }
 
 // AsActor returns a context in which an actor proposes changes that the handler has judged.
-func AsActor(ctx context.Context, actor fsm.Actor) context.Context {
+func AsActor(ctx context.Context, actor schema.Actor) context.Context {
 	var judged atomic.Bool
 	judged.Store(true)
 	return context.WithValue(ctx, identityKey{}, Identity{actor: actor, judged: &judged})
@@ -225,11 +226,11 @@ func AsActor(ctx context.Context, actor fsm.Actor) context.Context {
 
 // TokenPower orders the roles of access tokens. A token can make and revoke only tokens whose power is not
 // greater than its own.
-func TokenPower(r fsm.Role) int {
+func TokenPower(r schema.Role) int {
 	switch r {
-	case fsm.RoleRoot, fsm.RoleBackup: // a backup holds everything
+	case schema.RoleRoot, schema.RoleBackup: // a backup holds everything
 		return 2
-	case fsm.RoleAdmin:
+	case schema.RoleAdmin:
 		return 1
 	}
 	return 0
@@ -237,6 +238,6 @@ func TokenPower(r fsm.Role) int {
 
 // KnowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
 // tokens are not for tenants.
-func (i Identity) KnowsToken(t *fsm.Token, account string) bool {
+func (i Identity) KnowsToken(t *schema.Token, account string) bool {
 	return t.Account == account || i.token != nil && i.Bound() == ""
 }

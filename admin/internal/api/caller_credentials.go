@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // credentials recognise the secrets that callers send as bearer tokens. A new kind of caller is a line
@@ -78,12 +79,12 @@ func byDigest(v *fsm.View, digest [32]byte) (who Identity, ok bool) {
 }
 
 // byToken returns an access token as a caller, unless it is nil, has expired, or its maker has lost the right to it.
-func byToken(v *fsm.View, t *fsm.Token) (who Identity, ok bool) {
+func byToken(v *fsm.View, t *schema.Token) (who Identity, ok bool) {
 	if people.Of(v).Backed(v, t) == nil || t.ExpiresAt != 0 && t.ExpiresAt <= Now() {
 		return who, false
 	}
 	found := *t
-	return Identity{token: &found, actor: fsm.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}}, true
+	return Identity{token: &found, actor: schema.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}}, true
 }
 
 // personalToken recognises a person's own token. It opens one account, for what it names.
@@ -103,7 +104,7 @@ func personalToken(v *fsm.View, secret string) (who Identity, ok bool) {
 // personAs returns a person as a caller who has shown something. only is the one account that it is for; empty: all.
 func personAs(v *fsm.View, p *people.Person, shown people.Shown, only string) Identity {
 	s := people.Of(v)
-	who := Identity{person: p, factors: shown.Factors, actor: fsm.Actor{Type: "member", ID: p.ID, Name: PersonName(p)}}
+	who := Identity{person: p, factors: shown.Factors, actor: schema.Actor{Type: "member", ID: p.ID, Name: PersonName(p)}}
 	only = cmp.Or(only, people.VouchedIn(shown.Factors)) // an identity provider does not learn of the person's other accounts
 	for _, m := range s.Memberships(p.ID, shown.At) {
 		isBeingPurged := v.Account(m.Account) == nil
@@ -147,7 +148,9 @@ func embedToken(v *fsm.View, secret string) (who Identity, ok bool) {
 	if rights == nil {
 		return who, false
 	}
-	return Identity{rights: []*people.Rights{rights}, screen: screenOf(v, token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
+	return Identity{
+		rights: []*people.Rights{rights}, screen: screenOf(v, token), actor: schema.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID},
+	}, true
 }
 
 // KeyCaller recognises an API key. It opens only the routes that say so: those to ask for more, and
@@ -170,7 +173,7 @@ func KeyCaller(v *fsm.View, secret string) (who Identity, ok bool) {
 func keyAs(v *fsm.View, key *access.Key) Identity {
 	return Identity{
 		key: key, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
-		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
+		actor: schema.Actor{Type: "key", ID: key.ID, Name: key.Name},
 	}
 }
 

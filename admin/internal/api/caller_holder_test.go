@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
@@ -20,7 +21,7 @@ func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
 	apply := func(body fsm.Body) {
 		t.Helper()
 		index, _ := m.Applied()
-		data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint(index), At: Now(), Leader: 1, Actor: fsm.Actor{Type: fsm.ActorNode, ID: "n1"}, Body: body})
+		data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint(index), At: Now(), Leader: 1, Actor: schema.Actor{Type: fsm.ActorNode, ID: "n1"}, Body: body})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -28,7 +29,7 @@ func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
 			t.Fatalf("%T: %+v, %v", body, out, err)
 		}
 	}
-	apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
+	apply(fsm.Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 	apply(fsm.PutAccount{ID: "acme"})
 	const top = "key_top"
 	apply(access.Body(access.MakeKey{Key: access.Key{ID: top, Account: "acme", Entity: "acme", Name: "ci", Secrets: []access.Secret{{Digest: TokenDigest(top)}}}}))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file keeps one write from undoing another that was made at the same time.
@@ -18,12 +19,12 @@ type revisionKey struct{}
 
 // CallEdit is Call for a PUT whose body was made from what the caller has read. It fails with a problem for which IsStale
 // is true if that has changed since.
-func (a *API) CallEdit(ctx context.Context, read fsm.Revision, target string, body []byte) ([]byte, error) {
+func (a *API) CallEdit(ctx context.Context, read schema.Revision, target string, body []byte) ([]byte, error) {
 	return a.Call(a.IfUnchanged(ctx, read), http.MethodPut, target, body)
 }
 
 // IfUnchanged returns a context in which a command fails as CallEdit does, if what was read has changed since.
-func (a *API) IfUnchanged(ctx context.Context, read fsm.Revision) context.Context {
+func (a *API) IfUnchanged(ctx context.Context, read schema.Revision) context.Context {
 	return context.WithValue(ctx, revisionKey{}, &read)
 }
 
@@ -33,8 +34,8 @@ func apartFromEdit(ctx context.Context) context.Context {
 }
 
 // revisionOf returns what the edit or the PUT in progress has read and depends on, or nil.
-func revisionOf(ctx context.Context) *fsm.Revision {
-	if read, ok := ctx.Value(revisionKey{}).(*fsm.Revision); ok {
+func revisionOf(ctx context.Context) *schema.Revision {
+	if read, ok := ctx.Value(revisionKey{}).(*schema.Revision); ok {
 		return read
 	}
 	p := putOf(ctx)

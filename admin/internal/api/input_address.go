@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The books know a member by their first address, and an end user's address in one spelling. A filter or a budget that names
@@ -42,7 +43,7 @@ func (a *API) BookedSubject(account, subject string) string {
 	if email, isMember := strings.CutPrefix(subject, MemberPrefix); isMember {
 		return MemberPrefix + a.FirstAddress(account, email)
 	}
-	if fsm.IsEndUserAddress(subject) {
+	if schema.IsEndUserAddress(subject) {
 		cmp.Or(a.origin, a).machine.View(func(v *fsm.View) { subject = v.SpelledSubject(account, subject) })
 	}
 	return subject

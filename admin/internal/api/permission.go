@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -70,7 +71,7 @@ func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) erro
 // may reports whether rights allow a route for an entity.
 func (a *API) may(rights *people.Rights, rt *Route, id string) (ok bool) {
 	entity := a.EntityOf(rights.Account, id)
-	budget := fsm.Assignment{Entity: entity}
+	budget := schema.Assignment{Entity: entity}
 	if entity == rights.Within && entity != id {
 		if stored, err := a.machine.Assignment(rights.Account, id); err == nil {
 			budget = stored
@@ -340,7 +341,7 @@ func FillPage[T any](ctx context.Context, after string, limit int, read func(aft
 func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 	who, named := Caller(ctx), NameMatcher(search)
 	if who.token != nil && who.Bound() == "" {
-		return a.machine.AccountIDs(func(x *fsm.Account) bool { return named(x.ID, x.Name) })
+		return a.machine.AccountIDs(func(x *schema.Account) bool { return named(x.ID, x.Name) })
 	}
 	ids := who.Accounts()
 	a.machine.View(func(v *fsm.View) {

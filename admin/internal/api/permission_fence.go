@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An embedded view counts only what was charged within its customer, wherever its entities have been before. The guard gives
@@ -67,8 +69,8 @@ func VisibleFrom(ctx context.Context, entity string, from int64) (int64, error) 
 }
 
 // ListLines is fsm.Machine.ListLedger without the lines that the caller's fence hides.
-func (a *API) ListLines(ctx context.Context, account string, f fsm.LedgerFilter, after uint64, limit int) ([]fsm.Line, uint64, error) {
+func (a *API) ListLines(ctx context.Context, account string, f ledger.Filter, after uint64, limit int) ([]schema.Line, uint64, error) {
 	lines, next, err := a.machine.ListLedger(ctx, account, f, after, limit)
 	fence := report.FenceOf(ctx)
-	return slices.DeleteFunc(lines, func(l fsm.Line) bool { return fence.Hides(&l.Event) }), next, err
+	return slices.DeleteFunc(lines, func(l schema.Line) bool { return fence.Hides(&l.Event) }), next, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Namer finds names within one view. Each method returns the zero Name for what the caller may not see.
@@ -62,7 +63,7 @@ func (n *Namer) ReadsCalls(key string) bool {
 }
 
 // Budget names a budget by what has it.
-func (n *Namer) Budget(x *fsm.Assignment) client.Name {
+func (n *Namer) Budget(x *schema.Assignment) client.Name {
 	holder := n.Entity(x.Entity)
 	if holder.Kind == "" {
 		return holder

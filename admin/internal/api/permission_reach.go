@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Reach says which access tokens of the cluster may use a route, by the accounts that they cover.
@@ -33,10 +34,10 @@ func (rt *Route) admit(v *fsm.View, who *Identity, account string) error {
 	}
 	role := who.token.Role
 	switch {
-	case role == fsm.RoleBackup && rt.Backs:
+	case role == schema.RoleBackup && rt.Backs:
 	case who.Confined() != nil:
 		return who.Confined()
-	case rt.Writes() && role != fsm.RoleAdmin && role != fsm.RoleRoot:
+	case rt.Writes() && role != schema.RoleAdmin && role != schema.RoleRoot:
 		return wrongToken("An access token with the role %s cannot change anything. Use a token with the role admin.", role)
 	case rt.Reach == OfAll && who.Bound() != "":
 		return wrongToken("This request is about the whole cluster, but your access token is for one account. Use a token that covers all accounts.")

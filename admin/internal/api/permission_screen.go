@@ -13,8 +13,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -33,7 +35,7 @@ type Screen struct {
 
 func screenOf(v *fsm.View, t *embed.Token) *Screen {
 	s := &Screen{named: t.Capabilities, calls: slices.Contains(t.Only, "ledger:read")}
-	s.costs = s.calls && slices.Contains(s.named, fsm.CapUSD)
+	s.costs = s.calls && slices.Contains(s.named, schema.CapUSD)
 	s.usage, s.creatorOnly = people.UsageRead.IsAmong(t.Only), creatorOnly(v, t)
 	return s
 }
@@ -54,7 +56,7 @@ func (s *Screen) Hides(capability string) bool {
 	case len(s.named) > 0:
 		return !slices.Contains(s.named, capability)
 	}
-	return fsm.IsDollars(capability)
+	return schema.IsDollars(capability)
 }
 
 // Named returns the capabilities that a view's token names, or nothing if it names none.
@@ -70,15 +72,15 @@ func (s *Screen) HidesCosts() bool { return s != nil && !s.costs }
 
 // HidesSubject reports whether the caller must not learn of a subject, given by its name or with a value.
 func (s *Screen) HidesSubject(subject string) bool {
-	name := fsm.Spender{Subject: subject}.SubjectName()
-	if name == fsm.SubjectWouldRefuse { // it may name the vendor's own limits
+	name := schema.Spender{Subject: subject}.SubjectName()
+	if name == schema.SubjectWouldRefuse { // it may name the vendor's own limits
 		return s != nil
 	}
-	return s.HidesCosts() && name == fsm.SubjectProvider
+	return s.HidesCosts() && name == schema.SubjectProvider
 }
 
 // HidesBudget reports whether the caller must not learn of a budget, wherever it is.
-func (s *Screen) HidesBudget(a *fsm.Assignment) bool {
+func (s *Screen) HidesBudget(a *schema.Assignment) bool {
 	return s.Hides(a.Capability) || s.HidesSubject(a.Subject)
 }
 
@@ -149,7 +151,7 @@ func (a *API) screenRequest(who *Identity, rt *Route, query url.Values, body []b
 func namesProviders(query url.Values, body any) bool {
 	subjects := []string{query.Get("subject")}
 	for by := range strings.SplitSeq(query.Get("group_by"), ",") {
-		if fsm.Dimension(by) == fsm.ByProvider {
+		if schema.Dimension(by) == ledger.ByProvider {
 			return true
 		}
 		subjects = append(subjects, strings.TrimPrefix(by, "subject:"))
@@ -173,7 +175,7 @@ func (s *Screen) KeepHidden(p, stored *client.Policy) {
 
 // budgetOf returns the budget that an id names, or as much of one as a request for more or a default says. For any other
 // id it is empty.
-func (a *API) budgetOf(account, id string) *fsm.Assignment {
+func (a *API) budgetOf(account, id string) *schema.Assignment {
 	budget, _ := a.machine.Assignment(account, id)
 	a.machine.View(func(v *fsm.View) {
 		if x := request.Of(v).Request(account, id); x != nil {
@@ -249,8 +251,8 @@ func (s *Screen) prune(doc any) (hidden bool) {
 				delete(object, key)
 			}
 		default:
-			isDollars := key == fsm.CapUSD || strings.HasSuffix(key, "_usd")
-			if isDollars && s.Hides(fsm.CapUSD) {
+			isDollars := key == schema.CapUSD || strings.HasSuffix(key, "_usd")
+			if isDollars && s.Hides(schema.CapUSD) {
 				delete(object, key)
 			}
 		}
@@ -269,11 +271,11 @@ func (s *Screen) Line(l *client.LedgerLine) {
 		maps.DeleteFunc(part.Usage, isHidden)
 	}
 	l.Charges = []client.LedgerCharge{} // they do not say their capability
-	delete(l.Subjects, fsm.SubjectWouldRefuse)
+	delete(l.Subjects, schema.SubjectWouldRefuse)
 	if !s.HidesCosts() {
 		return
 	}
-	delete(l.Subjects, fsm.SubjectProvider)
+	delete(l.Subjects, schema.SubjectProvider)
 	*l = client.LedgerLine{
 		Seq: l.Seq, EventID: l.EventID, Kind: l.Kind, Account: l.Account, Entities: l.Entities, Chain: l.Chain,
 		Key: l.Key, Member: l.Member, Subjects: l.Subjects, Names: l.Names, Model: l.Model, ServiceTier: l.ServiceTier,
@@ -323,7 +325,7 @@ func (a *API) screenError(s *Screen, err error) error {
 
 // speaksOf reports whether a text has a capability's id, or an amount of it as amount.Words writes that.
 func speaksOf(text, capability string) bool {
-	if capability == fsm.CapUSD && strings.Contains(text, "$") {
+	if capability == schema.CapUSD && strings.Contains(text, "$") {
 		return true
 	}
 	spaced := strings.NewReplacer("_", " ", ".", " ", ",", " ", ";", " ", ":", " ")

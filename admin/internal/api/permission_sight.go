@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a route's permission says what a caller may ask about, but its answer can speak of more. A trial meets
@@ -48,7 +49,7 @@ func (s Sight) Address(address string) bool {
 }
 
 // Budget reports whether the caller may learn a budget's amounts.
-func (s Sight) Budget(a *fsm.Assignment) bool {
+func (s Sight) Budget(a *schema.Assignment) bool {
 	if s.who.screen.HidesBudget(a) {
 		return false
 	}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // OrUsage is the Or of a route that has sums of usage and no single calls.
@@ -21,8 +23,8 @@ const typeUser = "user"
 
 // The subjects and the entity types that stand for a person.
 var (
-	personalSubjects = []string{fsm.SubjectMember, fsm.SubjectSession, fsm.SubjectEndUser}
-	personalTypes    = []string{typeUser, fsm.TypeKey}
+	personalSubjects = []string{schema.SubjectMember, schema.SubjectSession, schema.SubjectEndUser}
+	personalTypes    = []string{typeUser, schema.TypeKey}
 )
 
 // judgeSums refuses those queries of usage for which usage:read is not enough.
@@ -37,7 +39,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	groups := strings.Split(query.Get("group_by"), ",")
 	if who.screen.HidesCosts() {
 		for _, by := range groups {
-			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata {
+			if _, isMetadata := schema.Dimension(by).Metadata(); isMetadata {
 				return Forbidden("You do not have permission to group usage by %q here. Choose another grouping.", Shown(by))
 			}
 		}
@@ -58,23 +60,23 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 
 // isPersonalSubject reports whether a subject's values are people. An account says so of its own by pseudonymizing them.
 func isPersonalSubject(v *fsm.View, account, subject string) bool {
-	pseudonymized := cmp.Or(v.Account(account), new(fsm.Account)).Pseudonyms.Covered()
+	pseudonymized := cmp.Or(v.Account(account), new(schema.Account)).Pseudonyms.Covered()
 	return slices.Contains(personalSubjects, subject) || slices.Contains(pseudonymized, subject)
 }
 
 func groupsByPerson(v *fsm.View, account, by, entityType string) bool {
 	if level, ok := strings.CutPrefix(by, "entity:"); ok {
-		by, entityType = string(fsm.ByEntity), level
+		by, entityType = string(ledger.ByEntity), level
 	}
-	switch fsm.Dimension(by) {
-	case fsm.ByMember, fsm.ByKey, fsm.BySpender:
+	switch schema.Dimension(by) {
+	case ledger.ByMember, ledger.ByKey, ledger.BySpender:
 		return true
-	case fsm.ByEntity:
+	case ledger.ByEntity:
 		level := v.EntityType(entityType)
 		isBelowPerson := level != nil && slices.Contains(level.Parents, typeUser)
 		return entityType == "" || slices.Contains(personalTypes, entityType) || isBelowPerson
 	}
-	subject, isSubject := fsm.Dimension(by).Subject()
+	subject, isSubject := schema.Dimension(by).Subject()
 	return isSubject && isPersonalSubject(v, account, subject)
 }
 

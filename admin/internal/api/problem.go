@@ -15,8 +15,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
@@ -202,12 +202,12 @@ func StartedWithout(flag, detail string) *Problem {
 
 // InvalidField is the problem of one wrong field.
 func InvalidField(field, format string, args ...any) *Problem {
-	return problemOfRejection(fsm.Invalid(field, format, args...))
+	return problemOfRejection(schema.Invalid(field, format, args...))
 }
 
 // InvalidFields is the problem of a request with wrong fields. There is at least one.
 func InvalidFields(fields []client.FieldError) *Problem {
-	var faults fsm.Faults
+	var faults schema.Faults
 	for _, f := range fields {
 		faults.Add(f.Field, "%s", f.Message)
 	}
@@ -220,7 +220,7 @@ func ProblemOf(err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
+	if e, ok := errors.AsType[*schema.Error](err); ok {
 		return problemOfRejection(e)
 	}
 	p := internalProblem()
@@ -259,21 +259,21 @@ func internalProblem() *Problem {
 }
 
 // problemOfRejection maps a rejection by the state machine.
-func problemOfRejection(e *fsm.Error) *Problem {
+func problemOfRejection(e *schema.Error) *Problem {
 	var p *Problem
 	text := textOr(e.Text, e.Message)
 	switch e.Code {
-	case fsm.CodeInvalid:
+	case schema.CodeInvalid:
 		p = NewProblem(http.StatusBadRequest, CodeInvalid, "%s", text)
-	case fsm.CodeNotFound:
+	case schema.CodeNotFound:
 		p = NotFound("%s", text)
-	case fsm.CodeConflict:
+	case schema.CodeConflict:
 		p = Conflict("%s", text)
-	case fsm.CodeForbid:
+	case schema.CodeForbid:
 		p = Forbidden("%s", text)
-	case fsm.CodeTooLarge:
+	case schema.CodeTooLarge:
 		p = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", text)
-	default: // fsm.CodeCorrupt: the state machine could not read what we sent
+	default: // schema.CodeCorrupt: the state machine could not read what we sent
 		p = internalProblem()
 	}
 	for _, f := range e.Fields[:min(len(e.Fields), maxFieldErrors)] {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -38,7 +39,7 @@ func (a *API) inWords(ctx context.Context, account string, err error) *Problem {
 func (a *API) Words(ctx context.Context, account string, text *message.Text) string {
 	account = cmp.Or(account, Caller(ctx).Bound())
 	return Shown(text.Render(func(part message.Part) (words string) {
-		var budget *fsm.Assignment
+		var budget *schema.Assignment
 		if part.Kind == message.KindBudget {
 			if stored, err := a.machine.Assignment(account, part.ID); err == nil { // no view may wait for the store
 				budget = &stored
@@ -66,7 +67,7 @@ func (i Identity) reaches(account string) bool {
 }
 
 // words returns a typed argument in words, or "" if the caller may not see its name. budget is the one that it names, or nil.
-func (n *Namer) words(part message.Part, budget *fsm.Assignment) string {
+func (n *Namer) words(part message.Part, budget *schema.Assignment) string {
 	switch part.Kind {
 	case message.KindAccount:
 		return quoted(EntityName(n.v, n.account, n.account))
@@ -95,7 +96,7 @@ func quoted(name string) string {
 	return strconv.Quote(name)
 }
 
-func (n *Namer) budgetWords(a *fsm.Assignment) string {
+func (n *Namer) budgetWords(a *schema.Assignment) string {
 	if a == nil || n.Entity(a.Entity).Name == "" || n.who.screen.HidesBudget(a) {
 		return ""
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a PUT replaces whatever has its name. So every PUT passes servePut, which knows what it replaces. With
@@ -33,7 +33,7 @@ type put struct {
 	createsOnly bool
 	keepsFields bool
 	isPreview   bool
-	read        fsm.Revision
+	read        schema.Revision
 
 	// replaced has one entry for each resource that the body has.
 	replaced []replaced
@@ -117,7 +117,7 @@ func (a *API) servePut(ctx context.Context, route *putRoute, r *http.Request, ha
 	interrupted := a.RetryEdit(ctx, func() (again bool) {
 		began := a.Applied()
 		p := &put{putRoute: route, createsOnly: createsOnly, isPreview: a.IsSandbox()}
-		p.read = fsm.Revision{Index: began, Account: r.PathValue("account")}
+		p.read = schema.Revision{Index: began, Account: r.PathValue("account")}
 		a.readReplaced(ctx, p, r)
 		output, err = handle(context.WithValue(ctx, putKey{}, p))
 		if err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // NewSandbox returns an API with the routes that register has added to a, whose writes go to the fsm.Sandbox that Use gives it.
@@ -45,18 +46,18 @@ type sandboxCluster struct{ box *fsm.Sandbox }
 
 var errNotInSandbox = InvalidField("path", "You cannot preview changes to nodes or sign-in methods. Make this change without a preview.")
 
-func (c *sandboxCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
+func (c *sandboxCluster) Propose(ctx context.Context, actor schema.Actor, body fsm.Body) (uint64, error) {
 	body, err := c.box.WithHistory(ctx, body)
 	if err != nil {
 		return 0, err
 	}
 	return c.box.Try(actor, body, Now())
 }
-func (*sandboxCluster) Barrier(context.Context) (uint64, error)          { return 0, nil }
-func (*sandboxCluster) Status() cluster.Status                           { return cluster.Status{} }
-func (*sandboxCluster) Remove(context.Context, fsm.Actor, string) error  { return errNotInSandbox }
-func (*sandboxCluster) TransferLeadership(context.Context, string) error { return errNotInSandbox }
-func (*sandboxCluster) RemoveAcceptingLoss(context.Context, fsm.Actor, string) error {
+func (*sandboxCluster) Barrier(context.Context) (uint64, error)            { return 0, nil }
+func (*sandboxCluster) Status() cluster.Status                             { return cluster.Status{} }
+func (*sandboxCluster) Remove(context.Context, schema.Actor, string) error { return errNotInSandbox }
+func (*sandboxCluster) TransferLeadership(context.Context, string) error   { return errNotInSandbox }
+func (*sandboxCluster) RemoveAcceptingLoss(context.Context, schema.Actor, string) error {
 	return errNotInSandbox
 }
 func (*sandboxCluster) Guess(context.Context, guess.Request) (guess.Answer, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
@@ -49,7 +50,7 @@ func (a *API) mayChange(ctx context.Context, rt *Route, account string, resource
 	who := Caller(ctx)
 	cluster := cmp.Or(a.origin, a)
 	if who.token != nil {
-		return who.token.Role == fsm.RoleAdmin || who.token.Role == fsm.RoleRoot
+		return who.token.Role == schema.RoleAdmin || who.token.Role == schema.RoleRoot
 	}
 	if rt.Reach != OfAccount {
 		cluster.machine.View(func(v *fsm.View) { may = who.Operates(v) })

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Applied returns the log index that this node has applied.
@@ -69,7 +70,7 @@ const CountWait = 3 * time.Second
 // countNewBudgets gives the budgets from a number on their earlier usage, so that a write's response and its preview have it.
 func (a *API) countNewBudgets(ctx context.Context, from uint64) {
 	var uncounted []fsm.ApplyDefaults
-	a.machine.View(func(v *fsm.View) { uncounted = v.Uncounted(from, fsm.BackfillDue) })
+	a.machine.View(func(v *fsm.View) { uncounted = v.Uncounted(from, schema.BackfillDue) })
 	for _, c := range uncounted {
 		a.Backfill(ctx, c)
 	}
@@ -81,7 +82,7 @@ func (a *API) Backfill(ctx context.Context, c fsm.ApplyDefaults) {
 	ctx, cancel := context.WithTimeout(ctx, CountWait)
 	defer cancel()
 	_ = a.machine.Backfill(ctx, c, func(b fsm.Body) error {
-		index, err := a.cluster.Propose(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()}, b)
+		index, err := a.cluster.Propose(ctx, schema.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()}, b)
 		if err != nil {
 			return err
 		}
@@ -131,7 +132,7 @@ func PriceTime(v *fsm.View) int64 { return max(Now(), v.Now()) }
 
 // BookAt returns all layers of the price book at a time, or now if that is 0.
 func (a *API) BookAt(at int64) (*price.Book, error) {
-	var edition fsm.PriceEdition
+	var edition schema.PriceEdition
 	a.machine.View(func(v *fsm.View) {
 		if at == 0 {
 			at = PriceTime(v)

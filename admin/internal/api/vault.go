@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -120,8 +121,8 @@ func (a *API) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 		return nil, err
 	}
 	err = a.Propose(apartFromEdit(ctx), sealed.Put(sealed.Keyset{Version: version + 1, Wrapped: wrapped, Cluster: k.Cluster()}))
-	var rejected *fsm.Error
-	if errors.As(err, &rejected) && rejected.Code == fsm.CodeConflict { // another node was first
+	var rejected *schema.Error
+	if errors.As(err, &rejected) && rejected.Code == schema.CodeConflict { // another node was first
 		if err = a.Barrier(ctx); err == nil { // this node's replica may not have the other's keyset yet
 			k, _, err = a.vault.open()
 		}

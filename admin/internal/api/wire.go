@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // This file converts between the types of the state machine and those of the wire.
@@ -37,8 +37,8 @@ func OrNone[T any](s []T) []T {
 }
 
 // DomainCadence converts a cadence for the state machine.
-func DomainCadence(x client.Cadence) fsm.Cadence {
-	c := fsm.Cadence{Every: fsm.Every(x.Every), Count: int32(x.Count), Timezone: x.Timezone}.Normal() // the schema bounds the count
+func DomainCadence(x client.Cadence) schema.Cadence {
+	c := schema.Cadence{Every: schema.Every(x.Every), Count: int32(x.Count), Timezone: x.Timezone}.Normal() // the schema bounds the count
 	if x.Anchor != nil {
 		c.Anchor, c.Anchored = x.Anchor.UnixMilli(), true
 	}
@@ -50,7 +50,7 @@ func DomainCadence(x client.Cadence) fsm.Cadence {
 func ExpiryOf(t time.Time) int64 { return cmp.Or(t.UnixMilli(), 1) }
 
 // AmountsOf converts usage for the wire: amounts by capability.
-func AmountsOf(usage []fsm.Quantity) map[string]int64 {
+func AmountsOf(usage []schema.Quantity) map[string]int64 {
 	out := make(map[string]int64, len(usage))
 	for _, q := range usage {
 		out[q.Capability] = q.Amount

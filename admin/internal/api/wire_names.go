@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // WireOwner names a member, or returns nil if there is none with the id.
@@ -112,7 +113,7 @@ const FirstProject = "general"
 // RoleName returns what mails and sentences call a role at a place, which may be nil. An admin is named after the type
 // of the place. A company that has only teams also has FirstProject, so that does not count as a project. The API keeps
 // the names that were released.
-func RoleName(r *people.Role, place *fsm.Entity) string {
+func RoleName(r *people.Role, place *schema.Entity) string {
 	isBuiltIn := r.Account == ""
 	isAtProject := place != nil && place.Type == people.TierProject && place.ID != FirstProject
 	switch {
@@ -125,7 +126,7 @@ func RoleName(r *people.Role, place *fsm.Entity) string {
 }
 
 // WirePlace converts an entity at which a member may make keys.
-func WirePlace(e *fsm.Entity) client.KeyPlace {
+func WirePlace(e *schema.Entity) client.KeyPlace {
 	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}
 }
 

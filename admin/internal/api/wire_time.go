@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // RFC 3339 has four digits for the year, and responses are in UTC. But 9999-12-31T23:59:59-05:00, which a program west of
@@ -67,8 +68,8 @@ func PeriodRange(v *fsm.View, account, entity, which string, now int64) report.E
 	p, found := v.BillingPeriod(account, entity, now)
 	if !found {
 		p.Customer = entity
-		p.Start, p.End = fsm.BucketMonth.Period(v.Zone(account), now)
-		p.PreviousStart, p.PreviousEnd = fsm.BucketMonth.Period(v.Zone(account), p.Start-1)
+		p.Start, p.End = schema.BucketMonth.Period(v.Zone(account), now)
+		p.PreviousStart, p.PreviousEnd = schema.BucketMonth.Period(v.Zone(account), p.Start-1)
 	}
 	if which == PeriodPrevious {
 		p.Start, p.End = p.PreviousStart, p.PreviousEnd

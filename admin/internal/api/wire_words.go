@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -15,15 +16,15 @@ import (
 func (a *API) ScopeOf(account string) change.Scope {
 	scope := change.Scope{Account: account}
 	a.machine.View(func(v *fsm.View) {
-		scope.Zone = change.Location(cmp.Or(v.Account(account), new(fsm.Account)).Timezone)
+		scope.Zone = change.Location(cmp.Or(v.Account(account), new(schema.Account)).Timezone)
 	})
 	scope.Decimals = func(capability string) (n int) {
-		a.machine.View(func(v *fsm.View) { n = int(cmp.Or(v.Capability(capability), new(fsm.Capability)).Decimals) })
+		a.machine.View(func(v *fsm.View) { n = int(cmp.Or(v.Capability(capability), new(schema.Capability)).Decimals) })
 		return n
 	}
 	scope.NameOf = func(id string) (name string) {
 		a.machine.View(func(v *fsm.View) {
-			if e := v.Entity(account, id); e != nil && e.Type == fsm.TypeKey {
+			if e := v.Entity(account, id); e != nil && e.Type == schema.TypeKey {
 				name = "key " + e.Name
 			}
 		})

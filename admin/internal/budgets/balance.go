@@ -13,7 +13,9 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -41,13 +43,13 @@ type listBalancesInput struct {
 }
 
 func (in *listBalancesInput) filter() fsm.AssignmentFilter {
-	return fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
+	return fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: schema.NormalSubject(in.Subject)}
 }
 
 // budgetRow is an assignment with its present budget, both from one view.
 type budgetRow struct {
-	assignment fsm.Assignment
-	budget     fsm.Budget
+	assignment schema.Assignment
+	budget     lease.Budget
 	start, end int64
 }
 
@@ -67,7 +69,7 @@ func (h *Handlers) listBalances(ctx context.Context, in *listBalancesInput) (*ap
 }
 
 // BalancesOf returns the present balances of the assignments that exist, and the index at which they were read.
-func (h *Handlers) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
+func (h *Handlers) BalancesOf(ctx context.Context, items []schema.Assignment) (index uint64, balances []client.Balance, err error) {
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
 		var known api.Nodes
@@ -80,7 +82,7 @@ func (h *Handlers) BalancesOf(ctx context.Context, items []fsm.Assignment) (inde
 
 // budgetRows reads the present budgets of assignments in one view. It leaves out assignments that
 // were deleted since the list was read.
-func (h *Handlers) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known api.Nodes) {
+func (h *Handlers) budgetRows(items []schema.Assignment) (index uint64, rows []budgetRow, known api.Nodes) {
 	at := api.Now()
 	h.Machine().View(func(v *fsm.View) {
 		index, known = v.Index(), api.NodesOf(v)
@@ -114,7 +116,7 @@ func retryReserved(ctx context.Context, read func() error) error {
 }
 
 // cloneBudget copies the part of a budget that views share.
-func cloneBudget(b fsm.Budget) fsm.Budget {
+func cloneBudget(b lease.Budget) lease.Budget {
 	b.Leases = slices.Clone(b.Leases)
 	return b
 }
@@ -144,7 +146,7 @@ func (h *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nod
 func (h *Handlers) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, reservedWait)
 	defer cancel()
-	keys := make([]fsm.BudgetKey, len(rows))
+	keys := make([]lease.BudgetKey, len(rows))
 	for i := range rows {
 		keys[i] = rows[i].budget.Key
 	}
@@ -166,7 +168,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
-		Allocated:     x.Mode == fsm.Allocated,
+		Allocated:     x.Mode == schema.Allocated,
 		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, zones, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 		Forfeited: r.budget.Forfeited, Counting: x.Count.IsUnfinished(),
 		OperatorManaged: x.OfOperator,
@@ -174,7 +176,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 	if x.CountsFrom > r.start {
 		b.CountsFrom = new(api.Moment(x.CountsFrom))
 	}
-	if r.end != fsm.Forever {
+	if r.end != schema.Forever {
 		t := api.Moment(r.end)
 		b.ResetsAt = &t
 	}

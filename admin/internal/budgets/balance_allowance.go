@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Allowances reads lists of budgets at one index, with what is reserved of them. Of the shared budgets in
@@ -64,7 +65,7 @@ func endsFirst(a, b *client.Allowance) bool {
 func wireAllowance(h api.HeldBudget, b *client.Balance) client.Allowance {
 	x := client.Allowance{
 		Name: h.HolderName(), Of: h.Whose(), Capability: h.Capability, Decimals: h.Decimals(), Models: h.Models, Remaining: b.Available, ResetsAt: b.ResetsAt,
-		Soft: h.Enforcement == fsm.Soft, Assignment: h.Reference(), CreditBalance: b.CreditBalance,
+		Soft: h.Enforcement == schema.Soft, Assignment: h.Reference(), CreditBalance: b.CreditBalance,
 	}
 	if h.Whose() != client.OfShared {
 		x.Limit, x.Used, x.Reserved, x.Every = b.Limit, &b.Used, &b.Reserved, b.Cadence.Period()

@@ -7,7 +7,10 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a budget that comes to a customer with its entity has counted another customer's calls.
@@ -31,7 +34,7 @@ func knownUsage(ctx context.Context, rows []budgetRow) (map[int]int64, error) {
 
 // IsOfFormerCustomer reports whether a budget may be of an end user or a member whom only another customer has had. That
 // is so at an entity that has arrived, unless the person has called here in this period, or a view has set the budget.
-func (h *Handlers) IsOfFormerCustomer(ctx context.Context, a *fsm.Assignment) (bool, error) {
+func (h *Handlers) IsOfFormerCustomer(ctx context.Context, a *schema.Assignment) (bool, error) {
 	arrivals, err := api.Arrivals(ctx)
 	if _, hasArrived := arrivals[a.Entity]; !hasArrived || a.Subject == "" || a.OfView {
 		return false, err
@@ -51,14 +54,14 @@ func (h *Handlers) IsOfFormerCustomer(ctx context.Context, a *fsm.Assignment) (b
 }
 
 // withoutFormer leaves out the items whose budgets all are of a former customer.
-func withoutFormer[T any](ctx context.Context, h *Handlers, items []T, budgetsOf func(*fsm.View, *T) []*fsm.Assignment) (kept []T, err error) {
+func withoutFormer[T any](ctx context.Context, h *Handlers, items []T, budgetsOf func(*fsm.View, *T) []*schema.Assignment) (kept []T, err error) {
 	if arrivals, err := api.Arrivals(ctx); len(arrivals) == 0 || err != nil {
 		return items, err
 	}
 	for i := range items {
-		var budgets []*fsm.Assignment
+		var budgets []*schema.Assignment
 		h.Machine().View(func(v *fsm.View) { budgets = budgetsOf(v, &items[i]) })
-		isKnown := slices.ContainsFunc(budgets, func(a *fsm.Assignment) bool {
+		isKnown := slices.ContainsFunc(budgets, func(a *schema.Assignment) bool {
 			isFormer, failure := h.IsOfFormerCustomer(ctx, a)
 			err = cmp.Or(err, failure)
 			return !isFormer
@@ -72,23 +75,23 @@ func withoutFormer[T any](ctx context.Context, h *Handlers, items []T, budgetsOf
 
 // listValuesSeen is fsm.Machine.ListValues without those of a former customer. Its page may be short, and its next cursor
 // may name such a value.
-func (h *Handlers) listValuesSeen(ctx context.Context, account string, like fsm.Spender, after string, limit int) ([]fsm.Spender, string, error) {
+func (h *Handlers) listValuesSeen(ctx context.Context, account string, like schema.Spender, after string, limit int) ([]schema.Spender, string, error) {
 	values, next, err := h.Machine().ListValues(account, like, after, limit)
 	if err == nil {
-		values, err = withoutFormer(ctx, h, values, func(v *fsm.View, sp *fsm.Spender) []*fsm.Assignment { return v.BudgetsOf(account, *sp) })
+		values, err = withoutFormer(ctx, h, values, func(v *fsm.View, sp *schema.Spender) []*schema.Assignment { return v.BudgetsOf(account, *sp) })
 	}
 	return values, next, err
 }
 
 // budgetUse is what a budget has counted in its present period.
 type budgetUse struct {
-	fsm.Spender
+	schema.Spender
 	capability       string
 	start, end, used int64
 }
 
 // useOf returns the zero budgetUse for credits.
-func useOf(a *fsm.Assignment, b *fsm.Budget, start, end int64) budgetUse {
+func useOf(a *schema.Assignment, b *lease.Budget, start, end int64) budgetUse {
 	if b.Credits != nil {
 		return budgetUse{}
 	}
@@ -98,7 +101,7 @@ func useOf(a *fsm.Assignment, b *fsm.Budget, start, end int64) budgetUse {
 // knownPartOf returns, by index, the known usage of those budgets that may have counted more.
 func knownPartOf(ctx context.Context, uses []budgetUse) (map[int]int64, error) {
 	ranges, known := make([]report.EntityRange, len(uses)), map[int]int64{}
-	note := func(i int, sum *fsm.Sum) {
+	note := func(i int, sum *ledger.Sum) {
 		if sum != nil {
 			known[i] = min(uses[i].used, max(0, report.AmountOf(sum, uses[i].capability)))
 		}
@@ -136,10 +139,10 @@ func (h *Handlers) fencedBudgetsIn(ctx context.Context, account, subtree string)
 	var numbers []uint64
 	var sketcher fsm.Sketcher
 	now := api.Now()
-	h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(subtree), Sketcher: &sketcher}, func(v *fsm.View, e *fsm.Entity) bool {
+	h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(subtree), Sketcher: &sketcher}, func(v *fsm.View, e *schema.Entity) bool {
 		sketcher.EachUpcoming(v, e, "", now, func(r *fsm.TreeRow) {
 			if r.Budget.Credits == nil && r.Budget.Used > 0 {
-				uses = append(uses, budgetUse{fsm.Spender{Entity: e.ID}, r.Assignment.Capability, r.Start, r.End, r.Budget.Used})
+				uses = append(uses, budgetUse{schema.Spender{Entity: e.ID}, r.Assignment.Capability, r.Start, r.End, r.Budget.Used})
 				numbers = append(numbers, r.Assignment.Num)
 			}
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -45,7 +46,9 @@ func (h *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := h.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject), Configured: true}, in.After, in.Limit)
+	items, next, err := h.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{
+		Entity: in.Entity, Capability: in.Capability, Subject: schema.NormalSubject(in.Subject), Configured: true,
+	}, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -53,13 +56,16 @@ func (h *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput
 }
 
 // assignmentsSeen lists the assignments that the caller may read.
-func (h *Handlers) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
+func (h *Handlers) assignmentsSeen(
+	ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int,
+) ([]schema.Assignment, string, error) {
 	filter.Part = h.PartSeen(ctx, account, "assignment:read")
-	return api.ListPart(ctx, h.API, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
-		func(after string, limit int) ([]fsm.Assignment, string, error) {
+	return api.ListPart(ctx, h.API, account, "assignment:read", after, limit,
+		func(_ *fsm.View, x *schema.Assignment, may func(string) bool) bool { return may(x.Entity) },
+		func(after string, limit int) ([]schema.Assignment, string, error) {
 			page, next, err := h.Machine().ListAssignments(account, filter, after, limit)
 			if err == nil {
-				page, err = withoutFormer(ctx, h, page, func(_ *fsm.View, x *fsm.Assignment) []*fsm.Assignment { return []*fsm.Assignment{x} })
+				page, err = withoutFormer(ctx, h, page, func(_ *fsm.View, x *schema.Assignment) []*schema.Assignment { return []*schema.Assignment{x} })
 			}
 			return page, next, err
 		})
@@ -91,7 +97,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			stored := budgets.meantBy(a)
 			a.DropZone(stored...)
 			alignCadence(v.Account(in.Account), a, in.Body.Assignments[i].Cadence, stored)
-			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: a.Entity}, a, in.Body.Assignments[i].Cadence, slices.Concat(stored...))
+			FollowBillingPeriod(ctx, v, schema.EntityID{Account: in.Account, ID: a.Entity}, a, in.Body.Assignments[i].Cadence, slices.Concat(stored...))
 		}
 	})
 	if err := cmp.Or(h.allowAtTop(ctx, &put), h.allocateFromPools(ctx, &put)); err != nil {

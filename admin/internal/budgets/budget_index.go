@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // budgetIndex finds the budgets that the items of a bulk write concern, and reads those of each spender once. It is good
@@ -12,14 +13,14 @@ import (
 type budgetIndex struct {
 	v        *fsm.View
 	account  string
-	stored   map[fsm.Spender]map[countedUsage][]*fsm.Assignment
-	upcoming map[fsm.Spender][]*fsm.Assignment
+	stored   map[schema.Spender]map[countedUsage][]*schema.Assignment
+	upcoming map[schema.Spender][]*schema.Assignment
 }
 
 // countedUsage is what a budget counts, whatever its period.
 type countedUsage struct{ capability, scope, models string }
 
-func usageCountedBy(a *fsm.Assignment) countedUsage {
+func usageCountedBy(a *schema.Assignment) countedUsage {
 	return countedUsage{a.Capability, strings.Join(a.Scope, "\x00"), strings.Join(a.Models, "\x00")}
 }
 
@@ -27,16 +28,16 @@ func newBudgetIndex(v *fsm.View, account string) *budgetIndex {
 	return &budgetIndex{
 		v:        v,
 		account:  account,
-		stored:   map[fsm.Spender]map[countedUsage][]*fsm.Assignment{},
-		upcoming: map[fsm.Spender][]*fsm.Assignment{},
+		stored:   map[schema.Spender]map[countedUsage][]*schema.Assignment{},
+		upcoming: map[schema.Spender][]*schema.Assignment{},
 	}
 }
 
 // ownLike returns the budgets of a's spender that count what a counts, without those of policies.
-func (x *budgetIndex) ownLike(a *fsm.Assignment) []*fsm.Assignment {
+func (x *budgetIndex) ownLike(a *schema.Assignment) []*schema.Assignment {
 	byUsage := x.stored[a.Spender()]
 	if byUsage == nil {
-		byUsage = map[countedUsage][]*fsm.Assignment{}
+		byUsage = map[countedUsage][]*schema.Assignment{}
 		for _, stored := range x.v.OwnBudgetsOf(x.account, a.Spender()) {
 			usage := usageCountedBy(stored)
 			byUsage[usage] = append(byUsage[usage], stored)
@@ -47,9 +48,9 @@ func (x *budgetIndex) ownLike(a *fsm.Assignment) []*fsm.Assignment {
 }
 
 // find returns the stored budget with the identity of want, which is no policy's, or nil.
-func (x *budgetIndex) find(want *fsm.Assignment) *fsm.Assignment {
+func (x *budgetIndex) find(want *schema.Assignment) *schema.Assignment {
 	like := x.ownLike(want)
-	i := slices.IndexFunc(like, func(a *fsm.Assignment) bool { return a.Cadence == want.Cadence })
+	i := slices.IndexFunc(like, func(a *schema.Assignment) bool { return a.Cadence == want.Cadence })
 	if i < 0 {
 		return nil
 	}
@@ -57,15 +58,15 @@ func (x *budgetIndex) find(want *fsm.Assignment) *fsm.Assignment {
 }
 
 // meantBy is fsm.View.BudgetsMeantBy, and may leave out the budgets that count something else.
-func (x *budgetIndex) meantBy(a *fsm.Assignment) [][]*fsm.Assignment {
-	if a.Mode == fsm.Allocated {
+func (x *budgetIndex) meantBy(a *schema.Assignment) [][]*schema.Assignment {
+	if a.Mode == schema.Allocated {
 		return x.v.BudgetsMeantBy(a)
 	}
-	return [][]*fsm.Assignment{x.ownLike(a)}
+	return [][]*schema.Assignment{x.ownLike(a)}
 }
 
 // upcomingOf is fsm.View.UpcomingBudgets. The result must not be changed.
-func (x *budgetIndex) upcomingOf(sp fsm.Spender) []*fsm.Assignment {
+func (x *budgetIndex) upcomingOf(sp schema.Spender) []*schema.Assignment {
 	all, isRead := x.upcoming[sp]
 	if !isRead {
 		all = x.v.UpcomingBudgets(x.account, sp)

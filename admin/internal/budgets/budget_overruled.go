@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -15,16 +16,16 @@ import (
 
 // overruledWarnings names the nearest hard limit that refuses a budget's calls before the budget's own limit does. It names
 // only what the caller may read. The budget may be a default's, with the default's place as its entity.
-func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *fsm.Assignment, limit int64) []string {
+func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *schema.Assignment, limit int64) []string {
 	v := budgets.v
 	for e := v.Entity(a.Account, a.Entity); e != nil; e = v.Entity(a.Account, e.Parent) {
 		isExemption := a.Unlimited && e.ID != a.Entity // its writer means the limits above to hold
 		if isExemption || !mayRead(ctx, v, a.Account, "assignment:read", e.ID) {
 			return nil
 		}
-		others := budgets.upcomingOf(fsm.Spender{Entity: e.ID})
+		others := budgets.upcomingOf(schema.Spender{Entity: e.ID})
 		if a.Subject != "" {
-			others = slices.Concat(others, budgets.upcomingOf(fsm.Spender{Entity: e.ID, Subject: a.Subject}))
+			others = slices.Concat(others, budgets.upcomingOf(schema.Spender{Entity: e.ID, Subject: a.Subject}))
 		}
 		for _, o := range others {
 			isItself := o.ID == a.ID && o.Default == a.Default
@@ -44,7 +45,7 @@ func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *fsm.Assignm
 }
 
 // periodLimit returns what a budget allows in its present period, how long its periods are, and words for who has made it.
-func periodLimit(v *fsm.View, a *fsm.Assignment) (limit int64, cadence fsm.Cadence, origin *message.Text) {
+func periodLimit(v *fsm.View, a *schema.Assignment) (limit int64, cadence schema.Cadence, origin *message.Text) {
 	start, _ := v.Period(a.Cadence, api.Now())
 	b := v.UpcomingBudget(a, start).WithCreditsAt(v.ZoneRules(), api.Now())
 	if s, isOpen := b.Credits.PlanStanding(b.Used); isOpen {
@@ -62,7 +63,7 @@ func periodLimit(v *fsm.View, a *fsm.Assignment) (limit int64, cadence fsm.Caden
 }
 
 // overruledDefaultWarnings is overruledWarnings for each budget of a default.
-func overruledDefaultWarnings(ctx context.Context, v *fsm.View, d *fsm.Default) (all []string) {
+func overruledDefaultWarnings(ctx context.Context, v *fsm.View, d *schema.Default) (all []string) {
 	for _, b := range d.Budgets {
 		b.Account = d.Account
 		b.Entity = d.Under

@@ -9,7 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A budget's overspend is read from the latest of its ledger lines.
@@ -23,7 +25,7 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	index, rows, _ := h.budgetRows([]fsm.Assignment{x})
+	index, rows, _ := h.budgetRows([]schema.Assignment{x})
 	if len(rows) == 0 {
 		return nil, api.NotFound("There is no budget with the ID %q.", in.ID)
 	}
@@ -40,9 +42,9 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 		sum.Passed = max(0, row.budget.Used-row.budget.Limit)
 	}
 	sum.unexplained = sum.Passed
-	filter, key := fsm.LedgerFilter{Entity: x.Entity, From: row.start}, fsm.BudgetKey{Assignment: x.Num, Start: row.start}
+	filter, key := ledger.Filter{Entity: x.Entity, From: row.start}, lease.BudgetKey{Assignment: x.Num, Start: row.start}
 	for page, after := 0, uint64(0); page < overspendPages && !sum.Complete && ctx.Err() == nil; page++ {
-		var lines []fsm.Line
+		var lines []schema.Line
 		if lines, after, err = h.ListLines(ctx, in.Account, filter, after, overspendPage); err != nil {
 			return nil, err
 		}
@@ -68,9 +70,9 @@ type overspendSum struct {
 }
 
 // add takes in the lines of a budget, newest first. Those that came last have passed its limit.
-func (s *overspendSum) add(l *fsm.Line, budget fsm.BudgetKey) {
-	i := slices.IndexFunc(l.Event.Charges, func(c fsm.Charge) bool { return c.Budget == budget })
-	isSpend := l.Kind == fsm.KindUsage || l.IsBooking()
+func (s *overspendSum) add(l *schema.Line, budget lease.BudgetKey) {
+	i := slices.IndexFunc(l.Event.Charges, func(c lease.Charge) bool { return c.Budget == budget })
+	isSpend := l.Kind == schema.KindUsage || l.IsBooking()
 	if i < 0 || !isSpend || l.Event.Charges[i].Amount < 0 {
 		return
 	}
@@ -86,9 +88,9 @@ func (s *overspendSum) add(l *fsm.Line, budget fsm.BudgetKey) {
 	cause.Calls, cause.Passed, s.unexplained = cause.Calls+l.Counts(), cause.Passed+passed, s.unexplained-passed
 	switch {
 	case !exceeded:
-	case s.Capability == fsm.CapUSD:
+	case s.Capability == schema.CapUSD:
 		cause.Overrun += min(charged, overrun.USD)
-	case s.Capability == fsm.CapTokens:
+	case s.Capability == schema.CapTokens:
 		cause.Overrun += min(charged, overrun.Tokens)
 	}
 }

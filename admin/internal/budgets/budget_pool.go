@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -23,12 +24,12 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 		budgets := newBudgetIndex(v, put.Account)
 		for i := range put.Items {
 			x := &put.Items[i].Assignment
-			if x.Mode != fsm.Allocated {
+			if x.Mode != schema.Allocated {
 				continue
 			}
 			was := budgets.find(x)
 			pool := poolOf(v, x, top, was == nil)
-			asksForMore := was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit
+			asksForMore := was == nil || was.Mode != schema.Allocated || x.Unlimited || x.Limit > was.Limit
 			switch {
 			case pool == nil && asksForMore:
 				err = api.Forbidden("You cannot allocate this budget, because none of your teams or customers above %s has a budget in %s to allocate from. Create an ordinary budget instead.", message.Entity(x.Entity), message.Metric(x.Capability))
@@ -42,14 +43,14 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 
 // poolOf returns the nearest limited budget above x, up to the entity top, that measures the same or is a balance. A fresh
 // budget needs only the same length of period, so another time zone is no way around the pool.
-func poolOf(v *fsm.View, x *fsm.Assignment, top string, fresh bool) *fsm.Assignment {
+func poolOf(v *fsm.View, x *schema.Assignment, top string, fresh bool) *schema.Assignment {
 	for e := v.Entity(x.Account, x.Entity); x.Subject == "" && e != nil && e.ID != top; e = v.Entity(x.Account, e.Parent) {
 		balance := v.BalanceFor(e.Parent, x)
 		if balance != nil && balance.SharesCredits {
 			return balance
 		}
 		like := balance
-		for _, p := range v.BudgetsOf(x.Account, fsm.Spender{Entity: e.Parent}) {
+		for _, p := range v.BudgetsOf(x.Account, schema.Spender{Entity: e.Parent}) {
 			if p.Capability != x.Capability || p.Unlimited || p.Policy != "" || p.Default != "" || !slices.Equal(p.Scope, x.Scope) || !slices.Equal(p.Models, x.Models) {
 				continue
 			}
@@ -71,8 +72,8 @@ func poolOf(v *fsm.View, x *fsm.Assignment, top string, fresh bool) *fsm.Assignm
 }
 
 // prepaid reports whether a budget has credit grants, or is useless without.
-func prepaid(v *fsm.View, x *fsm.Assignment) bool {
-	return x.Cadence.Every == fsm.EveryNever && (v.LimitOf(x) == 0 || v.Budget(x, 0).Credits != nil)
+func prepaid(v *fsm.View, x *schema.Assignment) bool {
+	return x.Cadence.Every == schema.EveryNever && (v.LimitOf(x) == 0 || v.Budget(x, 0).Credits != nil)
 }
 
 // addUnallocated says of each pool what is left to allocate. To an embedded view, every budget that can be
@@ -81,7 +82,7 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 	embedded := api.Caller(ctx).Actor().Type == fsm.ActorEmbed
 	h.Machine().View(func(v *fsm.View) {
 		for _, kin := range items {
-			for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: kin.ID}) {
+			for _, x := range v.BudgetsOf(account, schema.Spender{Entity: kin.ID}) {
 				i := slices.IndexFunc(kin.Budgets, func(b client.Balance) bool { return b.Assignment == x.ID })
 				if i < 0 || x.Unlimited || x.Policy != "" {
 					continue
@@ -108,7 +109,7 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 }
 
 // addUnallocatedCredits says of a balance that has allocations how many of its credits are not set aside.
-func addUnallocatedCredits(v *fsm.View, balance *fsm.Assignment, shown *client.Balance) {
+func addUnallocatedCredits(v *fsm.View, balance *schema.Assignment, shown *client.Balance) {
 	if left, given := v.Unallocated(balance, api.Now()); given > 0 {
 		shown.Unallocated = &left
 	}
@@ -121,14 +122,14 @@ func (h *Handlers) addAssigned(account string, balances []client.Balance) {
 		if b.CreditRemaining == nil {
 			continue
 		}
-		length := fsm.Cadence{Every: fsm.EveryMonth}.Normal()
+		length := schema.Cadence{Every: schema.EveryMonth}.Normal()
 		h.Machine().View(func(v *fsm.View) {
 			if billing, found := v.BillingPeriod(account, b.Entity, api.Now()); found {
 				length = billing.Cadence
 			}
 		})
 		b.Assigned = new(int64)
-		h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(b.Entity)}, func(v *fsm.View, e *fsm.Entity) bool {
+		h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(b.Entity)}, func(v *fsm.View, e *schema.Entity) bool {
 			share, counts := shareOf(v, e, b.Capability, length)
 			counts = counts && e.ID != b.Entity && !e.Archived
 			for up := v.Entity(account, e.Parent); counts && up != nil && up.ID != b.Entity; up = v.Entity(account, up.Parent) {
@@ -144,9 +145,9 @@ func (h *Handlers) addAssigned(account string, balances []client.Balance) {
 }
 
 // shareOf returns an entity's lowest limit on all its use of a capability in periods of some length.
-func shareOf(v *fsm.View, e *fsm.Entity, capability string, length fsm.Cadence) (share int64, found bool) {
-	share = fsm.MaxAmount
-	for _, a := range v.BudgetsOf(e.Account, fsm.Spender{Entity: e.ID}) {
+func shareOf(v *fsm.View, e *schema.Entity, capability string, length schema.Cadence) (share int64, found bool) {
+	share = schema.MaxAmount
+	for _, a := range v.BudgetsOf(e.Account, schema.Spender{Entity: e.ID}) {
 		limitsAll := a.Capability == capability && !a.Unlimited && len(a.Scope)+len(a.Models) == 0
 		if limitsAll && plan.SameLength(a.Cadence, length) {
 			share, found = min(share, v.LimitOf(a)), true

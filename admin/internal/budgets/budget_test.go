@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestReservedIsWaitedForOnlySoLong(t *testing.T) {
@@ -24,7 +24,7 @@ func TestReservedIsWaitedForOnlySoLong(t *testing.T) {
 			t.Errorf("gave up after %v and %d tries, want %v", took, tries, api.BarrierWait)
 		}
 		tries = 0
-		if err := retryReserved(t.Context(), func() error { tries++; return fsm.ErrNotFound }); err != fsm.ErrNotFound || tries != 1 {
+		if err := retryReserved(t.Context(), func() error { tries++; return schema.ErrNotFound }); err != schema.ErrNotFound || tries != 1 {
 			t.Errorf("another error: %v after %d tries, want it at once", err, tries)
 		}
 	})

@@ -6,10 +6,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-func wireAssignment(x *fsm.Assignment) client.Assignment {
+func wireAssignment(x *schema.Assignment) client.Assignment {
 	return client.Assignment{
 		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
 		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
@@ -21,14 +21,14 @@ func wireAssignment(x *fsm.Assignment) client.Assignment {
 }
 
 // wireGuarantee is nil until the guarantee is turned on or off.
-func wireGuarantee(x *fsm.Assignment) *bool {
+func wireGuarantee(x *schema.Assignment) *bool {
 	if !x.Guarantee && !x.NoGuarantee {
 		return nil
 	}
 	return new(x.Guarantee)
 }
 
-func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
+func wireCarryOver(x *schema.Assignment) *client.CarryOver {
 	if !x.Carries() {
 		return nil
 	}
@@ -36,12 +36,12 @@ func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
 }
 
 // DomainAssignment fills in the fields that a caller may leave out.
-func DomainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
-	d := fsm.Assignment{
+func DomainAssignment(account, id string, x *client.Assignment) schema.Assignment {
+	d := schema.Assignment{
 		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: api.DomainCadence(x.Cadence),
-		Unlimited: x.Limit == nil, Enforcement: fsm.Enforcement(x.Enforcement), Mode: fsm.Mode(x.Mode),
+		Unlimited: x.Limit == nil, Enforcement: schema.Enforcement(x.Enforcement), Mode: schema.Mode(x.Mode),
 		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
-		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, LowBalance: x.LowBalance,
+		Models: schema.NewModels(x.Models), Subject: schema.NormalSubject(x.Subject), Default: x.Default, LowBalance: x.LowBalance,
 		Thresholds: slices.Compact(slices.Sorted(slices.Values(x.AlertThresholds))),
 	}
 	if x.Limit != nil {
@@ -55,10 +55,10 @@ func DomainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
 		d.CarryMax, d.CarryDebt = c.Max, c.Debt
 	}
 	if d.Enforcement == "" {
-		d.Enforcement = fsm.Hard
+		d.Enforcement = schema.Hard
 	}
 	if d.Mode == "" {
-		d.Mode = fsm.Cap
+		d.Mode = schema.Cap
 	}
 	return d
 }
@@ -72,7 +72,7 @@ func wireLimit(limit int64, unlimited bool) *int64 {
 }
 
 // WireBudget converts a budget to the shorter form that keys, policies and defaults have.
-func WireBudget(b *fsm.Assignment) client.Budget {
+func WireBudget(b *schema.Assignment) client.Budget {
 	return client.Budget{
 		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wire.Cadence(b.Cadence),
 		Enforcement: string(b.Enforcement), AlertThresholds: api.OrNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
@@ -81,7 +81,7 @@ func WireBudget(b *fsm.Assignment) client.Budget {
 }
 
 // DomainBudgets is the reverse of WireBudget. The results have no account and no entity.
-func DomainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
+func DomainBudgets(budgets []client.Budget) (out []schema.Assignment) {
 	for _, b := range budgets {
 		out = append(out, DomainAssignment("", "", &client.Assignment{
 			Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, LowBalance: b.LowBalance,

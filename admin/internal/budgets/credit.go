@@ -10,10 +10,13 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -72,7 +75,7 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 	if err := h.checkChangesNoLimit(ctx, &budget, g); err != nil {
 		return nil, err
 	}
-	terms := fsm.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(fsm.DefaultCreditPriority)), Reason: g.Reason}
+	terms := credit.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(credit.DefaultCreditPriority)), Reason: g.Reason}
 	if terms.Price, err = api.DomainPrice("price", g.Price); err != nil {
 		return nil, err
 	}
@@ -122,7 +125,7 @@ func RepeatWarnings(ctx context.Context, v *fsm.View, account string, gap fsm.Re
 
 // checkChangesNoLimit keeps a caller who has only credit:grant from the grants that amount to a plan or a higher limit.
 // Their grants are goodwill, so it gives them a price of 0.
-func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignment, g *client.CreditGrant) (err error) {
+func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *schema.Assignment, g *client.CreditGrant) (err error) {
 	if h.Allow(ctx, budget.Account, "assignment:write", budget.ID) == nil {
 		return nil
 	}
@@ -149,7 +152,7 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 // CreditCapWarnings names the budgets that may keep an entity from spending its credits: those of policies and, beside
 // a plan, all of the plan's length. One of another length is meant as a cap.
 func CreditCapWarnings(ctx context.Context, v *fsm.View, account, entity, capability string) (warnings []string) {
-	warn := func(a *fsm.Assignment, remedy string) {
+	warn := func(a *schema.Assignment, remedy string) {
 		source := message.New("A separate budget")
 		if a.Policy != "" {
 			source = message.New("The policy %s", message.Policy(a.Policy))
@@ -187,7 +190,7 @@ func (h *Handlers) getCreditGrant(ctx context.Context, in *creditGrantInput) (*a
 	if err != nil {
 		return nil, err
 	}
-	shown := knownGrants([]fsm.CreditGrant{g}, predates)
+	shown := knownGrants([]credit.CreditGrant{g}, predates)
 	if len(shown) == 0 {
 		return nil, api.NotFound("%s has no credit grant %q.", message.Budget(in.ID), in.Grant)
 	}
@@ -196,7 +199,7 @@ func (h *Handlers) getCreditGrant(ctx context.Context, in *creditGrantInput) (*a
 
 // knownGrants returns the grants that the caller may know. Of those that an entity has brought to a view's customer, these
 // are the ones that can still be spent, without what they say of the sale.
-func knownGrants(grants []fsm.CreditGrant, predates func(at int64) bool) (known []fsm.CreditGrant) {
+func knownGrants(grants []credit.CreditGrant, predates func(at int64) bool) (known []credit.CreditGrant) {
 	for _, g := range grants {
 		if predates(g.CreatedAt) {
 			hasCreditsLeft := g.Ended == "" && g.Remaining > 0
@@ -272,37 +275,39 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 		return nil, err
 	}
 	month := cmp.Or(in.Month, present)
-	if _, _, err := fsm.MonthOf(period.Zone{}, month); err != nil || month > present {
+	if _, _, err := schema.MonthOf(period.Zone{}, month); err != nil || month > present {
 		return nil, api.InvalidField("month", "%q is not a valid month, or is in the future. Enter the current month (%s) or an earlier one, in the form YYYY-MM.", api.Shown(month), present)
 	}
-	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
+	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: schema.NormalSubject(in.Subject)}
 	filter.Part = h.PartSeen(ctx, in.Account, "assignment:read")
 	arrivals, err := api.Arrivals(ctx)
 	if err != nil {
 		return nil, err
 	}
-	see := func(v *fsm.View, s *fsm.CreditStatement, may func(string) bool) bool {
-		start, _, _ := fsm.MonthOf(v.Zone(in.Account), month)
+	see := func(v *fsm.View, s *ledger.CreditStatement, may func(string) bool) bool {
+		start, _, _ := schema.MonthOf(v.Zone(in.Account), month)
 		return may(s.Entity) && !arrivals.Predates(s.Entity, start)
 	}
-	items, next, err := api.ListPart(ctx, h.API, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
-		page, next, err := h.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
-		if err == nil {
-			page, err = withoutFormer(ctx, h, page, func(_ *fsm.View, s *fsm.CreditStatement) []*fsm.Assignment {
-				return []*fsm.Assignment{{Entity: s.Entity, Subject: s.Subject, Cadence: fsm.Cadence{Every: fsm.EveryNever}}}
-			})
-		}
-		return page, next, err
-	})
+	items, next, err := api.ListPart(ctx, h.API, in.Account, "assignment:read", in.After, in.Limit, see,
+		func(after string, limit int) ([]ledger.CreditStatement, string, error) {
+			page, next, err := h.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
+			if err == nil {
+				page, err = withoutFormer(ctx, h, page, func(_ *fsm.View, s *ledger.CreditStatement) []*schema.Assignment {
+					return []*schema.Assignment{{Entity: s.Entity, Subject: s.Subject, Cadence: schema.Cadence{Every: schema.EveryNever}}}
+				})
+			}
+			return page, next, err
+		})
 	if err != nil {
 		return nil, err
 	}
-	return &api.Response[client.List[client.CreditStatement]]{Index: index, Body: api.ListOf(items, next, func(s *fsm.CreditStatement) client.CreditStatement {
-		return client.CreditStatement{
-			Month: month, Assignment: s.Assignment, Entity: s.Entity, Subject: s.Subject, Capability: s.Capability, Deleted: s.Deleted,
-			Opening: s.Opening, Granted: s.Granted, Used: s.Used, Expired: s.Expired, Voided: s.Voided, Debited: s.Debited, Closing: s.Closing,
-		}
-	})}, nil
+	return &api.Response[client.List[client.CreditStatement]]{Index: index,
+		Body: api.ListOf(items, next, func(s *ledger.CreditStatement) client.CreditStatement {
+			return client.CreditStatement{
+				Month: month, Assignment: s.Assignment, Entity: s.Entity, Subject: s.Subject, Capability: s.Capability, Deleted: s.Deleted,
+				Opening: s.Opening, Granted: s.Granted, Used: s.Used, Expired: s.Expired, Voided: s.Voided, Debited: s.Debited, Closing: s.Closing,
+			}
+		})}, nil
 }
 
 type putValueInput struct {
@@ -320,15 +325,15 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	if err := fsm.CheckSubjectValue([]byte(in.Value)); err != nil {
+	if err := schema.CheckSubjectValue([]byte(in.Value)); err != nil {
 		return nil, api.InvalidField("value", "%v", err)
 	}
 	h.Machine().View(func(v *fsm.View) { api.Exists(ctx, v.Value(in.Account, sp).Known) })
-	if err := h.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
+	if err := h.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []schema.Spender{sp}, Called: true}); err != nil {
 		return nil, err
 	}
 	var value fsm.Value
-	var budgets []fsm.Assignment
+	var budgets []schema.Assignment
 	h.Machine().View(func(v *fsm.View) {
 		value = v.Value(in.Account, sp)
 		for _, x := range v.BudgetsOf(in.Account, sp) {
@@ -344,7 +349,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 	}}, err
 }
 
-func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
+func wireCreditGrant(g *credit.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
 		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: api.MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: api.MomentOrNull(g.CreatedAt),
 		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited,
@@ -366,7 +371,7 @@ func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 const maxOwnGrants = 20
 
 // ownGrants returns the latest grants of a budget that the caller spends from.
-func (h *Handlers) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
+func (h *Handlers) ownGrants(x *schema.Assignment) ([]client.CreditGrant, error) {
 	grants, _, err := h.Machine().ListCreditGrants(x.Account, x.ID, api.Now(), 0, maxOwnGrants)
 	return api.ListOf(grants, "", wireCreditGrant).Items, err
 }

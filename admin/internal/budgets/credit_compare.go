@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -27,14 +28,14 @@ type compareBalancesInput struct{ Body client.BalanceComparison }
 
 func (h *Handlers) compareBalances(ctx context.Context, in *compareBalancesInput) (*api.Response[differences], error) {
 	positions := in.Body.Positions
-	budgets := make([]*fsm.Assignment, len(positions))
+	budgets := make([]*schema.Assignment, len(positions))
 	if _, err := h.View(func(v *fsm.View) error {
 		for i := range positions {
 			s := &positions[i]
 			if err := checkPrecedesRestore(v, i, s); err != nil {
 				return err
 			}
-			budgets[i] = v.PrepaidBudget(s.Account, fsm.Spender{Entity: s.Entity, Subject: s.Subject}, s.Capability, s.Scope, s.Models)
+			budgets[i] = v.PrepaidBudget(s.Account, schema.Spender{Entity: s.Entity, Subject: s.Subject}, s.Capability, s.Scope, s.Models)
 		}
 		return nil
 	}); err != nil {
@@ -77,12 +78,12 @@ func checkPrecedesRestore(v *fsm.View, i int, s *client.CreditPosition) error {
 }
 
 // replay has the calls that were sent again paid by the credits of their time, as the end of the hold would.
-func (h *Handlers) replay(ctx context.Context, budgets []*fsm.Assignment, idsSince *time.Time) error {
+func (h *Handlers) replay(ctx context.Context, budgets []*schema.Assignment, idsSince *time.Time) error {
 	var seriesSince int64
 	if idsSince != nil {
 		seriesSince = idsSince.UnixMilli()
 	}
-	found := slices.DeleteFunc(slices.Clone(budgets), func(a *fsm.Assignment) bool { return a == nil })
+	found := slices.DeleteFunc(slices.Clone(budgets), func(a *schema.Assignment) bool { return a == nil })
 	replays, err := h.Machine().ReplaysOf(found, seriesSince)
 	for i := 0; i < len(replays) && err == nil; i++ {
 		err = h.Propose(ctx, replays[i])
@@ -91,7 +92,7 @@ func (h *Handlers) replay(ctx context.Context, budgets []*fsm.Assignment, idsSin
 }
 
 // compare makes one customer whole, as far as credits can. a is nil if its budget is missing.
-func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *fsm.Assignment, isDryRun bool) (client.BalanceDifference, error) {
+func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *schema.Assignment, isDryRun bool) (client.BalanceDifference, error) {
 	d := client.BalanceDifference{Account: was.Account, Entity: was.Entity, Subject: was.Subject, Capability: was.Capability}
 	if a == nil {
 		d.Missing = max(0, was.Balance)
@@ -104,7 +105,7 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *f
 		return d, nil
 	}
 	short, err := h.makeWhole(ctx, a, domainPosition(was), isDryRun)
-	var refusal *fsm.Error
+	var refusal *schema.Error
 	if err != nil && !errors.As(err, &refusal) {
 		return d, err
 	}
@@ -148,7 +149,7 @@ func (h *Handlers) describe(problem credit.Problem, was *client.CreditPosition, 
 	return h.amountText(was, short.EndsEarlier) + " expire earlier than before. Compare the customer's grants with the file."
 }
 
-func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit.Position, isDryRun bool) (credit.Shortfall, error) {
+func (h *Handlers) makeWhole(ctx context.Context, a *schema.Assignment, was *credit.Position, isDryRun bool) (credit.Shortfall, error) {
 	if !isDryRun {
 		return h.Machine().MakeWhole(a, was, api.Now, func(grant fsm.Body) error { return h.Propose(ctx, grant) })
 	}

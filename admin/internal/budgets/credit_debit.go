@@ -8,6 +8,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -43,7 +45,7 @@ func (h *Handlers) putCreditDebit(ctx context.Context, in *putCreditDebitInput) 
 	if err := sameID(d.ID, in.Debit); err != nil {
 		return nil, err
 	}
-	terms := fsm.DebitTerms{ID: in.Debit, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason}
+	terms := credit.DebitTerms{ID: in.Debit, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason}
 	if err := h.Propose(ctx, fsm.DebitCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
 		return nil, err
 	}
@@ -80,10 +82,10 @@ func (h *Handlers) listCreditDebits(ctx context.Context, in *listCreditsInput) (
 	if err != nil {
 		return nil, err
 	}
-	debits = slices.DeleteFunc(debits, func(d fsm.CreditDebit) bool { return predates(d.CreatedAt) })
+	debits = slices.DeleteFunc(debits, func(d schema.CreditDebit) bool { return predates(d.CreatedAt) })
 	return &api.Response[client.List[client.CreditDebit]]{Index: index, Body: api.ListOf(debits, api.SeqCursor(next), wireCreditDebit)}, nil
 }
 
-func wireCreditDebit(d *fsm.CreditDebit) client.CreditDebit {
+func wireCreditDebit(d *schema.CreditDebit) client.CreditDebit {
 	return client.CreditDebit{ID: d.ID, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason, CreatedAt: api.MomentOrNull(d.CreatedAt)}
 }

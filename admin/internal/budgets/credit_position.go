@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) positionRoutes() {
@@ -25,7 +26,7 @@ func (h *Handlers) listPositions(ctx context.Context, in *listBalancesInput) (*a
 	if api.Caller(ctx).IsView() {
 		return nil, api.Forbidden("You cannot export credit details here. To see how many credits are left, look at your balances instead.")
 	}
-	var settings fsm.Settings
+	var settings schema.Settings
 	index, err := h.View(func(v *fsm.View) error {
 		settings, _ = v.Settings()
 		return api.MustHaveAccount(v, in.Account)
@@ -40,7 +41,7 @@ func (h *Handlers) listPositions(ctx context.Context, in *listBalancesInput) (*a
 	items := []client.CreditPosition{}
 	for i := range budgets {
 		a := &budgets[i]
-		if a.Cadence.Every != fsm.EveryNever {
+		if a.Cadence.Every != schema.EveryNever {
 			continue
 		}
 		s, hasCredits, err := h.Machine().CreditPosition(a, api.Now())
@@ -54,7 +55,7 @@ func (h *Handlers) listPositions(ctx context.Context, in *listBalancesInput) (*a
 	return &api.Response[client.List[client.CreditPosition]]{Index: index, Body: client.List[client.CreditPosition]{Items: items, Next: api.OrNull(next)}}, nil
 }
 
-func wirePosition(of *fsm.Settings, a *fsm.Assignment, s *credit.Position) client.CreditPosition {
+func wirePosition(of *schema.Settings, a *schema.Assignment, s *credit.Position) client.CreditPosition {
 	x := client.CreditPosition{
 		Cluster: of.ClusterID, IDsSince: api.MomentOrNull(of.SeriesSince), At: api.Moment(s.At), Archived: s.IsArchived,
 		Account: a.Account, Entity: a.Entity, Subject: a.Subject, Capability: a.Capability, Scope: a.Scope, Models: a.Models,
@@ -63,7 +64,7 @@ func wirePosition(of *fsm.Settings, a *fsm.Assignment, s *credit.Position) clien
 	for _, l := range s.Balances {
 		g := client.PositionGrant{ID: l.ID, Priority: l.Priority, OfPlan: l.OfPlan, Renews: l.Renews, Ended: l.Until == 0, Void: l.IsVoid}
 		g.Remaining, g.Granted, g.Expired = l.Remaining, l.Granted, l.Expired
-		if l.Until != fsm.Forever {
+		if l.Until != schema.Forever {
 			g.Until = api.MomentOrNull(l.Until)
 		}
 		x.Grants = append(x.Grants, g)
@@ -94,7 +95,7 @@ func domainPosition(x *client.CreditPosition) *credit.Position {
 		if g.Until != nil {
 			l.Until = g.Until.UnixMilli()
 		} else if !g.Ended {
-			l.Until = fsm.Forever
+			l.Until = schema.Forever
 		}
 		s.Balances = append(s.Balances, l)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) defaultRoutes() {
@@ -41,9 +42,9 @@ type listDefaultsInput struct {
 }
 
 // limitsMembersOfCaller reports whether a default gives budgets to the members of a part that the caller manages.
-func limitsMembersOfCaller(ctx context.Context, v *fsm.View, d *fsm.Default) bool {
+func limitsMembersOfCaller(ctx context.Context, v *fsm.View, d *schema.Default) bool {
 	r := api.Caller(ctx).In(d.Account)
-	return d.Subject == fsm.SubjectMember && r != nil && r.Within == "" && people.Of(v).Meets(v, r, "assignment:read", d.Under)
+	return d.Subject == schema.SubjectMember && r != nil && r.Within == "" && people.Of(v).Meets(v, r, "assignment:read", d.Under)
 }
 
 func (h *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*api.Response[client.List[client.Default]], error) {
@@ -97,7 +98,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	var old *fsm.Default
+	var old *schema.Default
 	_, err = h.View(func(v *fsm.View) error {
 		if old = v.Default(in.Account, in.ID); old == nil {
 			return nil
@@ -116,7 +117,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		return nil, err
 	}
 	api.Exists(ctx, old != nil)
-	d := fsm.Default{
+	d := schema.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
 		Budgets: DomainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays, CustomerManaged: x.CustomerManaged,
 	}
@@ -124,7 +125,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		d.Under, d.CustomerManaged = cmp.Or(x.Under, who.In(in.Account).Within), true
 	}
 	for _, capability := range slices.Sorted(maps.Keys(x.ApprovalLimits)) {
-		d.ApprovalLimits = append(d.ApprovalLimits, fsm.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
+		d.ApprovalLimits = append(d.ApprovalLimits, schema.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
 	}
 	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, cmp.Or(old, &d), "assignment:write")); err != nil {
 		return nil, err
@@ -139,19 +140,19 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	}
 	h.Machine().View(func(v *fsm.View) {
 		v.DropDefaultZones(&d)
-		own := fsm.Pointers(cmp.Or(old, new(fsm.Default)).Budgets)
+		own := fsm.Pointers(cmp.Or(old, new(schema.Default)).Budgets)
 		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Under, d.Type, d.Subject))
 		inForce := slices.Concat(own, v.DefaultBudgetsAbove(in.Account, d.Under, d.Type))
 		for i := range d.Budgets {
-			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: d.Under}, &d.Budgets[i], x.Budgets[i].Cadence, inForce)
+			FollowBillingPeriod(ctx, v, schema.EntityID{Account: in.Account, ID: d.Under}, &d.Budgets[i], x.Budgets[i].Cadence, inForce)
 		}
 	})
 	d.TeamLimits = domainTeamLimits(x.TeamLimits, d.Budgets)
 	if !listsTeams { // those that were left out go with their budget, and must not fail its write
 		h.Machine().View(func(v *fsm.View) {
-			d.TeamLimits = slices.DeleteFunc(d.TeamLimits, func(l fsm.TeamLimit) bool {
+			d.TeamLimits = slices.DeleteFunc(d.TeamLimits, func(l schema.TeamLimit) bool {
 				isBelow := l.Entity != d.Under && v.Within(d.Account, l.Entity, d.Under)
-				return l.Budget < 0 || !isBelow || d.Subject != fsm.SubjectMember
+				return l.Budget < 0 || !isBelow || d.Subject != schema.SubjectMember
 			})
 		})
 	}
@@ -210,7 +211,7 @@ func (h *Handlers) TidyDefaults(ctx context.Context, account string, tops ...str
 func (h *Handlers) BackfillDefaults(ctx context.Context, account string, entities []string) {
 	c := fsm.ApplyDefaults{Account: account}
 	for _, id := range entities {
-		c.Spenders = append(c.Spenders, fsm.Spender{Entity: id})
+		c.Spenders = append(c.Spenders, schema.Spender{Entity: id})
 	}
 	h.Backfill(ctx, c)
 }
@@ -218,7 +219,7 @@ func (h *Handlers) BackfillDefaults(ctx context.Context, account string, entitie
 // backfillValues gives a default's budgets to the values that have used the most in this period, so that lists and the
 // preview show whom the default stops. The others get theirs with their next call.
 func (h *Handlers) backfillValues(ctx context.Context, account, id string) {
-	var d *fsm.Default
+	var d *schema.Default
 	h.Machine().View(func(v *fsm.View) { d = v.Default(account, id) })
 	if d == nil {
 		return
@@ -235,7 +236,7 @@ type defaultInput struct {
 
 // allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
 // of a type are below its entity; those of a subject's values are the entity's own.
-func (h *Handlers) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+func (h *Handlers) allowDefault(ctx context.Context, d *schema.Default, needs people.Permission) error {
 	if api.Caller(ctx).IsView() {
 		return h.allowDefaultInView(ctx, d, needs)
 	}
@@ -246,8 +247,8 @@ func (h *Handlers) allowDefault(ctx context.Context, d *fsm.Default, needs peopl
 }
 
 // allowDefaultInView is allowDefault for an embedded view. The state machine holds it to the vendor's defaults.
-func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs people.Permission) error {
-	hasHidden := slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
+func (h *Handlers) allowDefaultInView(ctx context.Context, d *schema.Default, needs people.Permission) error {
+	hasHidden := slices.ContainsFunc(d.Budgets, func(b schema.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
 	switch {
 	case h.AllowBelow(ctx, d.Account, needs, d.Under) != nil: // its error may name another customer
 		return api.Forbidden("You do not have access to that default budget. If you are creating a new one, use a different ID, and choose a team or customer that you have access to.")
@@ -260,12 +261,12 @@ func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs
 }
 
 // defaultFor returns a default if the caller has a permission for it.
-func (h *Handlers) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
+func (h *Handlers) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *schema.Default, err error) {
 	_, err = h.View(func(v *fsm.View) error {
 		d = v.Default(account, id)
 		return api.MustHaveAccount(v, account)
 	})
-	if err := cmp.Or(h.allowDefault(ctx, cmp.Or(d, &fsm.Default{Account: account, Under: account}), needs), err); err != nil {
+	if err := cmp.Or(h.allowDefault(ctx, cmp.Or(d, &schema.Default{Account: account, Under: account}), needs), err); err != nil {
 		return nil, err
 	}
 	if d == nil {
@@ -300,11 +301,11 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 }
 
 // valueOf returns the spender that a value of a default's subject is.
-func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
+func (h *Handlers) valueOf(d *schema.Default, value string) (schema.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, api.InvalidField("id", "This default budget applies to each %s, so it has no end users or tag values to list or change. To see the budgets that it created, open the budget tree.", d.Type)
+		return schema.Spender{}, api.InvalidField("id", "This default budget applies to each %s, so it has no end users or tag values to list or change. To see the budgets that it created, open the budget tree.", d.Type)
 	}
-	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
+	return schema.Spender{Entity: d.Under, Subject: schema.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
 }
 
 type listValuesInput struct {
@@ -316,17 +317,17 @@ type listValuesInput struct {
 }
 
 // withReaddressed merges into a page of members those whom the prefix finds by a later address than their first.
-func (h *Handlers) withReaddressed(in *listValuesInput, d *fsm.Default, page []fsm.Spender, next string) ([]fsm.Spender, string) {
+func (h *Handlers) withReaddressed(in *listValuesInput, d *schema.Default, page []schema.Spender, next string) ([]schema.Spender, string) {
 	h.Machine().View(func(v *fsm.View) {
 		for address, all := range people.Of(v).ChangedAddresses(d.Account) {
-			sp := fsm.Spender{Entity: d.Under, Subject: api.MemberPrefix + all[0]}
+			sp := schema.Spender{Entity: d.Under, Subject: api.MemberPrefix + all[0]}
 			isFound := strings.HasPrefix(address, strings.ToLower(in.Prefix)) && sp.Subject > in.After
 			if isFound && len(v.BudgetsOf(d.Account, sp)) > 0 {
 				page = append(page, sp)
 			}
 		}
 	})
-	slices.SortFunc(page, func(a, b fsm.Spender) int { return cmp.Compare(a.Subject, b.Subject) })
+	slices.SortFunc(page, func(a, b schema.Spender) int { return cmp.Compare(a.Subject, b.Subject) })
 	page = slices.Compact(page)
 	if len(page) > in.Limit {
 		return page[:in.Limit], page[in.Limit-1].Subject
@@ -343,17 +344,17 @@ func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	spenders, next, err := api.FillPage(ctx, in.After, in.Limit, func(after string, limit int) ([]fsm.Spender, string, error) {
+	spenders, next, err := api.FillPage(ctx, in.After, in.Limit, func(after string, limit int) ([]schema.Spender, string, error) {
 		return h.listValuesSeen(ctx, in.Account, like, after, limit)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if d.Subject == fsm.SubjectMember && in.Prefix != "" {
+	if d.Subject == schema.SubjectMember && in.Prefix != "" {
 		spenders, next = h.withReaddressed(in, d, spenders, next)
 	}
 	items, place := make([]client.SubjectValue, len(spenders)), map[string]int{}
-	var budgets []fsm.Assignment
+	var budgets []schema.Assignment
 	h.Machine().View(func(v *fsm.View) {
 		for i, sp := range spenders {
 			place[sp.Subject] = i
@@ -394,14 +395,14 @@ func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.
 	if !known {
 		return nil, api.NotFound("The default budget %q has not been applied to %q, so there is nothing to remove.", d.ID, api.Shown(in.Value))
 	}
-	if err := h.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
+	if err := h.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []schema.Spender{sp}, Force: true}); err != nil {
 		return nil, err
 	}
 	return &api.Done{Index: h.Applied()}, nil
 }
 
 // wireDefault leaves out the count of values at an entity that has arrived, because it includes a former customer's.
-func wireDefault(v *fsm.View, d *fsm.Default, arrivals report.Arrivals) client.Default {
+func wireDefault(v *fsm.View, d *schema.Default, arrivals report.Arrivals) client.Default {
 	x := client.Default{
 		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays,
 		CreatedAt: api.MomentOrNull(d.CreatedAt), UpdatedAt: api.MomentOrNull(d.UpdatedAt), TeamLimits: wireTeamLimits(d),
@@ -417,7 +418,7 @@ func wireDefault(v *fsm.View, d *fsm.Default, arrivals report.Arrivals) client.D
 		x.ApprovalLimits = api.AmountsOf(d.ApprovalLimits)
 	}
 	if _, hasArrived := arrivals[d.Under]; d.Subject != "" && !hasArrived {
-		values := v.Value(d.Account, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values
+		values := v.Value(d.Account, schema.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values
 		x.Values = &values
 	}
 	return x

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) raiseRoutes() {
@@ -52,7 +53,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	raise := fsm.Raise{ID: RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount, Until: until, Reason: in.Body.Reason}
+	raise := schema.Raise{ID: RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount, Until: until, Reason: in.Body.Reason}
 	command := fsm.RaiseLimit{Account: in.Account, Assignment: in.ID}
 	if id := in.Body.ID; id != "" && !strings.HasPrefix(id, RaiseIDPrefix) { // a response that is sent back makes another raise
 		raise.ID, command.Once, command.UntilReset = id, true, in.Body.Until == nil
@@ -75,7 +76,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	if assignment, err = h.Assignment(ctx, in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(assignment.Raises, func(g fsm.Raise) bool { return g.ID == raise.ID }); i >= 0 {
+	if i := slices.IndexFunc(assignment.Raises, func(g schema.Raise) bool { return g.ID == raise.ID }); i >= 0 {
 		raise = assignment.Raises[i]
 	}
 	out := wireRaise(&raise)
@@ -89,12 +90,12 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 
 // RaiseEnd returns when a raise of an assignment ends: at the given time, or when the present period
 // does.
-func RaiseEnd(zones period.Rules, x *fsm.Assignment, until *time.Time) (int64, error) {
+func RaiseEnd(zones period.Rules, x *schema.Assignment, until *time.Time) (int64, error) {
 	if until != nil {
 		return until.UnixMilli(), nil
 	}
 	_, end := zones.Period(x.Cadence, api.Now())
-	if end == fsm.Forever {
+	if end == schema.Forever {
 		return 0, api.InvalidField("until", "This budget never resets, so the raise needs an end date.")
 	}
 	return end, nil
@@ -116,9 +117,9 @@ func (h *Handlers) listRaises(ctx context.Context, in *assignmentInput) (*api.Re
 	}
 	var page client.List[client.Raise]
 	h.Machine().View(func(v *fsm.View) {
-		page = api.ListOf(x.Raises, "", func(g *fsm.Raise) client.Raise {
+		page = api.ListOf(x.Raises, "", func(g *schema.Raise) client.Raise {
 			if arrivals.Predates(x.Entity, g.CreatedAt) || api.IsOfFormerCustomer(v, arrivals, in.Account, g.Request) {
-				return wireRaise(&fsm.Raise{ID: g.ID, Amount: g.Amount, Until: g.Until}) // enough to explain the limit
+				return wireRaise(&schema.Raise{ID: g.ID, Amount: g.Amount, Until: g.Until}) // enough to explain the limit
 			}
 			return wireRaise(g)
 		})
@@ -147,21 +148,21 @@ func (h *Handlers) endRaise(ctx context.Context, in *raiseInput) (*api.Done, err
 }
 
 // Assignment returns an assignment, or a problem that says what is missing.
-func (h *Handlers) Assignment(ctx context.Context, account, id string) (fsm.Assignment, error) {
+func (h *Handlers) Assignment(ctx context.Context, account, id string) (schema.Assignment, error) {
 	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
-		return fsm.Assignment{}, err
+		return schema.Assignment{}, err
 	}
 	x, err := h.Machine().Assignment(account, id)
 	isHidden := false
 	if err == nil {
 		isHidden, err = h.IsOfFormerCustomer(ctx, &x)
 	}
-	if isHidden || errors.Is(err, fsm.ErrNotFound) {
+	if isHidden || errors.Is(err, schema.ErrNotFound) {
 		err = api.NotFound("There is no budget with the ID %q.", id)
 	}
 	return x, err
 }
 
-func wireRaise(g *fsm.Raise) client.Raise {
+func wireRaise(g *schema.Raise) client.Raise {
 	return client.Raise{ID: g.ID, Amount: g.Amount, Until: api.MomentOrNull(g.Until), Reason: g.Reason, Request: g.Request, CreatedAt: api.MomentOrNull(g.CreatedAt)}
 }

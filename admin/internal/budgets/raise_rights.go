@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Whoever may set a budget makes and ends any raise of it. A lead gives within its approval limit, lowers the limits of
@@ -24,7 +25,7 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 		}
 	}
 	refused := h.Allow(ctx, in.Account, people.Write("assignment"), in.ID)
-	hasApprovalLimit := func(v fsm.ModuleView, _ *people.Rights, a *fsm.Assignment) bool { return v.ApprovalLimit(a) > 0 }
+	hasApprovalLimit := func(v fsm.ModuleView, _ *people.Rights, a *schema.Assignment) bool { return v.ApprovalLimit(a) > 0 }
 	switch {
 	case refused == nil:
 		return false, nil
@@ -42,7 +43,7 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 }
 
 // leadRule says whether a lead may do something to a budget.
-type leadRule func(fsm.ModuleView, *people.Rights, *fsm.Assignment) bool
+type leadRule func(fsm.ModuleView, *people.Rights, *schema.Assignment) bool
 
 // leadMay asks a rule about the caller and a budget. A budget that does not exist is refused like any other.
 func (h *Handlers) leadMay(ctx context.Context, account, id string, rule leadRule) (may bool) {
@@ -55,8 +56,8 @@ func (h *Handlers) leadMay(ctx context.Context, account, id string, rule leadRul
 
 // undoes returns the rule for ending a raise.
 func undoes(raise string) leadRule {
-	return func(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
-		return slices.ContainsFunc(a.Raises, func(g fsm.Raise) bool { return g.ID == raise && request.MayUndo(v, rights, a, &g) })
+	return func(v fsm.ModuleView, rights *people.Rights, a *schema.Assignment) bool {
+		return slices.ContainsFunc(a.Raises, func(g schema.Raise) bool { return g.ID == raise && request.MayUndo(v, rights, a, &g) })
 	}
 }
 
@@ -64,12 +65,12 @@ func undoes(raise string) leadRule {
 // If the caller leads no member with such a budget, it returns the given id, which names nothing.
 func (h *Handlers) makeDueBudget(ctx context.Context, account, due string) (string, error) {
 	who := api.Caller(ctx)
-	var budget *fsm.Assignment
+	var budget *schema.Assignment
 	find := func(v *fsm.View) { budget = dueBudgetOfLed(v, who.In(account), due) }
 	h.Machine().View(find)
 	if budget != nil && budget.ID == "" {
 		who.MarkJudged()
-		apply := fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{budget.Spender()}, Called: true}
+		apply := fsm.ApplyDefaults{Account: account, Spenders: []schema.Spender{budget.Spender()}, Called: true}
 		if err := h.Propose(ctx, apply); err != nil {
 			return "", err
 		}
@@ -82,7 +83,7 @@ func (h *Handlers) makeDueBudget(ctx context.Context, account, due string) (stri
 }
 
 // dueBudgetOfLed finds a budget by its DueID among those of the members whom rights lead, or returns nil.
-func dueBudgetOfLed(v *fsm.View, rights *people.Rights, due string) *fsm.Assignment {
+func dueBudgetOfLed(v *fsm.View, rights *people.Rights, due string) *schema.Assignment {
 	for _, m := range people.Of(v).Holding(rights.Account, people.KeyOwn) {
 		var budgets []api.HeldBudget
 		if request.LeadsTeamOf(v, rights, m) { // a newcomer has no key yet

@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Handlers serve this package's routes on one node.
 type Handlers struct {
 	*api.API
-	reserved func(ctx context.Context, budgets []fsm.BudgetKey) ([]int64, error)
+	reserved func(ctx context.Context, budgets []lease.BudgetKey) ([]int64, error)
 }
 
 // New returns the handlers. They serve nothing before Register.

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What an entity can spend of a metric is the largest amount that a check allows, if it names only that entity and that
@@ -51,7 +52,7 @@ type limitReader struct {
 	budgets  []budgetRow
 	indexOf  map[budgetIdentity]int
 	balances []client.Balance // of budgets
-	derived  []*fsm.Capability
+	derived  []*schema.Capability
 }
 
 func newLimitReader(account string) *limitReader {
@@ -60,7 +61,7 @@ func newLimitReader(account string) *limitReader {
 
 // readLimits reads the hard budgets of spenders, with what the nodes have reserved of them. It may fail with
 // api.ErrNotAllSaid; see retryReserved.
-func (h *Handlers) readLimits(ctx context.Context, account string, spenders []fsm.Spender) (r *limitReader, err error) {
+func (h *Handlers) readLimits(ctx context.Context, account string, spenders []schema.Spender) (r *limitReader, err error) {
 	r = newLimitReader(account)
 	var known api.Nodes
 	for some := range slices.Chunk(spenders, spendersPerLock) {
@@ -75,7 +76,7 @@ func (h *Handlers) readLimits(ctx context.Context, account string, spenders []fs
 	return r, err
 }
 
-func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp fsm.Spender) spenderLimits {
+func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp schema.Spender) spenderLimits {
 	isGone := v.Entity(r.account, sp.Entity) == nil
 	return spenderLimits{
 		isStopped: isGone || enforcer.StopOf(v, r.account, sp.Entity, r.now).Code != "",
@@ -111,7 +112,7 @@ func (r *limitReader) gatesOf(ctx context.Context, v *fsm.View, budgets []api.He
 }
 
 // add returns the index of a budget's present period in r.budgets.
-func (r *limitReader) add(v *fsm.View, a *fsm.Assignment) int {
+func (r *limitReader) add(v *fsm.View, a *schema.Assignment) int {
 	id := budgetIdentity{num: a.Num}
 	if a.Num == 0 {
 		id.due = a.Policy + " " + api.HeldBudget{Assignment: a}.DueID()
@@ -160,12 +161,12 @@ func (r *limitReader) resetOf(g *gate) *time.Time {
 // mostOf returns the largest amount of the metric named that takes no more than left of the metric counted. applies is
 // false if a check of the first does not use the second.
 func (r *limitReader) mostOf(named, counted string, left int64) (most int64, applies bool) {
-	isPartOfTokens := named == fsm.CapInputTokens || named == fsm.CapOutputTokens
-	addsToTokens := isPartOfTokens && counted == fsm.CapTokens
+	isPartOfTokens := named == schema.CapInputTokens || named == schema.CapOutputTokens
+	addsToTokens := isPartOfTokens && counted == schema.CapTokens
 	if named == counted || addsToTokens {
 		return left, true
 	}
-	i := slices.IndexFunc(r.derived, func(c *fsm.Capability) bool { return c.ID == counted })
+	i := slices.IndexFunc(r.derived, func(c *schema.Capability) bool { return c.ID == counted })
 	if i < 0 {
 		return 0, false
 	}
@@ -174,13 +175,13 @@ func (r *limitReader) mostOf(named, counted string, left int64) (most int64, app
 	switch feature, _ := c.Features.Now().Find(named); {
 	case feature.Rate > 0:
 		priceOf = feature.Of
-	case named == fsm.CapUSD && c.FromCost != nil:
+	case named == schema.CapUSD && c.FromCost != nil:
 		priceOf = c.FromCost.Rate.Of
 	default:
 		return 0, false
 	}
 	isTooMuch := func(amount int) bool { return priceOf(int64(amount)+1, c.Decimals) > left }
-	return int64(sort.Search(int(fsm.MaxAmount), isTooMuch)), true
+	return int64(sort.Search(int(schema.MaxAmount), isTooMuch)), true
 }
 
 // all returns what the spender with an index can spend of each metric that a budget limits.

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A stop says why every call of a spender is refused now. The enforcer judges the account, the entities and the key.
@@ -22,7 +23,7 @@ import (
 
 // StopOf returns why the calls of an entity or a key are refused, or nil.
 func StopOf(ctx context.Context, a *api.API, v *fsm.View, account, entity string) *client.Stop {
-	return StopAt(ctx, a, v, account, entity, api.HeldBySpender(v, account, fsm.Spender{Entity: entity}))
+	return StopAt(ctx, a, v, account, entity, api.HeldBySpender(v, account, schema.Spender{Entity: entity}))
 }
 
 // stopSeen is StopOf as far as the caller may read an entity and its budgets.
@@ -75,7 +76,7 @@ func stopByStatus(ctx context.Context, v *fsm.View, account, entity string) *cli
 }
 
 // highestArchived returns the entity that has to be restored first. An embedded view learns of none above its own.
-func highestArchived(ctx context.Context, v *fsm.View, account, entity string) *fsm.Entity {
+func highestArchived(ctx context.Context, v *fsm.View, account, entity string) *schema.Entity {
 	var top string
 	if who := api.Caller(ctx); who.IsView() {
 		top = who.In(account).Within
@@ -94,7 +95,7 @@ func highestArchived(ctx context.Context, v *fsm.View, account, entity string) *
 
 // StopOfProvider returns why an account's calls skip a provider, or nil.
 func StopOfProvider(ctx context.Context, v *fsm.View, account, id string) *client.Stop {
-	at := fsm.Spender{Entity: account, Subject: fsm.SubjectProvider + ":" + id}
+	at := schema.Spender{Entity: account, Subject: schema.SubjectProvider + ":" + id}
 	held := slices.DeleteFunc(api.HeldBySpender(v, account, at), func(b api.HeldBudget) bool { return b.Subject == "" })
 	return usedUp(ctx, v, account, held)
 }
@@ -153,9 +154,9 @@ func usedUp(ctx context.Context, v *fsm.View, account string, held []api.HeldBud
 }
 
 // isUsedByEveryCall reports whether every call of a model uses a metric. Any other metric stops only the calls that use it.
-func isUsedByEveryCall(c *fsm.Capability) bool {
+func isUsedByEveryCall(c *schema.Capability) bool {
 	switch c.ID {
-	case fsm.CapUSD, fsm.CapRequests, fsm.CapTokens, fsm.CapInputTokens, fsm.CapOutputTokens:
+	case schema.CapUSD, schema.CapRequests, schema.CapTokens, schema.CapInputTokens, schema.CapOutputTokens:
 		return true
 	}
 	return c.FromCost != nil

@@ -10,7 +10,9 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // accountsPerLock bounds how long applying waits for a list of accounts.
@@ -111,7 +113,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	q.Text = strings.ToLower(strings.TrimSpace(in.Search))
 	screen := api.Caller(ctx).Screen()
 	if in.Plan != "" && !isByBinding {
-		q.Plan = func(p *fsm.CustomerPlan) bool { return presentPlan(p, screen) == in.Plan }
+		q.Plan = func(p *credit.CustomerPlan) bool { return presentPlan(p, screen) == in.Plan }
 	}
 	if page.SortBy == "balance" || page.SortBy == "utilization" {
 		q.Sketcher = &page.sketcher
@@ -120,8 +122,8 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	if page.isWalkedInOrder && page.after != nil {
 		q.After = page.after.ID
 	}
-	offer := func(v *fsm.View, e *fsm.Entity) bool {
-		isChild := e.Parent == root && e.Type != fsm.TypeKey
+	offer := func(v *fsm.View, e *schema.Entity) bool {
+		isChild := e.Parent == root && e.Type != schema.TypeKey
 		isSelected := in.EntityType != "" || isChild
 		isFound := readsMetadata || named(e.ID, e.Name)
 		isBound := !isByBinding || slices.Contains(access.Of(v).BoundPolicies(in.Account, e.ID), in.Plan)
@@ -198,7 +200,7 @@ func mayRead(ctx context.Context, v *fsm.View, account string, needs people.Perm
 }
 
 // presentPlan returns the id of a customer's plan, or "". A cancelled plan counts until its period ends.
-func presentPlan(p *fsm.CustomerPlan, screen *api.Screen) string {
+func presentPlan(p *credit.CustomerPlan, screen *api.Screen) string {
 	switch {
 	case p == nil || screen.Hides(p.Choice.Terms.Capability):
 		return ""

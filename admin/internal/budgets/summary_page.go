@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
@@ -87,7 +88,9 @@ type summaryRow struct {
 	period  *report.EntityRange // of spend, in an order with a Period
 }
 
-func (r *summaryRow) entity() fsm.EntityID { return fsm.EntityID{Account: r.account, ID: r.at.ID} }
+func (r *summaryRow) entity() schema.EntityID {
+	return schema.EntityID{Account: r.account, ID: r.at.ID}
+}
 
 // summaryPage keeps the first rows after a cursor, of all that it is offered.
 type summaryPage struct {
@@ -104,7 +107,7 @@ type summaryPage struct {
 	subtree  string
 	fenced   fencedBudgets
 	sketcher fsm.Sketcher
-	unranked []fsm.EntityID // whose spend is still to be read, outside the state's lock
+	unranked []schema.EntityID // whose spend is still to be read, outside the state's lock
 }
 
 func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput, period string) (*summaryPage, error) {
@@ -132,7 +135,7 @@ func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput
 }
 
 // offer reads only what the order needs of an entity. Not even its place in the order may tell a hidden one's amounts.
-func (p *summaryPage) offer(v *fsm.View, e *fsm.Entity, name string, hidden bool) {
+func (p *summaryPage) offer(v *fsm.View, e *schema.Entity, name string, hidden bool) {
 	r := summaryRow{at: summaryPosition{ID: e.ID}, account: e.Account, hidden: hidden}
 	switch {
 	case p.SortBy == sortByID:
@@ -201,7 +204,7 @@ func (p *summaryPage) take(ctx context.Context, a *api.API, offer func()) (rows 
 		return rows, next, nil
 	}
 	slices.SortFunc(rows, func(a, b summaryRow) int { return cmp.Compare(a.at.ID, b.at.ID) })
-	entities := make([]fsm.EntityID, len(rows))
+	entities := make([]schema.EntityID, len(rows))
 	for i := range rows {
 		entities[i] = rows[i].entity()
 	}

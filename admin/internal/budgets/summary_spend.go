@@ -5,11 +5,12 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // readSpend calls found with each entity's index and spend. With a Period, all are of one account, and of more than a
 // page of them it leaves out those that cannot be on the page.
-func (p *summaryPage) readSpend(ctx context.Context, m *fsm.Machine, entities []fsm.EntityID, found func(int, int64, *report.EntityRange)) error {
+func (p *summaryPage) readSpend(ctx context.Context, m *fsm.Machine, entities []schema.EntityID, found func(int, int64, *report.EntityRange)) error {
 	if p.Period == "" || len(entities) == 0 {
 		spend, err := m.MonthlySpend(entities, p.Capability, p.now)
 		if err == nil {
@@ -35,13 +36,13 @@ func (p *summaryPage) readSpend(ctx context.Context, m *fsm.Machine, entities []
 }
 
 // fenceMonth takes off this month's spend what an embedded view's entities have used at other customers.
-func (p *summaryPage) fenceMonth(ctx context.Context, m *fsm.Machine, entities []fsm.EntityID, spend []int64) error {
+func (p *summaryPage) fenceMonth(ctx context.Context, m *fsm.Machine, entities []schema.EntityID, spend []int64) error {
 	fence := report.FenceOf(ctx)
 	if fence == nil || len(entities) == 0 {
 		return nil
 	}
 	var start, end int64
-	m.View(func(v *fsm.View) { start, end = fsm.BucketMonth.Period(v.Zone(entities[0].Account), p.now) })
+	m.View(func(v *fsm.View) { start, end = schema.BucketMonth.Period(v.Zone(entities[0].Account), p.now) })
 	ranges := make([]report.EntityRange, len(entities))
 	for i, e := range entities {
 		ranges[i] = report.EntityRange{Entity: e.ID, From: start, To: end}

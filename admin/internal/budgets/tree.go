@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) treeRoutes() {
@@ -149,7 +150,7 @@ func (h *Handlers) rankBudgets(_ context.Context, in *getTreeInput, page *treePa
 
 // addSpendable says of each budget's row what can be spent, given every budget above it, and adds its notes.
 func (h *Handlers) addSpendable(ctx context.Context, account string, rows []fsm.TreeRow, items []treeRow) error {
-	spenders := make([]fsm.Spender, len(rows))
+	spenders := make([]schema.Spender, len(rows))
 	for i := range rows {
 		spenders[i] = rows[i].Assignment.Spender()
 	}

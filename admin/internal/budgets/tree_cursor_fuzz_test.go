@@ -6,8 +6,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // FuzzCursors reads whatever a caller may send as "after": a page, or a 400 that names it.
@@ -26,14 +27,14 @@ func FuzzCursors(f *testing.F) {
 		tree.After = after
 		_, treeErr := tree.parse()
 		_, seqErr := api.SeqAfter(after)
-		_, _, usageErr := report.Stored(t.Context(), m, "acme")(fsm.UsageQuery{Bucket: fsm.BucketDay, To: 1, After: after})
+		_, _, usageErr := report.Stored(t.Context(), m, "acme")(ledger.UsageQuery{Bucket: schema.BucketDay, To: 1, After: after})
 		_, _, listErr := m.ListEntities("acme", after, 1)
 		for what, err := range map[string]error{"tree": treeErr, "sequence": seqErr, "usage": usageErr, "list": listErr} {
 			if err == nil {
 				continue
 			}
-			var rejected *fsm.Error
-			if p := api.ProblemOf(err); p.Status != 400 || errors.As(err, &rejected) && rejected.Code != fsm.CodeInvalid {
+			var rejected *schema.Error
+			if p := api.ProblemOf(err); p.Status != 400 || errors.As(err, &rejected) && rejected.Code != schema.CodeInvalid {
 				t.Errorf("%s: %q: %v", what, after, err)
 			}
 		}

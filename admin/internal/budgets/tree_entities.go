@@ -7,6 +7,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -24,7 +26,7 @@ type standing struct {
 
 // standingOf returns the amounts of a budget. The limit and the usage of one with credits are sums over its whole life.
 // So its row has the usage of the running period, and as its limit that usage and the balance together.
-func standingOf(b *fsm.Budget) standing {
+func standingOf(b *lease.Budget) standing {
 	if b.Credits == nil {
 		return standing{used: b.Used, left: b.Left(), isLimited: true}
 	}
@@ -102,7 +104,7 @@ func (h *Handlers) rankEntities(ctx context.Context, in *getTreeInput, page *tre
 		k.chosen = q.screen.Named()
 	}
 	walk := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Text: q.search, Sketcher: &k.sketcher}
-	if in.Depth < fsm.MaxDepth {
+	if in.Depth < schema.MaxDepth {
 		walk.Levels = in.Depth + 1
 	}
 	if len(in.EntityTypes) == 1 {
@@ -112,7 +114,7 @@ func (h *Handlers) rankEntities(ctx context.Context, in *getTreeInput, page *tre
 	if inOrder && q.after != nil {
 		walk.From = q.after.Entity // it may have further metrics
 	}
-	h.Machine().EachEntity(walk, func(v *fsm.View, e *fsm.Entity) bool {
+	h.Machine().EachEntity(walk, func(v *fsm.View, e *schema.Entity) bool {
 		hasEnded := page.liveOnly && isEndedKey(v, e)
 		if !e.Archived && !hasEnded && q.matchesEntity(e) {
 			k.offerEntity(ctx, v, e)
@@ -135,7 +137,7 @@ func (h *Handlers) rankEntities(ctx context.Context, in *getTreeInput, page *tre
 	return err
 }
 
-func (k *entityRanking) offerEntity(ctx context.Context, v *fsm.View, e *fsm.Entity) {
+func (k *entityRanking) offerEntity(ctx context.Context, v *fsm.View, e *schema.Entity) {
 	for _, capability := range k.metricsOf(ctx, v, e) {
 		if k.query.screen.Hides(capability) {
 			continue // before paging, because a cursor has the amounts of its row
@@ -158,21 +160,21 @@ func (k *entityRanking) offerEntity(ctx context.Context, v *fsm.View, e *fsm.Ent
 
 // metricsOf returns the metrics of an entity's rows. Unless the request or a view's token chooses some, they are those of
 // the budgets at and above the entity that the caller may know. An entity without any has one row, in dollars.
-func (k *entityRanking) metricsOf(ctx context.Context, v *fsm.View, e *fsm.Entity) []string {
+func (k *entityRanking) metricsOf(ctx context.Context, v *fsm.View, e *schema.Entity) []string {
 	if len(k.chosen) > 0 {
 		return k.chosen
 	}
 	switch metrics := k.budgeted(ctx, v, e); {
 	case len(metrics) > 0:
 		return metrics
-	case k.query.screen.Hides(fsm.CapUSD):
-		return []string{fsm.CapRequests}
+	case k.query.screen.Hides(schema.CapUSD):
+		return []string{schema.CapRequests}
 	}
-	return []string{fsm.CapUSD}
+	return []string{schema.CapUSD}
 }
 
 // budgeted returns the metrics of the budgets at and above an entity.
-func (k *entityRanking) budgeted(ctx context.Context, v *fsm.View, e *fsm.Entity) []string {
+func (k *entityRanking) budgeted(ctx context.Context, v *fsm.View, e *schema.Entity) []string {
 	metrics, isKnown := k.shared[e.Parent]
 	if !isKnown {
 		parent := v.Entity(k.account, e.Parent)

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // builtRow is a row of rows=entities that is on the page.
@@ -53,7 +54,7 @@ func (h *Handlers) readEntityTree(ctx context.Context, in *getTreeInput, q *tree
 // such a type, whose empty page would say that there are no entities.
 func (in *getTreeInput) checkNames(v *fsm.View, screen *api.Screen) error {
 	for _, id := range in.EntityTypes {
-		if v.EntityType(id) == nil && id != fsm.TypeAccount && id != fsm.TypeKey {
+		if v.EntityType(id) == nil && id != schema.TypeAccount && id != schema.TypeKey {
 			return api.InvalidField("entity_types", "There is no entity type %q.", api.Shown(id))
 		}
 	}
@@ -133,13 +134,13 @@ func budgetsOf(rows []builtRow) []budgetRow {
 }
 
 // buildEntityRow returns the row at a position, but for what the ledger has to say.
-func (p *treePage) buildEntityRow(v *fsm.View, e *fsm.Entity, at treePosition) builtRow {
+func (p *treePage) buildEntityRow(v *fsm.View, e *schema.Entity, at treePosition) builtRow {
 	capability := at.Assignment
 	row := builtRow{
 		at:         at,
 		Entity:     *e,
-		Assignment: fsm.Assignment{Entity: e.ID, Capability: capability},
-		End:        fsm.Forever,
+		Assignment: schema.Assignment{Entity: e.ID, Capability: capability},
+		End:        schema.Forever,
 	}
 	row.Budget.Unlimited = true
 	choice := p.query.newChoice(capability)
@@ -158,7 +159,7 @@ func (p *treePage) buildEntityRow(v *fsm.View, e *fsm.Entity, at treePosition) b
 	case hasOpenPlan:
 		row.Assignment.Cadence, row.Start, row.End = plan.Cadence, plan.Start, plan.End
 	case row.isInLedger:
-		row.Assignment.Cadence = fsm.Cadence{Every: fsm.EveryMonth, Timezone: v.Account(e.Account).Timezone}.Normal()
+		row.Assignment.Cadence = schema.Cadence{Every: schema.EveryMonth, Timezone: v.Account(e.Account).Timezone}.Normal()
 		if billing, found := v.BillingPeriod(e.Account, e.ID, p.now); found {
 			row.Assignment.Cadence = billing.Cadence
 		}
@@ -171,7 +172,7 @@ func (p *treePage) buildEntityRow(v *fsm.View, e *fsm.Entity, at treePosition) b
 
 // wireEntityRows converts rows for the wire, with their balances and what can be spent.
 func (h *Handlers) wireEntityRows(ctx context.Context, account string, rows []builtRow) ([]treeRow, error) {
-	spenders := make([]fsm.Spender, len(rows))
+	spenders := make([]schema.Spender, len(rows))
 	var budgets []budgetRow
 	for i := range rows {
 		r := &rows[i]

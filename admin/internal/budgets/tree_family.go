@@ -7,8 +7,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) familyRoutes() {
@@ -83,7 +85,7 @@ func (h *Handlers) family(ctx context.Context, account, id, billing string, read
 	if err != nil {
 		return nil, err
 	}
-	month, nextMonth := zone.Period(fsm.EveryMonth, api.Now())
+	month, nextMonth := zone.Period(schema.EveryMonth, api.Now())
 	err = h.addThisMonth(ctx, account, month, nextMonth, out.Body.Items)
 	if err == nil && billing != "" {
 		err = h.addThisPeriod(ctx, account, out.Body.Items)
@@ -106,7 +108,7 @@ func (h *Handlers) family(ctx context.Context, account, id, billing string, read
 
 // addSpending adds what each entity can spend, as its rows in the tree say it.
 func (h *Handlers) addSpending(ctx context.Context, account string, items []client.Kin) error {
-	spenders := make([]fsm.Spender, len(items))
+	spenders := make([]schema.Spender, len(items))
 	for i := range items {
 		spenders[i].Entity = items[i].ID
 	}
@@ -134,7 +136,7 @@ func (h *Handlers) addThisMonth(ctx context.Context, account string, start, end 
 	return err
 }
 
-func amountsOf(sum *fsm.Sum) map[string]int64 {
+func amountsOf(sum *ledger.Sum) map[string]int64 {
 	amounts := map[string]int64{}
 	for _, a := range sum.Amounts() {
 		amounts[a.Capability] = report.AmountOf(sum, a.Capability)

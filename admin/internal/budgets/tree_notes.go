@@ -9,7 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -134,10 +136,10 @@ func (h *Handlers) mayStartLate(account string, b *client.Balance) bool {
 	return !stored.Backfill && stored.CreatedAt > b.PeriodStart.UnixMilli()
 }
 
-func (h *Handlers) noteLateStart(account string, b *client.Balance, period *fsm.Sum, now int64) {
+func (h *Handlers) noteLateStart(account string, b *client.Balance, period *ledger.Sum, now int64) {
 	whole, counted, from := report.AmountOf(period, b.Capability), int64(0), now
-	if b.Capability == fsm.CapUSD {
-		whole -= report.AmountOf(period, fsm.CapExemptUSD)
+	if b.Capability == schema.CapUSD {
+		whole -= report.AmountOf(period, schema.CapExemptUSD)
 	}
 	// The budget is read again, or a call since its balance was read would look like one that it has missed.
 	if stored, err := h.Machine().Assignment(account, b.Assignment); err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/fold"
 )
 
@@ -38,7 +39,7 @@ const (
 )
 
 // matchesEntity reports whether rows of an entity may match.
-func (q *treeQuery) matchesEntity(e *fsm.Entity) bool {
+func (q *treeQuery) matchesEntity(e *schema.Entity) bool {
 	return (len(q.types) == 0 || q.types[e.Type]) &&
 		(q.search == "" || fold.Contains(e.ID, q.search) || fold.Contains(e.Name, q.search))
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // drawRows makes rows with many ties, so that orders have to break them.
@@ -21,15 +23,15 @@ func drawRows(t *rapid.T) []fsm.TreeRow {
 	for i := range rows {
 		e := rapid.IntRange(0, 9).Draw(t, "entity")
 		r := &rows[i]
-		r.Entity = fsm.Entity{
+		r.Entity = schema.Entity{
 			ID: fmt.Sprintf("Ent-%d", e), Name: fmt.Sprintf("Näme %d", e%3),
 			Type: []string{"team", "user", "agent"}[e%3], CreatedAt: int64(1000 + e/4),
 		}
-		r.Assignment = fsm.Assignment{ID: fmt.Sprintf("asg_%03d", i), Capability: rapid.SampledFrom([]string{"tokens", "usd"}).Draw(t, "capability")}
+		r.Assignment = schema.Assignment{ID: fmt.Sprintf("asg_%03d", i), Capability: rapid.SampledFrom([]string{"tokens", "usd"}).Draw(t, "capability")}
 		if rapid.Bool().Draw(t, "scoped") {
 			r.Assignment.Scope = []string{"eu"}
 		}
-		r.Budget = fsm.Budget{
+		r.Budget = lease.Budget{
 			Used:      rapid.SampledFrom([]int64{0, 1, 8, 79, 80, 81, 999999999999999999}).Draw(t, "used"),
 			Limit:     rapid.SampledFrom([]int64{0, 1, 10, 100, 1000000000000000000}).Draw(t, "limit"),
 			Unlimited: rapid.IntRange(0, 4).Draw(t, "unlimited") == 0,

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxRankedValues bounds the values of a subject whose budgets the tree lists, because each is read for every page.
@@ -16,12 +17,12 @@ const maxRankedValues = 20_000
 
 // offerSubjects offers a page the budgets that members and other subjects have at the entities of a query.
 func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
-	pools := map[fsm.Spender]int{} // with the depth of their entity
+	pools := map[schema.Spender]int{} // with the depth of their entity
 	h.Machine().View(func(v *fsm.View) {
-		found := []fsm.Spender{{Entity: in.Account, Subject: fsm.SubjectProvider + ":"}} // providers have budgets without a default
+		found := []schema.Spender{{Entity: in.Account, Subject: schema.SubjectProvider + ":"}} // providers have budgets without a default
 		for _, d := range v.DefaultsNear(in.Account, fsm.PartAt(in.Subtree)) {
 			if d.Subject != "" {
-				found = append(found, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"})
+				found = append(found, schema.Spender{Entity: d.Under, Subject: d.Subject + ":"})
 			}
 		}
 		for _, like := range found {
@@ -50,7 +51,7 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 }
 
 // offerValues offers a page the budgets of some values at an entity of a depth.
-func (h *Handlers) offerValues(ctx context.Context, account string, values []fsm.Spender, depth int, page *treePage) error {
+func (h *Handlers) offerValues(ctx context.Context, account string, values []schema.Spender, depth int, page *treePage) error {
 	var rows []fsm.TreeRow
 	var uses []budgetUse
 	at := api.Now()
@@ -93,7 +94,7 @@ func ofEndedHolder(v *fsm.View, r *fsm.TreeRow) bool {
 }
 
 // isEndedKey reports whether an entity is a key that is revoked or expired, or whose owner was removed.
-func isEndedKey(v *fsm.View, e *fsm.Entity) bool {
+func isEndedKey(v *fsm.View, e *schema.Entity) bool {
 	k := access.Of(v).Key(e.Account, e.ID)
 	if k == nil {
 		return false

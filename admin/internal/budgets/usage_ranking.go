@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
 
@@ -32,7 +33,7 @@ func (k *usageRanking[P]) read(ctx context.Context, m *fsm.Machine, account, cap
 		}
 		return some
 	}
-	narrow := func(bucket fsm.Bucket, rows []int) error {
+	narrow := func(bucket schema.Bucket, rows []int) error {
 		narrowed, err := report.RangeBounds(ctx, m, account, capability, bucket, rangesOf(rows))
 		for n := range narrowed {
 			bounds[rows[n]] = narrowed[n]
@@ -42,14 +43,14 @@ func (k *usageRanking[P]) read(ctx context.Context, m *fsm.Machine, account, cap
 	if len(rows) > k.size {
 		// An entity has one or two sums of months in a period, and up to 31 of days. So days are read first for the
 		// likely winners, and then only for the rows that may beat those.
-		if err := narrow(fsm.BucketMonth, rows); err != nil {
+		if err := narrow(schema.BucketMonth, rows); err != nil {
 			return err
 		}
-		if err := narrow(fsm.BucketDay, k.favorites(bounds)); err != nil {
+		if err := narrow(schema.BucketDay, k.favorites(bounds)); err != nil {
 			return err
 		}
 		rows = k.contenders(rows, bounds)
-		if err := narrow(fsm.BucketDay, rows); err != nil {
+		if err := narrow(schema.BucketDay, rows); err != nil {
 			return err
 		}
 		rows = k.contenders(rows, bounds)

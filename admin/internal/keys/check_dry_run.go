@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -43,7 +44,7 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	if tool, ok := modelname.Tool(in.Body.Model); ok {
 		call.Tool = []byte(tool)
 	}
-	if call.Subjects, err = fsm.NewSubjects(in.Body.Subjects); err != nil {
+	if call.Subjects, err = schema.NewSubjects(in.Body.Subjects); err != nil {
 		return nil, err
 	}
 	if in.Body.IP != "" {
@@ -58,8 +59,8 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	}
 	for _, capability := range slices.Sorted(maps.Keys(in.Body.Usage)) {
 		amount := in.Body.Usage[capability]
-		if amount < 0 || amount > fsm.MaxAmount {
-			return nil, api.InvalidField("usage."+capability, "The amount of %s must be from 0 to %d.", message.Metric(capability), int64(fsm.MaxAmount))
+		if amount < 0 || amount > schema.MaxAmount {
+			return nil, api.InvalidField("usage."+capability, "The amount of %s must be from 0 to %d.", message.Metric(capability), int64(schema.MaxAmount))
 		}
 		call.Usage = append(call.Usage, enforcer.Usage{Capability: []byte(capability), Amount: amount})
 	}
@@ -82,18 +83,18 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 func allowTrial(ctx context.Context, v *fsm.View, account string, x *client.Trial) error {
 	sight, screen := api.SightOf(ctx, v, account), api.Caller(ctx).Screen()
 	for capability := range x.Usage {
-		if fsm.IsDollars(capability) && screen.Hides(capability) { // its amount in credits would give the rate
+		if schema.IsDollars(capability) && screen.Hides(capability) { // its amount in credits would give the rate
 			return api.Forbidden("The metric %q is not available in this embedded view. Choose another metric.", capability)
 		}
 	}
-	if x.Member != "" && !sight.Budget(&fsm.Assignment{Entity: account, Subject: fsm.NormalSubject(api.MemberPrefix + x.Member)}) {
+	if x.Member != "" && !sight.Budget(&schema.Assignment{Entity: account, Subject: schema.NormalSubject(api.MemberPrefix + x.Member)}) {
 		return api.Forbidden("You do not have permission to see this member's budgets. Leave the member out, or choose a member of your own teams.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Subjects)) {
 		for _, named := range x.Entities {
-			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &fsm.Entity{ID: account}).ID) {
+			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &schema.Entity{ID: account}).ID) {
 				hasBudgets := slices.Contains(v.SubjectNames(account, id), name) || screen.HidesSubject(name)
-				if hasBudgets && !sight.Budget(&fsm.Assignment{Entity: id, Subject: name + ":" + x.Subjects[name]}) {
+				if hasBudgets && !sight.Budget(&schema.Assignment{Entity: id, Subject: name + ":" + x.Subjects[name]}) {
 					return api.Forbidden("You do not have permission to see the budgets for the tag %q. Leave that tag out.", api.Shown(name))
 				}
 			}
@@ -184,7 +185,7 @@ func refusesTrial(r *enforcer.Row, isCustomer bool) bool {
 		return !r.Allowed
 	}
 	rounded := int64(1)
-	for rounded < min(r.Remaining, fsm.MaxAmount) {
+	for rounded < min(r.Remaining, schema.MaxAmount) {
 		rounded *= 10
 	}
 	return r.Requested > rounded
@@ -216,7 +217,7 @@ func wireDecision(d *enforcer.Decision) client.CheckResponse {
 
 // endOrNull converts the end of a period that may never end.
 func endOrNull(ms int64) *time.Time {
-	if ms == fsm.Forever {
+	if ms == schema.Forever {
 		return nil
 	}
 	return api.MomentOrNull(ms)

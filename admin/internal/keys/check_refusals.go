@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) refusalRoutes() {
@@ -175,7 +176,7 @@ func withoutHidden(ctx context.Context, v *fsm.View, x enforcer.NodeRefusal) *en
 		return &x
 	}
 	a := &x.DeniedBy.Assignment
-	isOfMember := a.Spender().SubjectName() == fsm.SubjectMember
+	isOfMember := a.Spender().SubjectName() == schema.SubjectMember
 	switch {
 	case screen.HidesBudget(a):
 		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""

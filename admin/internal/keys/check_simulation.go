@@ -14,7 +14,9 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Bounds of a simulation.
@@ -47,7 +49,7 @@ func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	filter := fsm.LedgerFilter{OldestFirst: true} // up to its end: another machine's clock may be ahead of this one's
+	filter := ledger.Filter{OldestFirst: true} // up to its end: another machine's clock may be ahead of this one's
 	if in.Body.To != nil {
 		filter.To = to.UnixMilli()
 	}
@@ -68,7 +70,7 @@ func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 		}
 		h.nameKeysMembers(in.Account, lines)
 		for i := range lines {
-			if lines[i].Kind == fsm.KindUsage {
+			if lines[i].Kind == schema.KindUsage {
 				replay.Call(&lines[i].Event)
 			}
 		}
@@ -97,7 +99,7 @@ func simulatedSpan(givenFrom, givenTo *time.Time) (from, to time.Time, err error
 
 // nameKeysMembers gives the lines of a member's own key his email, because policies take them for his.
 // Budgets and policies have names, so the lines get those too.
-func (h *Handlers) nameKeysMembers(account string, lines []fsm.Line) {
+func (h *Handlers) nameKeysMembers(account string, lines []schema.Line) {
 	names := h.Machine().Names(account)
 	for i := range lines {
 		names.Reveal(&lines[i].Event)
@@ -169,12 +171,12 @@ func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []s
 	return p, warnings, err
 }
 
-func checkProposed(v *fsm.View, field string, d *fsm.Assignment) error {
+func checkProposed(v *fsm.View, field string, d *schema.Assignment) error {
 	switch {
 	case v.Entity(d.Account, d.Entity) == nil:
 		return api.InvalidField(field+".entity", "There is no team, customer or key %q.", d.Entity)
 	case v.Capability(d.Capability) == nil:
 		return api.InvalidField(field+".capability", "There is no metric %q.", d.Capability)
 	}
-	return fsm.ValidateCadence(field+".cadence", d.Cadence)
+	return schema.ValidateCadence(field+".cadence", d.Cadence)
 }

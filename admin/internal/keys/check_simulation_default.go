@@ -13,6 +13,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -66,16 +68,16 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	if !exact {
 		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone.Name+", so an hour's usage counts in the period in which the hour begins.")
 	}
-	if slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return b.Carries() }) {
+	if slices.ContainsFunc(d.Budgets, func(b schema.Assignment) bool { return b.Carries() }) {
 		out.Warnings = append(out.Warnings, "Carry-over is not simulated, so each period starts with just its limit.")
 	}
 	return &api.Response[client.SimulatedDefault]{Index: index, Body: out}, nil
 }
 
 // proposedDefault returns a simulation's default, which has one budget, if the caller may read the usage below it.
-func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput) (*fsm.Default, error) {
+func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput) (*schema.Default, error) {
 	x := &in.Body
-	d := &fsm.Default{
+	d := &schema.Default{
 		Account: in.Account, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
 		Budgets: budgets.DomainBudgets([]client.Budget{x.Budget}),
 	}
@@ -90,8 +92,8 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 			return err
 		}
 		b := &d.Budgets[0]
-		b.Models = fsm.NewModels(b.Models)
-		if b.Cadence.Every == fsm.EveryMinute {
+		b.Models = schema.NewModels(b.Models)
+		if b.Cadence.Every == schema.EveryMinute {
 			return api.InvalidField("budget.cadence", "A budget that resets by the minute cannot be simulated. Choose a budget period of an hour or longer.")
 		}
 		if x.Budget.Cadence.Timezone == "" {
@@ -103,9 +105,9 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 }
 
 // checkProposedDefault refuses names that would match no usage, and so make every limit look harmless.
-func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
+func checkProposedDefault(v *fsm.View, d *schema.Default) error {
 	b := &d.Budgets[0]
-	unknownType := d.Type != "" && d.Type != fsm.TypeKey && v.EntityType(d.Type) == nil
+	unknownType := d.Type != "" && d.Type != schema.TypeKey && v.EntityType(d.Type) == nil
 	switch {
 	case v.Entity(d.Account, d.Under) == nil:
 		return api.InvalidField("under", "There is no team or customer %.128q.", d.Under)
@@ -116,45 +118,45 @@ func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
 	case v.Capability(b.Capability) == nil:
 		return api.InvalidField("budget.capability", "There is no metric %.128q.", b.Capability)
 	}
-	if err := fsm.CheckSubjectName(d.Subject); d.Subject != "" && err != nil {
+	if err := schema.CheckSubjectName(d.Subject); d.Subject != "" && err != nil {
 		return api.InvalidField("subject", "%v", err)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	f.Models("budget.models", b.Models)
 	if err := f.Err(); err != nil {
 		return err
 	}
-	return fsm.ValidateCadence("budget.cadence", b.Cadence)
+	return schema.ValidateCadence("budget.cadence", b.Cadence)
 }
 
 // readHistory adds the sums of a default's spenders to a history.
-func (h *Handlers) readHistory(ctx context.Context, d *fsm.Default, bucket fsm.Bucket, history *whatif.History) error {
+func (h *Handlers) readHistory(ctx context.Context, d *schema.Default, bucket schema.Bucket, history *whatif.History) error {
 	budget := &d.Budgets[0]
-	q := fsm.UsageQuery{Bucket: bucket, EntityType: d.Type, Capability: budget.Capability, Limit: fsm.MaxPage}
+	q := fsmledger.UsageQuery{Bucket: bucket, EntityType: d.Type, Capability: budget.Capability, Limit: fsmledger.MaxPage}
 	q.From, q.To = history.Span()
-	if q.Capability == fsm.CapUSD { // with the part that is booked
+	if q.Capability == schema.CapUSD { // with the part that is booked
 		q.Capability = ""
 	}
 	start, end := h.Machine().ZoneRules().Period(budget.Cadence, q.From)
 	switch d.Subject {
 	case "":
-		q.GroupBy = []fsm.Dimension{fsm.ByEntity}
-	case fsm.SubjectMember:
-		q.GroupBy = []fsm.Dimension{fsm.ByMember}
+		q.GroupBy = []schema.Dimension{fsmledger.ByEntity}
+	case schema.SubjectMember:
+		q.GroupBy = []schema.Dimension{fsmledger.ByMember}
 	default:
-		q.GroupBy = []fsm.Dimension{fsm.BySubject(d.Subject)}
+		q.GroupBy = []schema.Dimension{fsmledger.BySubject(d.Subject)}
 	}
 	if len(budget.Models) > 0 {
-		q.GroupBy = append(q.GroupBy, fsm.ByModel)
+		q.GroupBy = append(q.GroupBy, fsmledger.ByModel)
 	}
 	if d.Under != d.Account {
 		q.Entity = d.Under
 	}
 	spans := []ledger.UsageSpan{{Bucket: bucket, From: q.From, To: q.To}}
-	return h.ledger.SourceWithin(ctx, d.Account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	return h.ledger.SourceWithin(ctx, d.Account, nil, q).Each(ctx, spans, q, func(row *fsmledger.UsageRow) error {
 		spender := cmp.Or(row.Entity, row.Member, row.Subject)
 		otherModel := len(budget.Models) > 0 && !budget.Models.Has(row.Model)
-		amount := fsm.AmountInPeriod(row.Usage, budget.Capability, start, end)
+		amount := schema.AmountInPeriod(row.Usage, budget.Capability, start, end)
 		if otherModel || row.Entity == d.Under || amount == 0 {
 			return nil
 		}
@@ -163,7 +165,7 @@ func (h *Handlers) readHistory(ctx context.Context, d *fsm.Default, bucket fsm.B
 }
 
 // addStopped lists those who passed the limit, and only counts those to whom it would not apply.
-func (h *Handlers) addStopped(out *client.SimulatedDefault, d *fsm.Default, passed []whatif.Stopped) {
+func (h *Handlers) addStopped(out *client.SimulatedDefault, d *schema.Default, passed []whatif.Stopped) {
 	for some := range slices.Chunk(passed, spendersPerView) {
 		h.Machine().View(func(v *fsm.View) {
 			for _, s := range some {
@@ -182,7 +184,7 @@ func (h *Handlers) addStopped(out *client.SimulatedDefault, d *fsm.Default, pass
 	}
 }
 
-func wireStopped(v *fsm.View, d *fsm.Default, s whatif.Stopped) client.StoppedSpender {
+func wireStopped(v *fsm.View, d *schema.Default, s whatif.Stopped) client.StoppedSpender {
 	x := client.StoppedSpender{Spender: s.Spender, Periods: s.Periods, Max: s.Max, Excess: s.Excess}
 	if e := v.Entity(d.Account, s.Spender); e != nil && d.Type != "" {
 		x.Name = e.Name

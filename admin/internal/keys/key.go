@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -145,15 +146,15 @@ type putKeyInput struct {
 }
 
 // keyBudgets converts the budgets of a key, whose id is empty if it is new.
-func (h *Handlers) keyBudgets(ctx context.Context, account, id, entity string, given []client.Budget) []fsm.Assignment {
+func (h *Handlers) keyBudgets(ctx context.Context, account, id, entity string, given []client.Budget) []schema.Assignment {
 	all := budgets.DomainBudgets(given)
 	h.Machine().View(func(v *fsm.View) {
-		stored := [][]*fsm.Assignment{v.OwnBudgetsOf(account, fsm.Spender{Entity: id}), v.DefaultBudgetsFor(account, entity, fsm.TypeKey, "")}
+		stored := [][]*schema.Assignment{v.OwnBudgetsOf(account, schema.Spender{Entity: id}), v.DefaultBudgetsFor(account, entity, schema.TypeKey, "")}
 		fsm.DropZones(all, stored...)
 		budgets.Align(v, account, all, given, stored...)
 		inForce := slices.Concat(stored[0], v.DefaultBudgetsOfNewKey(account, entity))
 		for i := range all {
-			budgets.FollowBillingPeriod(ctx, v, fsm.EntityID{Account: account, ID: entity}, &all[i], given[i].Cadence, inForce)
+			budgets.FollowBillingPeriod(ctx, v, schema.EntityID{Account: account, ID: entity}, &all[i], given[i].Cadence, inForce)
 		}
 	})
 	return all
@@ -313,7 +314,7 @@ func (h *Handlers) wireKey(ctx context.Context, k *access.Key) client.Key {
 			if fsm.ApprovalLeft(v, b) > 0 {
 				x.LeadsMayRaise = append(x.LeadsMayRaise, b.ID)
 			}
-			if b.Policy == "" && len(b.Scope) == 0 && b.Mode == fsm.Cap { // all others are shown among the assignments
+			if b.Policy == "" && len(b.Scope) == 0 && b.Mode == schema.Cap { // all others are shown among the assignments
 				x.Budgets = append(x.Budgets, budgets.WireBudget(b))
 			}
 		}

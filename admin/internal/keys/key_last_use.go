@@ -7,14 +7,14 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // addLastUses gives keys the time of their latest calls.
 func (h *Handlers) addLastUses(ctx context.Context, account string, keys []client.Key) error {
 	knowsAll := false
-	err := h.Machine().ReadLedger(ctx, account, func(l *fsm.Reader) error {
+	err := h.Machine().ReadLedger(ctx, account, func(l *fsmledger.Reader) error {
 		knowsAll = l.KnowsAllLastCalls()
 		for i := range keys {
 			at, err := l.LastCallOfKey(keys[i].ID)
@@ -35,7 +35,7 @@ func (h *Handlers) addLastUses(ctx context.Context, account string, keys []clien
 
 // searchLastUse looks through the lines, while some from before an upgrade have not been summed yet.
 func (h *Handlers) searchLastUse(ctx context.Context, account string, k *client.Key) error {
-	lines := fsm.LedgerFilter{Entity: k.ID, SkipWrittenOff: true}
+	lines := fsmledger.Filter{Entity: k.ID, SkipWrittenOff: true}
 	if k.Parent != "" { // which is in no line's chain
 		lines.Entity, lines.Key = "", k.ID
 	}

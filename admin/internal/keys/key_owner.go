@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -52,7 +53,7 @@ func hasLostRole(v *fsm.View, k *access.Key) bool {
 
 // allowBudgetsOfNew refuses a budget with which a key would have more than a default for keys gives it,
 // unless the caller may write budgets there. A key's own budget replaces the default of the same kind.
-func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
+func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []schema.Assignment) (err error) {
 	if len(budgets) == 0 || h.AllowBelow(ctx, account, "assignment:write", entity) == nil {
 		return nil
 	}
@@ -68,11 +69,11 @@ func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string
 }
 
 // replacedDefault returns the nearest default for an entity's keys that has a budget of x's kind.
-func replacedDefault(v *fsm.View, account, entity string, x *fsm.Assignment) (*fsm.Default, *fsm.Assignment) {
-	own := fsm.Assignment{Capability: x.Capability, Cadence: x.Cadence, Models: fsm.NewModels(x.Models)}
+func replacedDefault(v *fsm.View, account, entity string, x *schema.Assignment) (*schema.Default, *schema.Assignment) {
+	own := schema.Assignment{Capability: x.Capability, Cadence: x.Cadence, Models: schema.NewModels(x.Models)}
 	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
 		for _, d := range v.DefaultsUnder(account, e.ID) {
-			if d.Type != fsm.TypeKey {
+			if d.Type != schema.TypeKey {
 				continue
 			}
 			for i := range d.Budgets {

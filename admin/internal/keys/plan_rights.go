@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -74,7 +75,7 @@ type planChange struct {
 	put    *fsm.PutPlans
 	item   *fsm.PlanPut
 	author *access.Author
-	stored fsm.CustomerPlan // zero: the customer has had none
+	stored credit.CustomerPlan // zero: the customer has had none
 	chain  []string
 }
 
@@ -153,7 +154,7 @@ func (c *planChange) allowPending() error {
 }
 
 // authors returns from where each of the new plans counts as set.
-func (c *planChange) authors() (all fsm.PlanAuthors) {
+func (c *planChange) authors() (all credit.PlanAuthors) {
 	for _, id := range slices.Compact(plansOf(&c.item.Request)) {
 		rank := c.ownRank(id)
 		for _, held := range plansOf(&c.stored.Request) {
@@ -163,7 +164,7 @@ func (c *planChange) authors() (all fsm.PlanAuthors) {
 			}
 		}
 		if rank >= 0 {
-			all = append(all, fsm.PlanAuthor{Plan: id, SetAt: c.chain[rank]})
+			all = append(all, credit.PlanAuthor{Plan: id, SetAt: c.chain[rank]})
 		}
 	}
 	return all

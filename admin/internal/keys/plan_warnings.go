@@ -11,8 +11,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -28,16 +30,16 @@ func firstPlanWarnings(ctx context.Context, v *fsm.View, account string, given *
 	start, end := v.Period(terms.Cadence, api.Now())
 	for _, a := range v.Assignments(account, given.Entity) {
 		countsAll := a.Capability == terms.Capability && len(a.Scope)+len(a.Models) == 0
-		if !countsAll || a.Cadence.Every != fsm.EveryNever || a.Policy != "" {
+		if !countsAll || a.Cadence.Every != schema.EveryNever || a.Policy != "" {
 			continue
 		}
-		if a.Enforcement == fsm.Soft {
+		if a.Enforcement == schema.Soft {
 			warn("The prepaid budget of %s has a soft limit, so calls continue without credits. Make it a hard limit to stop them.", message.Entity(a.Entity))
 		}
 		if a.Limit > 0 && given.OverageLimit == 0 {
 			warn("The prepaid budget allowed an overdraft of %s, and now allows none. To keep allowing an overdraft, set an overage limit.", v.Amount(a.Capability, a.Limit))
 		}
-		for _, g := range cmp.Or(v.Budget(a, 0).Credits, new(fsm.Credits)).Grants {
+		for _, g := range cmp.Or(v.Budget(a, 0).Credits, new(credit.Credits)).Grants {
 			mayBeOfInvoice := g.Renews == nil && g.Until-api.Now() <= end-start
 			switch {
 			case g.WillRenew() && !plan.SameLength(*g.Renews, terms.Cadence):
@@ -54,7 +56,7 @@ func firstPlanWarnings(ctx context.Context, v *fsm.View, account string, given *
 }
 
 // limitBelow returns a budget below a customer that would have its period if it were new, or nil. A large customer is not searched.
-func limitBelow(v *fsm.View, account, customer string, terms *plan.Allowance) *fsm.Assignment {
+func limitBelow(v *fsm.View, account, customer string, terms *plan.Allowance) *schema.Assignment {
 	below, _ := v.SmallPart(account, fsm.PartAt(customer))
 	for _, id := range below {
 		for _, a := range v.Assignments(account, id) {

@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // One write can bind a policy to more entities than one Raft entry may take budgets from, because their budgets are made
@@ -16,7 +17,7 @@ import (
 // how much it removes, the bindings go in parts first.
 func (h *Handlers) proposeUnbinding(ctx context.Context, account, policy string, stay []string, command fsm.Body) error {
 	err := h.Propose(ctx, command)
-	refusal, _ := errors.AsType[*fsm.Error](err)
+	refusal, _ := errors.AsType[*schema.Error](err)
 	if !access.RemovesTooMuch(refusal) {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Handlers serve this package's routes on one node.
@@ -17,7 +17,7 @@ type Handlers struct {
 	ledger  *ledger.Handlers
 
 	ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
-	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
 }
 
 // New returns the handlers. They serve nothing before Register.

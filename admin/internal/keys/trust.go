@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
@@ -70,7 +71,7 @@ func (h *Handlers) putTrust(ctx context.Context, in *putTrustInput) (*api.Respon
 	if err := h.allowTrust(ctx, x); err != nil {
 		return nil, err
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	if x.CheckForm(&f); f.Err() != nil {
 		return nil, f.Err()
 	}

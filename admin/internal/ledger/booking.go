@@ -9,8 +9,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxListedRows bounds each list in a booking's response.
@@ -76,7 +78,7 @@ func addDays(date string, days int) string {
 
 func todayIn(zone period.Zone) string { return time.Now().In(zone.Location()).Format(time.DateOnly) }
 
-func dollarText(nano int64) string { return client.FormatAmount(fsm.CapUSD, nano, 0) }
+func dollarText(nano int64) string { return client.FormatAmount(schema.CapUSD, nano, 0) }
 
 // chainOf returns an entity and its ancestors, or the account if there is no such entity.
 func chainOf(v *fsm.View, account, entity string) (chain []string) {
@@ -91,14 +93,14 @@ func teamOn(zone period.Zone, m *people.Member, date string) string {
 	if m == nil {
 		return ""
 	}
-	noon, _ := fsm.Days{First: date, Last: date}.Noons(zone)
+	noon, _ := schema.Days{First: date, Last: date}.Noons(zone)
 	_, end := zone.Day(noon)
 	return m.PlaceAt(end - 1)
 }
 
 // closedWarnings says so if days have a finalized statement.
-func (h *Handlers) closedWarnings(ctx context.Context, account string, days fsm.Days) (warnings []string, err error) {
-	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Reader) error {
+func (h *Handlers) closedWarnings(ctx context.Context, account string, days schema.Days) (warnings []string, err error) {
+	err = h.Machine().ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		first, _ := days.Noons(l.Zone())
 		_, latest, err := l.Billing()
 		if latest != nil && first < latest.To {

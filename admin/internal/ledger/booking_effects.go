@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -23,7 +24,7 @@ type budgetEffects struct {
 
 // budgetID also tells budgets apart that a default has yet to give.
 type budgetID struct {
-	fsm.Spender
+	schema.Spender
 	num        uint64
 	models     string
 	start, end int64
@@ -37,14 +38,14 @@ type budgetEffect struct {
 }
 
 // add takes in a booking. member is its member's name.
-func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, member string) {
+func (all *budgetEffects) add(v *fsm.View, account string, b *schema.Booking, member string) {
 	now := api.Now()
 	if all.of == nil {
 		all.of = map[budgetID]*budgetEffect{}
 	}
 	for _, p := range v.BookedPeriods(account, b, member) {
 		_, email, _ := strings.Cut(p.Subject, ":")
-		if !p.Counts && !b.Undoes && fsm.HoldsAMonth(p.Start, p.End) {
+		if !p.Counts && !b.Undoes && schema.HoldsAMonth(p.Start, p.End) {
 			all.skipped = cmp.Or(email, p.Entity)
 		}
 		mayCarryOver := p.CarryMax != 0 || p.CarryDebt
@@ -65,7 +66,7 @@ func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, membe
 }
 
 // amountAt returns what a booking asks of a budget that holds its days.
-func amountAt(b *fsm.Booking, budget uint64) (amount int64) {
+func amountAt(b *schema.Booking, budget uint64) (amount int64) {
 	if !b.Undoes {
 		return b.USD
 	}

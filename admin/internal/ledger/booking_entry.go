@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -73,9 +75,9 @@ func planEntry(v *fsm.View, x *client.ManualEntry, entry *costreport.Entry, effe
 		return err
 	}
 	add := func(entity, member string, usd int64) {
-		b := fsm.Booking{
-			Kind: fsm.KindManual, Provider: x.Provider, Chain: chainOf(v, account, entity), Member: member,
-			Days: fsm.Days{First: x.Date, Last: x.Date}, USD: usd, Reason: x.Reason,
+		b := schema.Booking{
+			Kind: schema.KindManual, Provider: x.Provider, Chain: chainOf(v, account, entity), Member: member,
+			Days: schema.Days{First: x.Date, Last: x.Date}, USD: usd, Reason: x.Reason,
 		}
 		effects.add(v, account, &b, member)
 		entry.Lines = append(entry.Lines, b)
@@ -97,7 +99,7 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 	if err := checkDate("date", x.Date); err != nil {
 		return err
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	f.ID("provider", "provider's ID", x.Provider)
 	f.Name("reason", "reason", x.Reason)
 	if strings.TrimSpace(x.Reason) == "" {
@@ -106,8 +108,8 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 	if x.Date > today {
 		f.Add("date", "The date cannot be in the future. Choose today, %s, or an earlier day.", today)
 	}
-	if x.USD == 0 || x.USD < -fsm.MaxAmount || x.USD > fsm.MaxAmount {
-		f.Add("usd", "The amount is 0 or too large. Enter up to %s, as a positive or negative amount.", dollarText(fsm.MaxAmount))
+	if x.USD == 0 || x.USD < -schema.MaxAmount || x.USD > schema.MaxAmount {
+		f.Add("usd", "The amount is 0 or too large. Enter up to %s, as a positive or negative amount.", dollarText(schema.MaxAmount))
 	}
 	x.Entity, x.Member = placeOfEntry(&f, v, account, x.Date, "", x.Entity, x.Member)
 	if isMove(x) {
@@ -119,14 +121,14 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 			f.Add("from_entity", "The source and the destination of the move are the same. Choose a different team or person for one of them.")
 		}
 	}
-	if err := cmp.Or(f.Err(), v.CheckBookable(account, fsm.Days{First: x.Date, Last: x.Date})); err != nil {
+	if err := cmp.Or(f.Err(), v.CheckBookable(account, schema.Days{First: x.Date, Last: x.Date})); err != nil {
 		return err
 	}
 	return nil
 }
 
 // placeOfEntry returns the entity and the member of one side of an entry. prefix begins the names of its fields.
-func placeOfEntry(f *fsm.Faults, v *fsm.View, account, date, prefix, entity, email string) (_, _ string) {
+func placeOfEntry(f *schema.Faults, v *fsm.View, account, date, prefix, entity, email string) (_, _ string) {
 	if email != "" {
 		m := people.Of(v).MemberByAnyAddress(account, email)
 		if m == nil {
@@ -138,7 +140,7 @@ func placeOfEntry(f *fsm.Faults, v *fsm.View, account, date, prefix, entity, ema
 	}
 	if entity == "" {
 		f.Add(prefix+"entity", "The entry does not say whose spend it is. Choose a team, a member or the whole account.")
-	} else if e := v.Entity(account, entity); e == nil || e.Type == fsm.TypeKey {
+	} else if e := v.Entity(account, entity); e == nil || e.Type == schema.TypeKey {
 		f.Add(prefix+"entity", "There is no team or customer %q. Choose an existing team or customer, or the whole account.", api.Shown(entity))
 	}
 	return entity, email
@@ -166,8 +168,8 @@ func (h *Handlers) entryWarnings(ctx context.Context, entry *costreport.Entry) (
 		return nil, err
 	}
 	noon, _ := b.Days.Noons(zone)
-	from, to := fsm.BucketMonth.Period(zone, noon)
-	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByProvider}, Entity: b.Chain[0], Member: b.Member}
+	from, to := schema.BucketMonth.Period(zone, noon)
+	q := ledger.UsageQuery{GroupBy: []schema.Dimension{ledger.ByProvider}, Entity: b.Chain[0], Member: b.Member}
 	groups, err := h.reports.Groups(ctx, account, nil, report.Spans(from, to, zone), q)
 	if err != nil {
 		return nil, err
@@ -175,7 +177,7 @@ func (h *Handlers) entryWarnings(ctx context.Context, entry *costreport.Entry) (
 	var spent int64
 	for _, row := range groups[0] {
 		if row.Provider == b.Provider {
-			spent += api.AmountsOf(row.Usage)[fsm.CapUSD]
+			spent += api.AmountsOf(row.Usage)[schema.CapUSD]
 		}
 	}
 	if spent < -b.USD {
@@ -190,7 +192,7 @@ func (h *Handlers) entryWarnings(ctx context.Context, entry *costreport.Entry) (
 }
 
 // readEntry returns no lines if there is no such entry.
-func (h *Handlers) readEntry(name costreport.Name) (x client.ManualEntry, lines []*fsm.Line, err error) {
+func (h *Handlers) readEntry(name costreport.Name) (x client.ManualEntry, lines []*schema.Line, err error) {
 	lines, err = costreport.EntryLines(h.Machine(), name, false)
 	if len(lines) == 0 || err != nil {
 		return x, nil, err
@@ -198,12 +200,12 @@ func (h *Handlers) readEntry(name costreport.Name) (x client.ManualEntry, lines 
 	reversal, err := costreport.EntryLines(h.Machine(), name, true)
 	names, b := h.Machine().Names(name.Account), lines[0].Booking()
 	x = client.ManualEntry{
-		ID: name.ID, Entity: b.Chain[0], Member: names.Name(fsm.SubjectMember, b.Member), Provider: b.Provider,
+		ID: name.ID, Entity: b.Chain[0], Member: names.Name(schema.SubjectMember, b.Member), Provider: b.Provider,
 		Date: b.Days.First, USD: b.USD, Reason: names.Reason(lines[0].Reason), Reversed: len(reversal) > 0,
 	}
 	if len(lines) > 1 {
 		from := lines[1].Booking()
-		x.FromEntity, x.FromMember = from.Chain[0], names.Name(fsm.SubjectMember, from.Member)
+		x.FromEntity, x.FromMember = from.Chain[0], names.Name(schema.SubjectMember, from.Member)
 	}
 	return x, lines, cmp.Or(err, names.Err())
 }
@@ -242,7 +244,7 @@ func (h *Handlers) reverseEntry(ctx context.Context, in *api.ObjectInput) (*api.
 		h.Machine().View(func(v *fsm.View) {
 			entry.Audit = entryDocument(v, in.Account, &x)
 			for i, l := range slices.Backward(lines) {
-				b := v.Rebook([]*fsm.Line{l}, members[i], -l.Booking().USD)
+				b := v.Rebook([]*schema.Line{l}, members[i], -l.Booking().USD)
 				b.Reason = x.Reason
 				effects.add(v, in.Account, &b, members[i])
 				entry.Lines = append(entry.Lines, b)

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 type importBillInput struct {
@@ -30,8 +31,8 @@ type billImport struct {
 	in      *client.BillImport
 	account string
 	zone    period.Zone
-	days    fsm.Days // that it replaces
-	known   fsm.Days // those of them that the file has
+	days    schema.Days // that it replaces
+	known   schema.Days // those of them that the file has
 	today   string
 	bill    costreport.Bill   // as it was before its lines were read
 	logins  map[string]string // that the request changes, with their members' ids
@@ -127,8 +128,9 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 	var strangers []string
 	for _, typed := range slices.Sorted(maps.Keys(x.in.Logins)) {
 		login, email := strings.ToLower(strings.TrimSpace(typed)), strings.TrimSpace(x.in.Logins[typed])
-		if fsm.CheckSubjectValue([]byte(login)) != nil {
-			return api.InvalidField("logins", "The login %q cannot be used. A login must be 1 to %d bytes of text, without control characters.", api.Shown(typed), fsm.MaxSubjectValueBytes)
+		if schema.CheckSubjectValue([]byte(login)) != nil {
+			return api.InvalidField("logins", "The login %q cannot be used. A login must be 1 to %d bytes of text, without control characters.",
+				api.Shown(typed), schema.MaxSubjectValueBytes)
 		}
 		var id string
 		if m := people.Of(v).MemberByAnyAddress(x.account, email); m != nil {
@@ -166,7 +168,7 @@ func (x *billImport) warn(ctx context.Context) error {
 }
 
 // write books the lines in steps.
-func (x *billImport) write(ctx context.Context, lines []fsm.Booking) error {
+func (x *billImport) write(ctx context.Context, lines []schema.Booking) error {
 	running, done := x.bill, x.finished()
 	if len(lines) == 0 && len(x.logins) == 0 && done == x.bill {
 		return nil
@@ -207,15 +209,15 @@ func (x *billImport) finished() costreport.Bill {
 }
 
 // joinDays returns the days from the first to the last of both. a may be zero.
-func joinDays(a, b fsm.Days) fsm.Days {
-	return fsm.Days{First: min(cmp.Or(a.First, b.First), b.First), Last: max(a.Last, b.Last)}
+func joinDays(a, b schema.Days) schema.Days {
+	return schema.Days{First: min(cmp.Or(a.First, b.First), b.First), Last: max(a.Last, b.Last)}
 }
 
 // withoutDays shortens some days by others that cover one of their ends.
-func withoutDays(d, gone fsm.Days) fsm.Days {
+func withoutDays(d, gone schema.Days) schema.Days {
 	switch {
 	case gone.Holds(d):
-		return fsm.Days{}
+		return schema.Days{}
 	case !gone.Overlaps(d):
 	case gone.First <= d.First:
 		d.First = addDays(gone.Last, 1)

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: an import replaces all of its days. If they are the wrong ones, or the file has only a part of them, it
@@ -64,12 +65,12 @@ func vendorsDate(at int64) string { return time.UnixMilli(at).UTC().Format(time.
 
 // settleDays completes the range by the dates of the file's rows, or else by its name.
 func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
-	var own fsm.Days
+	var own schema.Days
 	own.First, own.Last = bill.DaysInName(x.in.FileName)
 	if rows.First != 0 {
-		own = fsm.Days{First: vendorsDate(rows.First), Last: vendorsDate(rows.Last)}
+		own = schema.Days{First: vendorsDate(rows.First), Last: vendorsDate(rows.Last)}
 	}
-	x.days = fsm.Days{First: cmp.Or(x.days.First, own.First), Last: cmp.Or(x.days.Last, own.Last)}
+	x.days = schema.Days{First: cmp.Or(x.days.First, own.First), Last: cmp.Or(x.days.Last, own.Last)}
 	const month = len("2026-01")
 	switch {
 	case x.days.First == "" || x.days.Last == "":
@@ -86,7 +87,7 @@ func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
 	x.isPartial = isLump && own.First != "" && own != x.days
 	x.out.FirstDay = x.days.First
 	x.out.LastDay = x.days.Last
-	x.known = fsm.Days{First: x.days.First, Last: min(x.days.Last, x.today)}
+	x.known = schema.Days{First: x.days.First, Last: min(x.days.Last, x.today)}
 	endsWithFile := isLump || x.days.Last > x.today // a range of past days may end with quiet ones
 	if endsWithFile && own.Last >= x.known.First {
 		x.known.Last = min(x.known.Last, own.Last)
@@ -130,7 +131,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		isInferred := []string{x.in.From, x.in.To}[i] == ""
 		before, after := was.on(day), is.on(day)
 		switch {
-		case isInferred && after > before && len(x.logins) == 0 && lacksSomebody(billed, booked, fsm.Days{First: day, Last: day}):
+		case isInferred && after > before && len(x.logins) == 0 && lacksSomebody(billed, booked, schema.Days{First: day, Last: day}):
 			const lacks = "Some people with spend already booked for %s are missing from the file, so it may cover only part of that day. Export whole days, or enter the date range to replace the booked spend anyway."
 			return api.InvalidField("file", lacks, day)
 		case after >= before || before == 0:
@@ -139,7 +140,7 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
 		case i == 0 && x.isPartial:
 			x.say("The dates in the file's name cover only part of the date range, but the import replaces the spend booked for the whole range. The total falls from %s to %s.", dollarText(before), dollarText(after))
-		case i == 0 && was[fsm.Days{First: day, Last: day}] != 0:
+		case i == 0 && was[schema.Days{First: day, Last: day}] != 0:
 			x.say("The total of the first day, %s, falls from %s to %s. If the export starts partway through that day, export the whole day.", day, dollarText(before), dollarText(after))
 		}
 	}
@@ -154,12 +155,12 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 }
 
 // dayTotals are nano-dollars by single days, or by those of a file without dates.
-type dayTotals map[fsm.Days]int64
+type dayTotals map[schema.Days]int64
 
 // on returns the sum of all that has a day.
 func (t dayTotals) on(day string) (usd int64) {
 	for days, amount := range t {
-		if days.Holds(fsm.Days{First: day, Last: day}) {
+		if days.Holds(schema.Days{First: day, Last: day}) {
 			usd += amount
 		}
 	}
@@ -177,7 +178,7 @@ func (t dayTotals) missingIn(other dayTotals) (n int) {
 }
 
 // countPeople counts the members who are booked on some days, and those of them whom the file lacks there.
-func countPeople(billed map[billRow]int64, booked map[billRow][]*bookedRow, days fsm.Days) (had, lacks int) {
+func countPeople(billed map[billRow]int64, booked map[billRow][]*bookedRow, days schema.Days) (had, lacks int) {
 	members := map[string]bool{}
 	for row := range booked {
 		if row.member != "" && row.days.Overlaps(days) {
@@ -193,7 +194,7 @@ func countPeople(billed map[billRow]int64, booked map[billRow][]*bookedRow, days
 	return had, len(members)
 }
 
-func lacksSomebody(billed map[billRow]int64, booked map[billRow][]*bookedRow, days fsm.Days) bool {
+func lacksSomebody(billed map[billRow]int64, booked map[billRow][]*bookedRow, days schema.Days) bool {
 	_, lacks := countPeople(billed, booked, days)
 	return lacks > 0
 }

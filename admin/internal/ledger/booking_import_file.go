@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -30,7 +31,7 @@ const (
 // billRow identifies what a bill has one line for.
 type billRow struct {
 	member, model string // no member: the account
-	days          fsm.Days
+	days          schema.Days
 }
 
 // person is whom a name stands for. The zero value is nobody.
@@ -162,9 +163,11 @@ func (x *billImport) findVendor() (err error) {
 }
 
 func (s *billSums) add(row *bill.Row) error {
-	usd, fits := row.NanoUSD(fsm.MaxAmount - s.size)
+	usd, fits := row.NanoUSD(schema.MaxAmount - s.size)
 	if !fits {
-		return &bill.FormatError{Line: row.Line, Why: "The amounts up to this row add up to more than " + dollarText(fsm.MaxAmount) + ". Check that the right column is used for costs."}
+		return &bill.FormatError{
+			Line: row.Line, Why: "The amounts up to this row add up to more than " + dollarText(schema.MaxAmount) + ". Check that the right column is used for costs.",
+		}
 	}
 	if usd == 0 {
 		return nil
@@ -174,9 +177,9 @@ func (s *billSums) add(row *bill.Row) error {
 	key := billRow{model: strings.Clone(row.Model), days: s.days}
 	if s.isDated {
 		date := vendorsDate(row.Day)
-		key.days = fsm.Days{First: date, Last: date}
+		key.days = schema.Days{First: date, Last: date}
 	}
-	stated := fsm.Days{First: s.days.First, Last: cmp.Or(s.days.Last, s.today)}
+	stated := schema.Days{First: s.days.First, Last: cmp.Or(s.days.Last, s.today)}
 	if !stated.Holds(key.days) || key.days.First > s.today {
 		s.outside += usd
 		s.outsideRows++

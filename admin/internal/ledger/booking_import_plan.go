@@ -10,12 +10,14 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // bookedRow is a row as the ledger has it: a line with its corrections, whose sum is not zero.
 type bookedRow struct {
-	lines []*fsm.Line
+	lines []*schema.Line
 	usd   int64
 }
 
@@ -23,13 +25,13 @@ type bookedRow struct {
 // account's, and people have been erased.
 func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, error) {
 	first, last := x.days.Noons(x.zone)
-	month, _ := fsm.BucketMonth.Period(x.zone, first) // a lump has the time of its first day
-	const margin = 2 * api.DayMS                      // the account's zone may have changed
-	filter := fsm.LedgerFilter{Capability: fsm.CapBookedUSD, From: month - margin, To: last + margin}
+	month, _ := schema.BucketMonth.Period(x.zone, first) // a lump has the time of its first day
+	const margin = 2 * api.DayMS                         // the account's zone may have changed
+	filter := ledger.Filter{Capability: schema.CapBookedUSD, From: month - margin, To: last + margin}
 	open := map[uint64]*bookedRow{}
-	err := eachLine(ctx, x.Machine(), x.account, filter, func(l *fsm.Line) error {
+	err := eachLine(ctx, x.Machine(), x.account, filter, func(l *schema.Line) error {
 		b := l.Booking()
-		if b.Kind != fsm.KindBill || b.Provider != x.bill.Name.ID || !b.Days.Overlaps(x.days) {
+		if b.Kind != schema.KindBill || b.Provider != x.bill.Name.ID || !b.Days.Overlaps(x.days) {
 			return nil
 		}
 		row := cmp.Or(open[b.Corrects], &bookedRow{})
@@ -52,7 +54,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 			const split = "The report %q has one total for %s to %s, from a file without dates, so those days can only be replaced together. Choose a date range that includes all of them."
 			return nil, api.Conflict(split, b.Provider, b.Days.First, b.Days.Last)
 		}
-		name := names.Name(fsm.SubjectMember, b.Member)
+		name := names.Name(schema.SubjectMember, b.Member)
 		key := billRow{x.personOf(name).email, b.Model, b.Days} // the file cannot find an erased person either
 		booked[key] = append(booked[key], open[seq])
 		x.out.Before += open[seq].usd
@@ -62,8 +64,8 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 
 // differences returns the lines after which the ledger has what is billed. A row stays in the team that it was first
 // booked to, so a person's move changes nothing.
-func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) ([]fsm.Booking, budgetEffects) {
-	var lines []fsm.Booking
+func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) ([]schema.Booking, budgetEffects) {
+	var lines []schema.Booking
 	var effects budgetEffects
 	rows := slices.AppendSeq(slices.Collect(maps.Keys(billed)), maps.Keys(booked))
 	slices.SortFunc(rows, compareBillRows)
@@ -76,7 +78,7 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	for some := range slices.Chunk(rows, fsm.MaxBookings) { // a view holds up the log
 		x.Machine().View(func(v *fsm.View) {
 			for _, row := range some {
-				chain := chains[billRow{member: row.member, days: fsm.Days{First: row.days.First}}]
+				chain := chains[billRow{member: row.member, days: schema.Days{First: row.days.First}}]
 				if chain == nil {
 					chain = chainOf(v, x.account, teamOn(x.zone, members[row.member], row.days.First))
 				}
@@ -102,7 +104,7 @@ func (x *billImport) bookedChains(rows []billRow, booked map[billRow][]*bookedRo
 	chains := map[billRow][]string{}
 	for _, row := range rows {
 		if len(booked[row]) > 0 && row.member != "" {
-			chains[billRow{member: row.member, days: fsm.Days{First: row.days.First}}] = booked[row][0].lines[0].Event.Chain
+			chains[billRow{member: row.member, days: schema.Days{First: row.days.First}}] = booked[row][0].lines[0].Event.Chain
 		}
 	}
 	return chains
@@ -121,7 +123,7 @@ func compareBillRows(a, b billRow) int {
 }
 
 // linesFor returns the lines that bring one row to an amount.
-func (x *billImport) linesFor(v *fsm.View, row billRow, chain []string, usd int64, booked []*bookedRow) (lines []fsm.Booking) {
+func (x *billImport) linesFor(v *fsm.View, row billRow, chain []string, usd int64, booked []*bookedRow) (lines []schema.Booking) {
 	countsOtherwise := func(b *bookedRow) bool { return b.lines[0].Booking().Exempt != x.out.Exempt }
 	if usd == sumOfRows(booked) && usd != 0 && !slices.ContainsFunc(booked, countsOtherwise) {
 		return nil
@@ -138,8 +140,8 @@ func (x *billImport) linesFor(v *fsm.View, row billRow, chain []string, usd int6
 	if usd == 0 {
 		return lines
 	}
-	return append(lines, fsm.Booking{
-		Kind: fsm.KindBill, Provider: x.bill.Name.ID, Chain: chain, Exempt: x.out.Exempt,
+	return append(lines, schema.Booking{
+		Kind: schema.KindBill, Provider: x.bill.Name.ID, Chain: chain, Exempt: x.out.Exempt,
 		Member: row.member, Model: row.model, Days: row.days, USD: usd,
 	})
 }

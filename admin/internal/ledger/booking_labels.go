@@ -6,8 +6,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxLabeledEntities bounds the rows' entities whose vendors are looked up. Further ones get those of the whole statement.
@@ -16,20 +17,20 @@ const maxLabeledEntities = 200
 // bookedBy returns the providers of the bookings in a query's sums, by model. A label is not worth a failure, so it returns
 // none if the sums cannot be read.
 func (h *Handlers) bookedBy(
-	ctx context.Context, account string, places []string, spans []UsageSpan, q fsm.UsageQuery,
+	ctx context.Context, account string, places []string, spans []UsageSpan, q ledger.UsageQuery,
 ) map[string][]string {
 	vendors := map[string][]string{}
 	if api.Caller(ctx).IsView() { // a vendor's own suppliers are not its customers' business
 		return vendors
 	}
-	q.Capability = fsm.CapBookedUSD
-	q.GroupBy = append(q.GroupBy, fsm.ByProvider)
+	q.Capability = schema.CapBookedUSD
+	q.GroupBy = append(q.GroupBy, ledger.ByProvider)
 	groups, err := h.GroupsWithin(ctx, account, places, spans, q)
 	if err != nil {
 		return vendors
 	}
 	for _, row := range groups[0] {
-		if api.AmountsOf(row.Usage)[fsm.CapBookedUSD] != 0 {
+		if api.AmountsOf(row.Usage)[schema.CapBookedUSD] != 0 {
 			vendors[row.Model] = append(vendors[row.Model], row.Provider)
 			slices.Sort(vendors[row.Model])
 		}
@@ -39,7 +40,7 @@ func (h *Handlers) bookedBy(
 
 // labelBookings names the vendors in a ranking of models.
 func (r *ranking) labelBookings(ctx context.Context) {
-	if r.by != fsm.ByModel || r.top.Total.Usage[fsm.CapBookedUSD] == 0 {
+	if r.by != ledger.ByModel || r.top.Total.Usage[schema.CapBookedUSD] == 0 {
 		return
 	}
 	vendors := r.h.bookedBy(ctx, r.in.Account, r.places, r.spans, r.grouped())
@@ -52,19 +53,19 @@ func (r *ranking) labelBookings(ctx context.Context) {
 }
 
 // labelBookings names the vendors in a statement's rows.
-func (h *Handlers) labelBookings(ctx context.Context, s *fsm.Statement, rows []client.StatementUsage) {
+func (h *Handlers) labelBookings(ctx context.Context, s *schema.Statement, rows []client.StatementUsage) {
 	spans := report.Spans(s.From, s.To, s.Zone())
 	byEntity := map[string]map[string][]string{}
 	for i, row := range rows {
-		if row.Usage[fsm.CapBookedUSD] == 0 {
+		if row.Usage[schema.CapBookedUSD] == 0 {
 			continue
 		}
-		q := fsm.UsageQuery{Entity: s.Entity}
+		q := ledger.UsageQuery{Entity: s.Entity}
 		if row.Entity != nil && len(byEntity) < maxLabeledEntities {
 			q.Entity = *row.Entity
 		}
 		if !s.Layout.MergeModels {
-			q.GroupBy = []fsm.Dimension{fsm.ByModel}
+			q.GroupBy = []schema.Dimension{ledger.ByModel}
 		}
 		if byEntity[q.Entity] == nil {
 			byEntity[q.Entity] = h.bookedBy(ctx, s.Account, nil, spans, q)

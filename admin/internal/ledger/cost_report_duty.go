@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -127,7 +128,7 @@ func (c CostReports) addLedgers(ctx context.Context, s *costreport.Settings, she
 		return c.addLedger(ctx, s.Account, sheet)
 	}
 	for after := ""; ; {
-		accounts, next, err := c.Machine.ListAccounts(after, fsm.MaxPage)
+		accounts, next, err := c.Machine.ListAccounts(after, ledger.MaxPage)
 		for i := 0; i < len(accounts) && err == nil; i++ {
 			err = c.addLedger(ctx, accounts[i].ID, sheet)
 		}

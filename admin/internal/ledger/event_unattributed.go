@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 )
 
 func (h *Handlers) unattributedRoutes() {
@@ -49,20 +50,22 @@ func (h *Handlers) sumUnattributed(ctx context.Context, in *sumUnattributedInput
 }
 
 // otherUnknownNames returns the unknown names of recent events that a page of unattributed events lacks.
-func (h *Handlers) otherUnknownNames(ctx context.Context, account string, from, to int64, page *fsm.UnattributedPage) (others []client.UnattributedSum, _ error) {
+func (h *Handlers) otherUnknownNames(
+	ctx context.Context, account string, from, to int64, page *ledger.UnattributedPage,
+) (others []client.UnattributedSum, _ error) {
 	if now := api.Now(); to == 0 || to > now {
 		to = now + 1
 	}
 	all, err := h.Machine().UnknownNames(ctx, account, from, to)
 	for _, name := range all {
-		if !slices.ContainsFunc(page.Entities, func(s fsm.UnattributedSum) bool { return s.Entity == name.Entity }) {
+		if !slices.ContainsFunc(page.Entities, func(s ledger.UnattributedSum) bool { return s.Entity == name.Entity }) {
 			others = append(others, wireUnattributed(&name))
 		}
 	}
 	return others, err
 }
 
-func wireUnattributed(s *fsm.UnattributedSum) client.UnattributedSum {
+func wireUnattributed(s *ledger.UnattributedSum) client.UnattributedSum {
 	out := client.UnattributedSum{Entity: api.OrNull(s.Entity), Events: s.Events, Usage: map[string]int64{}}
 	for _, q := range s.Usage {
 		out.Usage[q.Capability] = q.Amount

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 )
 
 const (
@@ -43,7 +44,7 @@ func (h *Handlers) sumUncertain(ctx context.Context, in *sumUncertainInput) (*ap
 	if err != nil {
 		return nil, err
 	}
-	var d fsm.Doubts
+	var d ledger.Doubts
 	if err := h.Machine().AddDoubts(ctx, &d, in.Account, cmp.Or(in.Entity, in.Account), from); err != nil {
 		return nil, err
 	}
@@ -51,10 +52,10 @@ func (h *Handlers) sumUncertain(ctx context.Context, in *sumUncertainInput) (*ap
 }
 
 func (h *Handlers) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*api.Response[client.Uncertain], error) {
-	var d fsm.Doubts
+	var d ledger.Doubts
 	index, from, after := h.Applied(), uncertainSince(in.From), ""
 	for page := 0; page < maxUncertainPages && (page == 0 || after != ""); page++ {
-		accounts, next, err := h.Machine().ListAccounts(after, fsm.MaxPage)
+		accounts, next, err := h.Machine().ListAccounts(after, ledger.MaxPage)
 		for i := 0; i < len(accounts) && err == nil; i++ {
 			if err = ctx.Err(); err == nil {
 				err = h.Machine().AddDoubts(ctx, &d, accounts[i].ID, accounts[i].ID, from)
@@ -75,9 +76,9 @@ func uncertainSince(from time.Time) int64 {
 	return from.UnixMilli()
 }
 
-func wireDoubts(d *fsm.Doubts, from int64) client.Uncertain {
+func wireDoubts(d *ledger.Doubts, from int64) client.Uncertain {
 	out := client.Uncertain{From: api.Moment(from), Events: d.Events, USD: d.USD, Truncated: d.Truncated}
-	rows := func(sums []*fsm.DoubtSum) []client.UncertainSum {
+	rows := func(sums []*ledger.DoubtSum) []client.UncertainSum {
 		out.Truncated = out.Truncated || len(sums) > maxUncertainRows
 		all := []client.UncertainSum{}
 		for _, s := range sums[:min(len(sums), maxUncertainRows)] {

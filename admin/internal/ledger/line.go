@@ -15,8 +15,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // MaxLedgerReads bounds the reads of the store for one page. Each looks at a bounded number of
@@ -64,13 +67,13 @@ type listLedgerInput struct {
 }
 
 // filter converts the parameters for the store.
-func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
-	f := fsm.LedgerFilter{
+func (in *listLedgerInput) filter() (ledger.Filter, error) {
+	f := ledger.Filter{
 		Entity: in.Entity, Model: in.Model, Key: in.Key, Member: in.Member, Subject: in.Subject, Capability: in.Capability, EventID: in.EventID,
 		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Uncertain: in.Uncertain, Basis: in.Basis, OldestFirst: in.Order == "asc",
 		SkipWrittenOff: true,
 	}
-	if err := fsm.CheckSubjectFilter(in.Subject); err != nil {
+	if err := schema.CheckSubjectFilter(in.Subject); err != nil {
 		return f, err
 	}
 	var err error
@@ -88,7 +91,7 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 		return nil, err
 	}
 	var names lineNames
-	var writtenOff []fsm.WriteOff
+	var writtenOff []schema.WriteOff
 	index, err := h.View(func(v *fsm.View) error {
 		names, writtenOff = lineNames{Nodes: api.NodesOf(v), screen: api.Caller(ctx).Screen()}, v.WriteOffs(in.Account, &filter)
 		return api.MustHaveAccount(v, in.Account)
@@ -106,7 +109,7 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
 	for range MaxLedgerReads {
-		var lines []fsm.Line
+		var lines []schema.Line
 		lines, after, err = h.ListLines(ctx, in.Account, filter, after, in.Limit-len(list.Items))
 		if err != nil {
 			return nil, err
@@ -148,7 +151,7 @@ func streamType(accept string) string {
 type lineNames struct {
 	api.Nodes
 	assignments map[uint64]string // ids by number; a deleted assignment has none
-	people      *fsm.Names
+	people      *ledger.Names
 	screen      *api.Screen // of the reader; may be nil
 }
 
@@ -156,7 +159,7 @@ type lineNames struct {
 const maxNamed = 10_000
 
 // nameCharged looks up the ids of the assignments that lines have charged.
-func (n *lineNames) nameCharged(m *fsm.Machine, lines []fsm.Line) {
+func (n *lineNames) nameCharged(m *fsm.Machine, lines []schema.Line) {
 	if n.assignments == nil || len(n.assignments) > maxNamed {
 		n.assignments = map[uint64]string{}
 	}
@@ -174,7 +177,7 @@ func (n *lineNames) nameCharged(m *fsm.Machine, lines []fsm.Line) {
 	})
 }
 
-func (n *lineNames) charges(lines []fsm.Charge) []client.LedgerCharge {
+func (n *lineNames) charges(lines []lease.Charge) []client.LedgerCharge {
 	out := make([]client.LedgerCharge, len(lines))
 	for i, l := range lines {
 		out[i] = client.LedgerCharge{
@@ -186,7 +189,7 @@ func (n *lineNames) charges(lines []fsm.Charge) []client.LedgerCharge {
 }
 
 // wireLine converts a ledger line for the wire.
-func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
+func wireLine(l *schema.Line, names *lineNames) client.LedgerLine {
 	e := &l.Event
 	metadata := e.Metadata
 	if metadata == nil {

@@ -14,6 +14,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) adjustmentRoutes() {
@@ -56,7 +58,7 @@ func (h *Handlers) adjust(ctx context.Context, in *adjustInput) (*api.Response[c
 
 // withoutPrefix renames the fields of a rejection to those in the body of one adjustment.
 func withoutPrefix(err error, prefix string) error {
-	rejected, ok := errors.AsType[*fsm.Error](err)
+	rejected, ok := errors.AsType[*schema.Error](err)
 	if !ok {
 		return err
 	}
@@ -72,24 +74,24 @@ func withoutPrefix(err error, prefix string) error {
 // recognizes other repeats by their content, but that of a repricing depends on when it is
 // computed.
 func (h *Handlers) repeated(account string, x *client.Adjustment) bool {
-	if x.Kind != fsm.KindReprice || x.DryRun {
+	if x.Kind != schema.KindReprice || x.DryRun {
 		return false
 	}
 	line, err := h.Machine().Correction(account, x.ID)
-	return err == nil && line.Kind == fsm.KindReprice && line.Event.ID == x.EventID
+	return err == nil && line.Kind == schema.KindReprice && line.Event.ID == x.EventID
 }
 
 // correction converts an adjustment for the state machine.
 func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
-	if x.Kind != fsm.KindReprice {
+	if x.Kind != schema.KindReprice {
 		if x.PriceVersion != 0 {
 			return c, api.InvalidField("price_version", "A price version can be used only to reprice a call. Leave the version out, or set \"kind\" to \"reprice\".")
 		}
 		for capability, amount := range x.Usage {
-			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})
+			c.Usage = append(c.Usage, schema.Quantity{Capability: capability, Amount: amount})
 		}
-		slices.SortFunc(c.Usage, func(a, b fsm.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
+		slices.SortFunc(c.Usage, func(a, b schema.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
@@ -100,7 +102,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 		return c, err
 	}
 	if r.Why != "" {
-		return c, fsm.Refusal(fsm.CodeConflict, "The call %q cannot be repriced. %s", x.EventID, r.Why)
+		return c, schema.Refusal(schema.CodeConflict, "The call %q cannot be repriced. %s", x.EventID, r.Why)
 	}
 	return r.Correction(x.ID, x.Reason), nil
 }
@@ -128,12 +130,12 @@ func (h *Handlers) adjusted(account string, x *client.Adjustment, c fsm.Correcti
 		return out, nil
 	}
 	if void {
-		return nil, fsm.Refusal(fsm.CodeConflict, "The call %q has been voided, so it cannot be corrected.", x.EventID)
+		return nil, schema.Refusal(schema.CodeConflict, "The call %q has been voided, so it cannot be corrected.", x.EventID)
 	}
 	for _, q := range c.Usage {
 		after[q.Capability] = q.Amount
 	}
-	if c.Kind == fsm.KindVoid {
+	if c.Kind == schema.KindVoid {
 		for capability := range after {
 			after[capability] = 0
 		}
@@ -158,7 +160,7 @@ func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 	if q.To != nil {
 		to = *q.To
 	}
-	filter := fsm.LedgerFilter{Model: q.Model, OldestFirst: true}
+	filter := ledger.Filter{Model: q.Model, OldestFirst: true}
 	var err error
 	if filter.From, filter.To, err = api.TimeRange(from, to); err != nil {
 		return nil, err
@@ -178,7 +180,7 @@ func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 	var todo []fsm.Correction
 	job, repricer := ulid.Make().String(), h.Machine().Repricer()
 	for i := range lines {
-		if lines[i].Kind != fsm.KindUsage {
+		if lines[i].Kind != schema.KindUsage {
 			continue
 		}
 		// The line is named by its number, because its ID may have been used again.

@@ -12,7 +12,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // lineWriter writes ledger lines in one format.
@@ -22,7 +23,9 @@ type lineWriter interface {
 }
 
 // streamLedger answers with every matching line.
-func (h *Handlers) streamLedger(ctx context.Context, in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
+func (h *Handlers) streamLedger(
+	ctx context.Context, in *listLedgerInput, filter ledger.Filter, after uint64, names lineNames, contentType string, index uint64,
+) (*api.Stream, error) {
 	return h.StreamPages("ledger", contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
 		if contentType == api.TypeCSV {
@@ -54,7 +57,7 @@ func (w *ndjsonWriter) flush() error                     { return nil }
 
 // csvUsage are the capabilities with a column of their own. The column usage has all capabilities,
 // as JSON.
-var csvUsage = []string{fsm.CapRequests, fsm.CapInputTokens, fsm.CapOutputTokens, fsm.CapCachedTokens, fsm.CapTokens, fsm.CapUSD}
+var csvUsage = []string{schema.CapRequests, schema.CapInputTokens, schema.CapOutputTokens, schema.CapCachedTokens, schema.CapTokens, schema.CapUSD}
 
 // csvWriter writes a header, and a row for each line. Lists are joined by spaces, which ids do not
 // have. Maps are JSON.

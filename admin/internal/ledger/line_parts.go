@@ -5,11 +5,11 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // wireBill fills in what a line says about its price, its parts and its doubts.
-func wireBill(w *client.LedgerLine, e *fsm.Event) {
+func wireBill(w *client.LedgerLine, e *schema.Event) {
 	own := wirePricing(e.Pricing)
 	w.PriceVersion, w.PriceModel, w.PriceSource, w.PriceTerms, w.Unpriced = own.PriceVersion, own.PriceModel, own.PriceSource, own.PriceTerms, own.Unpriced
 	if e.Pricing != nil {
@@ -35,7 +35,7 @@ func wireBill(w *client.LedgerLine, e *fsm.Event) {
 }
 
 // wirePricing returns a part with nothing but its price. p may be nil.
-func wirePricing(p *fsm.Pricing) client.LedgerPart {
+func wirePricing(p *schema.Pricing) client.LedgerPart {
 	if p == nil {
 		return client.LedgerPart{PriceTerms: []client.PriceTerm{}}
 	}
@@ -50,6 +50,6 @@ func wirePricing(p *fsm.Pricing) client.LedgerPart {
 	return w
 }
 
-func wireConditions(c *fsm.Conditions) client.Conditions {
+func wireConditions(c *schema.Conditions) client.Conditions {
 	return client.Conditions{PriceAs: c.PriceAs, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, PriceFactor: c.FactorText()}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) refundRoutes() {
@@ -32,14 +33,14 @@ func (h *Handlers) refund(ctx context.Context, in *refundInput) (*api.Response[c
 	if err != nil {
 		return nil, err
 	}
-	c := fsm.Correction{ID: fsm.RefundPrefix + ulid.Make().String(), Event: x.EventID, Kind: fsm.KindAdjust, Reason: x.Reason}
+	c := fsm.Correction{ID: fsm.RefundPrefix + ulid.Make().String(), Event: x.EventID, Kind: schema.KindAdjust, Reason: x.Reason}
 	c.Seq = event.Line.Seq // the line that was judged
 	for _, q := range slices.Concat(event.Credits, event.Features) {
 		if q.Amount > 0 {
-			c.Usage = append(c.Usage, fsm.Quantity{Capability: q.Capability})
+			c.Usage = append(c.Usage, schema.Quantity{Capability: q.Capability})
 		}
 	}
-	slices.SortFunc(c.Usage, func(a, b fsm.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
+	slices.SortFunc(c.Usage, func(a, b schema.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
 	x.Repeated = len(c.Usage) == 0
 	switch {
 	case !x.Repeated:
@@ -76,7 +77,7 @@ func (h *Handlers) refundable(ctx context.Context, account string, x *client.Ref
 	if h.Allow(ctx, account, people.LedgerCorrect, account) == nil {
 		return event, err
 	}
-	if err != nil && !errors.Is(err, fsm.ErrNotFound) {
+	if err != nil && !errors.Is(err, schema.ErrNotFound) {
 		return nil, err
 	}
 	mayGrant := func(entity string) bool { return h.Allow(ctx, account, people.CreditGrant, entity) == nil }
@@ -93,7 +94,7 @@ func (h *Handlers) refundable(ctx context.Context, account string, x *client.Ref
 }
 
 // checkNotOwnCall refuses a call that was made in the caller's name, or with their key or entity.
-func (h *Handlers) checkNotOwnCall(ctx context.Context, account string, e fsm.Event) error {
+func (h *Handlers) checkNotOwnCall(ctx context.Context, account string, e schema.Event) error {
 	names := h.Machine().Names(account)
 	names.Reveal(&e)
 	caller := api.Caller(ctx).By(account).ID
@@ -101,7 +102,7 @@ func (h *Handlers) checkNotOwnCall(ctx context.Context, account string, e fsm.Ev
 	h.Machine().View(func(v *fsm.View) {
 		spender := people.Of(v).MemberByAnyAddress(account, e.Member)
 		isInTheirName = spender != nil && spender.ID == caller
-		isCharged := func(own *fsm.Entity) bool { return slices.Contains(e.Chain, own.ID) }
+		isCharged := func(own *schema.Entity) bool { return slices.Contains(e.Chain, own.ID) }
 		isOnTheirEntity = slices.ContainsFunc(fsm.MemberEntities(v, account, caller), isCharged)
 	})
 	if isInTheirName || isOnTheirEntity {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestStreamTypeFollowsAccept(t *testing.T) {
@@ -21,7 +21,7 @@ func TestStreamTypeFollowsAccept(t *testing.T) {
 }
 
 func TestLineSaysWhatItsCostIsMadeOf(t *testing.T) {
-	line := wireLine(&fsm.Line{Seq: 1, Settled: 7, Event: fsm.Event{ID: "e", Tier: price.Batch, Pricing: &fsm.Pricing{
+	line := wireLine(&schema.Line{Seq: 1, Settled: 7, Event: schema.Event{ID: "e", Tier: price.Batch, Pricing: &schema.Pricing{
 		Version: 3, Model: "gpt-*", Unpriced: true,
 		Terms: []price.Term{{Usage: price.CachedTokens, Field: 2, Quantity: 800, Price: price.Decimal{Coef: 125, Scale: 8}}},
 	}}}, &lineNames{})
@@ -30,7 +30,7 @@ func TestLineSaysWhatItsCostIsMadeOf(t *testing.T) {
 	if string(got) != want {
 		t.Errorf("%s, want\n%s", got, want)
 	}
-	line = wireLine(&fsm.Line{Event: fsm.Event{Pricing: &fsm.Pricing{Unpriced: true}}}, &lineNames{})
+	line = wireLine(&schema.Line{Event: schema.Event{Pricing: &schema.Pricing{Unpriced: true}}}, &lineNames{})
 	if line.PriceVersion != nil || !line.Unpriced || line.ServiceTier != "standard" || line.PriceTerms == nil {
 		t.Errorf("%+v", line)
 	}

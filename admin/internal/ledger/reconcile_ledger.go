@@ -7,6 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -27,12 +29,12 @@ func newStoredLedger(m *fsm.Machine, sums *Sums, account string) *storedLedger {
 }
 
 func (l *storedLedger) Hours(ctx context.Context, from, to int64, byProvider bool, visit func(bill.Usage) error) error {
-	q := fsm.UsageQuery{Bucket: fsm.BucketHour, From: from, To: to, GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
+	q := ledger.UsageQuery{Bucket: schema.BucketHour, From: from, To: to, GroupBy: []schema.Dimension{ledger.ByModel}, Limit: ledger.MaxPage}
 	if byProvider {
-		q.GroupBy = append(q.GroupBy, fsm.ByProvider)
+		q.GroupBy = append(q.GroupBy, ledger.ByProvider)
 	}
 	source := UsageSource(l.sums.reports.Source(ctx, l.account, q))
-	return source.Each(ctx, []UsageSpan{{Bucket: q.Bucket, From: from, To: to}}, q, func(r *fsm.UsageRow) error {
+	return source.Each(ctx, []UsageSpan{{Bucket: q.Bucket, From: from, To: to}}, q, func(r *ledger.UsageRow) error {
 		return visit(bill.Usage{At: r.Bucket, Provider: r.Provider, Model: r.Model, Events: r.Events, Amounts: api.AmountsOf(r.Usage)})
 	})
 }
@@ -42,10 +44,10 @@ func (l *storedLedger) Lines(ctx context.Context, from, to int64, visit func(bil
 	if l.reads++; l.reads > maxSplitHours {
 		return api.InvalidField("csv", "The bill covers more than %d days, which is too many to compare at once. Compare one month at a time.", maxSplitHours)
 	}
-	return eachLine(ctx, l.machine, l.account, fsm.LedgerFilter{From: from, To: to}, func(line *fsm.Line) (err error) {
-		line.Event.EachShare(line.Counts(), func(e *fsm.Event, events int64) {
+	return eachLine(ctx, l.machine, l.account, ledger.Filter{From: from, To: to}, func(line *schema.Line) (err error) {
+		line.Event.EachShare(line.Counts(), func(e *schema.Event, events int64) {
 			u := bill.Usage{At: e.At, Model: e.Model, Events: events, Amounts: api.AmountsOf(e.Usage)}
-			u.Provider, u.Scope = e.Metadata[fsm.MetadataProvider], e.Metadata["provider_scope"]
+			u.Provider, u.Scope = e.Metadata[schema.MetadataProvider], e.Metadata["provider_scope"]
 			err = cmp.Or(err, visit(u))
 		})
 		return err
@@ -60,7 +62,7 @@ func (l *storedLedger) DroppedUntil(context.Context) (_ int64, err error) {
 
 func (l *storedLedger) Decimals(_ context.Context, id string) (int, error) {
 	if _, known := l.decimals[id]; !known {
-		var c *fsm.Capability
+		var c *schema.Capability
 		l.machine.View(func(v *fsm.View) { c = v.Capability(id) })
 		if c == nil {
 			return 0, message.New("There is no metric %q. Map the column to a metric such as input_tokens.", id)
@@ -71,10 +73,10 @@ func (l *storedLedger) Decimals(_ context.Context, id string) (int, error) {
 }
 
 // eachLine visits the lines that pass a filter, the oldest first. visit may keep them.
-func eachLine(ctx context.Context, m *fsm.Machine, account string, f fsm.LedgerFilter, visit func(*fsm.Line) error) error {
+func eachLine(ctx context.Context, m *fsm.Machine, account string, f ledger.Filter, visit func(*schema.Line) error) error {
 	f.OldestFirst = true
 	for after := uint64(0); ; {
-		lines, next, err := m.ListLedger(ctx, account, f, after, fsm.MaxPage)
+		lines, next, err := m.ListLedger(ctx, account, f, after, ledger.MaxPage)
 		for i := 0; i < len(lines) && err == nil; i++ {
 			err = visit(&lines[i])
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) retentionRoutes() {
@@ -34,10 +35,11 @@ type putRetentionInput struct {
 }
 
 func (h *Handlers) putRetention(ctx context.Context, in *putRetentionInput) (*api.Response[client.Retention], error) {
-	r := fsm.Retention{RequireExport: in.Body.RequireExport}
+	r := schema.Retention{RequireExport: in.Body.RequireExport}
 	if in.Body.Days != nil {
 		if r.Days = *in.Body.Days; r.Days == 0 {
-			return nil, api.InvalidField("days", "The retention must be from %d to %d days. To keep ledger lines forever, leave it empty.", fsm.MinRetentionDays, fsm.MaxRetentionDays)
+			return nil, api.InvalidField("days", "The retention must be from %d to %d days. To keep ledger lines forever, leave it empty.",
+				schema.MinRetentionDays, schema.MaxRetentionDays)
 		}
 	}
 	if err := h.Propose(ctx, fsm.SetRetention{Account: in.Account, Retention: r}); err != nil {

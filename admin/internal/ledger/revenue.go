@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) revenueRoutes() {
@@ -79,11 +80,11 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 	}
 	r := &revenueReport{account: in.Account, index: index}
 	r.Month, r.By, r.Currency = books.month, in.By, cmp.Or(settings.Currency, "USD")
-	var dollar fsm.Rate
+	var dollar schema.Rate
 	switch {
 	case r.Currency == "USD":
-		dollar = fsm.WholeRate
-	case settings.Capability == fsm.CapUSD:
+		dollar = schema.WholeRate
+	case settings.Capability == schema.CapUSD:
 		dollar = settings.ExchangeRate
 	}
 	if r.hasCost = dollar != 0; !r.hasCost {
@@ -123,7 +124,7 @@ func (r *revenueReport) page(m *fsm.Machine, from, limit int) []client.RevenueRo
 			case r.By == revenue.ByPlan:
 				x.Name = cmp.Or(access.Of(v).Policy(r.account, x.ID), &access.Policy{}).Name
 			case revenue.OfGrants(r.By):
-				x.Name = cmp.Or(v.Entity(r.account, cmp.Or(x.Customer, x.ID)), &fsm.Entity{}).Name
+				x.Name = cmp.Or(v.Entity(r.account, cmp.Or(x.Customer, x.ID)), &schema.Entity{}).Name
 			}
 			items = append(items, x)
 		}
@@ -173,7 +174,7 @@ func (h *Handlers) grantReason(account string, row *revenue.Row) (string, error)
 		return "", nil
 	}
 	grant, err := h.Machine().CreditGrant(account, row.Assignment, row.ID, api.Now())
-	if refusal, ok := errors.AsType[*fsm.Error](err); ok && refusal.Code == fsm.CodeNotFound {
+	if refusal, ok := errors.AsType[*schema.Error](err); ok && refusal.Code == schema.CodeNotFound {
 		return "", nil
 	}
 	return grant.Reason, err

@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/revenue"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -28,10 +30,10 @@ type revenueBooks struct {
 	*RevenueInput
 	month    string
 	from, to int64
-	feature  func(*fsm.Event) string // nil: the report is of grants
+	feature  func(*schema.Event) string // nil: the report is of grants
 
-	customers map[fsm.Spender]*creditHolder // a value of a subject is one customer at whichever entities, so it has none
-	subjects  []string                      // the names of those subjects
+	customers map[schema.Spender]*creditHolder // a value of a subject is one customer at whichever entities, so it has none
+	subjects  []string                         // the names of those subjects
 	parts     int
 }
 
@@ -48,8 +50,8 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 		return nil, 0, err
 	}
 	present, _, _ := period.MonthAt(zone, api.Now())
-	b := &revenueBooks{Handlers: h, RevenueInput: in, month: cmp.Or(in.Month, present), customers: map[fsm.Spender]*creditHolder{}}
-	if b.from, b.to, err = fsm.MonthOf(zone, b.month); err != nil || b.month > present {
+	b := &revenueBooks{Handlers: h, RevenueInput: in, month: cmp.Or(in.Month, present), customers: map[schema.Spender]*creditHolder{}}
+	if b.from, b.to, err = schema.MonthOf(zone, b.month); err != nil || b.month > present {
 		return nil, 0, api.InvalidField("month", "There is no revenue report for %q. Choose this month or an earlier one, such as %s.", api.Shown(b.month), present)
 	}
 	if in.Capability != "" {
@@ -63,15 +65,15 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 	switch kind, name, _ := strings.Cut(in.By, ":"); {
 	case revenue.OfGrants(in.By):
 	case in.By == "feature":
-		b.feature = func(e *fsm.Event) string {
+		b.feature = func(e *schema.Event) string {
 			return cmp.Or(string(e.Subjects.Get(kind)), e.Metadata[kind], e.FeatureGroup())
 		}
 	case in.By == "model":
-		b.feature = func(e *fsm.Event) string { return e.Model }
+		b.feature = func(e *schema.Event) string { return e.Model }
 	case kind == "subject" && name != "":
-		b.feature = func(e *fsm.Event) string { return string(e.Subjects.Get(name)) }
+		b.feature = func(e *schema.Event) string { return string(e.Subjects.Get(name)) }
 	case kind == "metadata" && name != "":
-		b.feature = func(e *fsm.Event) string { return e.Metadata[name] }
+		b.feature = func(e *schema.Event) string { return e.Metadata[name] }
 	default:
 		err = api.InvalidField("by", "Revenue cannot be grouped by %q. Choose customer, plan, grant, feature, model, subject:NAME or metadata:KEY.", api.Shown(in.By))
 	}
@@ -79,7 +81,7 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 }
 
 // read returns the customers' months. dollar is what one is worth in the invoice currency.
-func (b *revenueBooks) read(ctx context.Context, dollar fsm.Rate) (all []*revenue.Customer, err error) {
+func (b *revenueBooks) read(ctx context.Context, dollar schema.Rate) (all []*revenue.Customer, err error) {
 	for _, step := range []func(context.Context) error{b.readGrants, b.readEntityCosts, b.readSubjectCosts, b.readFeatures} {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -93,7 +95,7 @@ func (b *revenueBooks) read(ctx context.Context, dollar fsm.Rate) (all []*revenu
 	}
 	const nanosInMillionth = 1000
 	for _, c := range b.customers {
-		c.Cost = saturate.Share(c.Cost, int64(dollar), int64(fsm.WholeRate)*nanosInMillionth)
+		c.Cost = saturate.Share(c.Cost, int64(dollar), int64(schema.WholeRate)*nanosInMillionth)
 		all = append(all, &c.Customer)
 	}
 	return all, nil
@@ -111,7 +113,7 @@ func (b *revenueBooks) readGrants(ctx context.Context) error {
 	if b.Entity != "" {
 		filter.Part = fsm.PartAt(b.Entity)
 	}
-	return b.Machine().EachGrantStatement(b.Account, b.month, filter, api.Now(), func(s *fsm.CreditStatement, grants []fsm.GrantStatement) error {
+	return b.Machine().EachGrantStatement(b.Account, b.month, filter, api.Now(), func(s *ledger.CreditStatement, grants []ledger.GrantStatement) error {
 		c := b.holderOf(s)
 		if c == nil {
 			return ctx.Err()
@@ -127,9 +129,9 @@ func (b *revenueBooks) readGrants(ctx context.Context) error {
 }
 
 // holderOf returns the customer to which a budget belongs, or nil if that is outside the report.
-func (b *revenueBooks) holderOf(s *fsm.CreditStatement) *creditHolder {
+func (b *revenueBooks) holderOf(s *ledger.CreditStatement) *creditHolder {
 	top := cmp.Or(b.Entity, b.Account)
-	var own, customer *fsm.Entity
+	var own, customer *schema.Entity
 	isInside := top == b.Account
 	b.Machine().View(func(v *fsm.View) {
 		own = v.Entity(b.Account, s.Entity)
@@ -142,18 +144,18 @@ func (b *revenueBooks) holderOf(s *fsm.CreditStatement) *creditHolder {
 				break
 			}
 		}
-		own = new(*cmp.Or(own, &fsm.Entity{}))
+		own = new(*cmp.Or(own, &schema.Entity{}))
 	})
-	key, above := fsm.Spender{Entity: s.Entity}, own.Parent
+	key, above := schema.Spender{Entity: s.Entity}, own.Parent
 	switch {
 	case !isInside:
 		return nil
 	case customer != nil:
-		key, above = fsm.Spender{Entity: customer.ID}, customer.Parent
+		key, above = schema.Spender{Entity: customer.ID}, customer.Parent
 	case s.Deleted: // it may have been an end user's, whose entity's spend is not theirs
-		key, above = fsm.Spender{}, ""
+		key, above = schema.Spender{}, ""
 	case s.Subject != "":
-		key, above = fsm.Spender{Subject: s.Subject}, s.Entity
+		key, above = schema.Spender{Subject: s.Subject}, s.Entity
 		if name := key.SubjectName(); !slices.Contains(b.subjects, name) {
 			b.subjects = append(b.subjects, name)
 		}
@@ -168,33 +170,33 @@ func (b *revenueBooks) holderOf(s *fsm.CreditStatement) *creditHolder {
 func (b *revenueBooks) around(c *creditHolder) (outer *creditHolder) {
 	b.Machine().View(func(v *fsm.View) {
 		for e := v.Entity(b.Account, c.above); e != nil && outer == nil; e = v.Entity(b.Account, e.Parent) {
-			outer = b.customers[fsm.Spender{Entity: e.ID}]
+			outer = b.customers[schema.Spender{Entity: e.ID}]
 		}
 	})
 	return outer
 }
 
 func (b *revenueBooks) readEntityCosts(context.Context) error {
-	var entities []fsm.EntityID
+	var entities []schema.EntityID
 	for sp := range maps.Keys(b.customers) {
 		if sp.Entity != "" {
-			entities = append(entities, fsm.EntityID{Account: b.Account, ID: sp.Entity})
+			entities = append(entities, schema.EntityID{Account: b.Account, ID: sp.Entity})
 		}
 	}
-	slices.SortFunc(entities, func(x, y fsm.EntityID) int { return cmp.Compare(x.ID, y.ID) })
-	spend, err := b.Machine().MonthlySpend(entities, fsm.CapUSD, b.from)
+	slices.SortFunc(entities, func(x, y schema.EntityID) int { return cmp.Compare(x.ID, y.ID) })
+	spend, err := b.Machine().MonthlySpend(entities, schema.CapUSD, b.from)
 	for i, usd := range spend {
-		b.customers[fsm.Spender{Entity: entities[i].ID}].nanoUSD = usd
+		b.customers[schema.Spender{Entity: entities[i].ID}].nanoUSD = usd
 	}
 	return err
 }
 
 func (b *revenueBooks) readSubjectCosts(ctx context.Context) error {
-	month := []report.Span{{Bucket: fsm.BucketMonth, From: b.from, To: b.to}}
+	month := []report.Span{{Bucket: schema.BucketMonth, From: b.from, To: b.to}}
 	for _, name := range b.subjects {
-		q := fsm.UsageQuery{Entity: b.Entity, GroupBy: []fsm.Dimension{fsm.Dimension("subject:" + name)}, Limit: fsm.MaxPage}
-		if name == fsm.SubjectMember {
-			q.GroupBy[0] = fsm.ByMember
+		q := ledger.UsageQuery{Entity: b.Entity, GroupBy: []schema.Dimension{schema.Dimension("subject:" + name)}, Limit: ledger.MaxPage}
+		if name == schema.SubjectMember {
+			q.GroupBy[0] = ledger.ByMember
 		}
 		err := b.reports.InPasses(ctx, b.Account, func(pass *report.Pass) error {
 			tallies, err := pass.Tally(ctx, nil, month, q)
@@ -202,8 +204,8 @@ func (b *revenueBooks) readSubjectCosts(ctx context.Context) error {
 				return err
 			}
 			for _, g := range tallies[0].Groups() {
-				if c := b.customers[fsm.Spender{Subject: name + ":" + groupOf(g.Labels(), q.GroupBy[0]).id}]; c != nil {
-					c.nanoUSD += g.Amount(fsm.CapUSD)
+				if c := b.customers[schema.Spender{Subject: name + ":" + groupOf(g.Labels(), q.GroupBy[0]).id}]; c != nil {
+					c.nanoUSD += g.Amount(schema.CapUSD)
 				}
 			}
 			return nil
@@ -221,12 +223,12 @@ func (b *revenueBooks) readFeatures(ctx context.Context) error {
 		return nil
 	}
 	names := b.Machine().Names(b.Account)
-	return b.Machine().ReadLedger(ctx, b.Account, func(l *fsm.Reader) error {
+	return b.Machine().ReadLedger(ctx, b.Account, func(l *ledger.Reader) error {
 		if until, dropped := l.DroppedUntil(); dropped && until >= b.from {
 			return api.Conflict("Revenue for %s can no longer be grouped this way, because some of that month's call records are past their retention period and were deleted. Group by customer, plan or grant instead.", message.Month(b.month))
 		}
-		filter := &fsm.LedgerFilter{Entity: b.Entity, From: b.from, To: b.to}
-		return l.Lines(filter, func(*fsm.Segment) bool { return false }, func(stored *fsm.Event, _ int64) error {
+		filter := &ledger.Filter{Entity: b.Entity, From: b.from, To: b.to}
+		return l.Lines(filter, func(*schema.Segment) bool { return false }, func(stored *schema.Event, _ int64) error {
 			e := *stored
 			names.Reveal(&e)
 			return cmp.Or(names.Err(), b.addCall(&e))
@@ -234,7 +236,7 @@ func (b *revenueBooks) readFeatures(ctx context.Context) error {
 	})
 }
 
-func (b *revenueBooks) addCall(e *fsm.Event) error {
+func (b *revenueBooks) addCall(e *schema.Event) error {
 	c := b.payerOf(e)
 	if c == nil {
 		return nil
@@ -245,7 +247,7 @@ func (b *revenueBooks) addCall(e *fsm.Event) error {
 	feature := b.feature(e)
 	use, isKnown := c.Features[feature]
 	for _, q := range e.Usage {
-		if q.Capability == fsm.CapUSD {
+		if q.Capability == schema.CapUSD {
 			use.NanoUSD = saturate.Add(use.NanoUSD, q.Amount)
 		}
 		if slices.Contains(c.capabilities, q.Capability) {
@@ -259,18 +261,18 @@ func (b *revenueBooks) addCall(e *fsm.Event) error {
 }
 
 // payerOf returns the nearest customer of a call, or nil.
-func (b *revenueBooks) payerOf(e *fsm.Event) *creditHolder {
+func (b *revenueBooks) payerOf(e *schema.Event) *creditHolder {
 	for _, name := range b.subjects {
 		value := string(e.Subjects.Get(name))
-		if name == fsm.SubjectMember {
+		if name == schema.SubjectMember {
 			value = e.Member
 		}
-		if c := b.customers[fsm.Spender{Subject: fsm.NormalSubject(name + ":" + value)}]; c != nil {
+		if c := b.customers[schema.Spender{Subject: schema.NormalSubject(name + ":" + value)}]; c != nil {
 			return c
 		}
 	}
 	for _, id := range e.Chain {
-		if c := b.customers[fsm.Spender{Entity: id}]; c != nil {
+		if c := b.customers[schema.Spender{Entity: id}]; c != nil {
 			return c
 		}
 	}

@@ -9,7 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -39,7 +41,7 @@ type listWriteOffsInput struct {
 func (h *Handlers) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*api.Response[client.List[client.WriteOff]], error) {
 	list := client.List[client.WriteOff]{Items: []client.WriteOff{}}
 	index, err := h.View(func(v *fsm.View) error {
-		list.Items = append(list.Items, wireWriteOffs(v.WriteOffs(in.Account, &fsm.LedgerFilter{}))...)
+		list.Items = append(list.Items, wireWriteOffs(v.WriteOffs(in.Account, &ledger.Filter{}))...)
 		return api.MustHaveAccount(v, in.Account)
 	})
 	return &api.Response[client.List[client.WriteOff]]{Index: index, Body: list}, err
@@ -85,7 +87,7 @@ func (h *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
 	_, err := h.View(func(v *fsm.View) error {
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 && (n.Dead || n.Drained) {
-				return fsm.Refusal(fsm.CodeConflict, "These ledger lines cannot be written off yet, because a node that is down may still have a copy of them. Ask an operator to start or remove that node first.")
+				return schema.Refusal(schema.CodeConflict, "These ledger lines cannot be written off yet, because a node that is down may still have a copy of them. Ask an operator to start or remove that node first.")
 			}
 		}
 		return nil
@@ -93,7 +95,7 @@ func (h *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
 	return err
 }
 
-func wireWriteOffs(all []fsm.WriteOff) (out []client.WriteOff) {
+func wireWriteOffs(all []schema.WriteOff) (out []client.WriteOff) {
 	for _, w := range all {
 		out = append(out, client.WriteOff{FromSeq: w.From, ThroughSeq: w.Through, FirstAt: api.Moment(w.FirstAt), LastAt: api.Moment(w.LastAt)})
 	}
@@ -101,7 +103,7 @@ func wireWriteOffs(all []fsm.WriteOff) (out []client.WriteOff) {
 }
 
 // statingWriteOffs adds headerWrittenOff to a response.
-func statingWriteOffs(s *api.Stream, all []fsm.WriteOff) *api.Stream {
+func statingWriteOffs(s *api.Stream, all []schema.WriteOff) *api.Stream {
 	if s == nil || len(all) == 0 {
 		return s
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/safeheader"
 )
@@ -84,7 +85,7 @@ func formatOf(name, accept string) string {
 
 // stated is a statement, with how to answer with it.
 type stated struct {
-	*fsm.Statement
+	*schema.Statement
 	format  string
 	index   uint64
 	days    statement.Days // for FOCUS
@@ -155,7 +156,7 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	case !paced.Begun():
 		header.Del("Content-Disposition")
 		if unprintable, ok := errors.AsType[statement.UnprintableError](err); ok {
-			refusal := api.NewProblem(http.StatusConflict, string(fsm.CodeConflict), "%v", unprintable)
+			refusal := api.NewProblem(http.StatusConflict, string(schema.CodeConflict), "%v", unprintable)
 			refusal.Reason = "pdf_unprintable"
 			return refusal
 		}
@@ -181,7 +182,7 @@ func (h *Handlers) made(ctx context.Context, rc *http.ResponseController, places
 }
 
 // statementName is the name of a statement's file. Ids have no quotes.
-func statementName(s *fsm.Statement) string {
+func statementName(s *schema.Statement) string {
 	if s.FinalizedAt == 0 {
 		return "preview-" + s.Account
 	}
@@ -256,7 +257,7 @@ type levels struct {
 
 // Schema implements huma.SchemaProvider.
 func (levels) Schema(huma.Registry) *huma.Schema {
-	least, most := 0.0, float64(fsm.MaxDepth-1)
+	least, most := 0.0, float64(schema.MaxDepth-1)
 	return &huma.Schema{Type: huma.TypeInteger, Minimum: &least, Maximum: &most}
 }
 
@@ -311,7 +312,7 @@ func (h *Handlers) previewStatement(ctx context.Context, in *previewStatementInp
 		if err == nil {
 			return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), vendors: in.Vendors, index: index}, nil)
 		}
-		if p, ok := errors.AsType[*fsm.Error](err); !ok || p.Code != fsm.CodeNotFound {
+		if p, ok := errors.AsType[*schema.Error](err); !ok || p.Code != schema.CodeNotFound {
 			return nil, err
 		}
 	}
@@ -361,7 +362,7 @@ func (h *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementI
 }
 
 // finalized answers with an existing statement, unless it differs from what the caller asked for.
-func (h *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
+func (h *Handlers) finalized(s *schema.Statement, number string, layout *schema.StatementLayout) (*stated, error) {
 	switch {
 	case number != "" && number != s.Invoice.Number:
 		return nil, api.Conflict("The statement for %s is already finalized with the invoice number %q, which cannot be changed.", message.Month(s.ID), s.Invoice.Number)
@@ -372,11 +373,11 @@ func (h *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.Statem
 }
 
 // domainLayout converts a layout for the store.
-func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout, error) {
-	y := fsm.StatementLayout{EntityType: x.EntityType, MergeModels: x.MergeModels, GroupBy: fsm.Dimension(x.GroupBy)}
+func domainLayout(field string, x *client.StatementLayout) (schema.StatementLayout, error) {
+	y := schema.StatementLayout{EntityType: x.EntityType, MergeModels: x.MergeModels, GroupBy: schema.Dimension(x.GroupBy)}
 	switch {
 	case x.EntityType == "" && x.Depth == nil:
-		y.Depth = fsm.DefaultLayout().Depth
+		y.Depth = schema.DefaultLayout().Depth
 	case x.EntityType != "" && x.Depth != nil:
 		return y, api.InvalidField(api.JoinPath(field, "depth"), "A statement's rows can be grouped by entity type or by depth, but not both. Choose one.")
 	case x.Depth != nil:
@@ -385,7 +386,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 	return y, nil
 }
 
-func wireLayout(y fsm.StatementLayout) client.StatementLayout {
+func wireLayout(y schema.StatementLayout) client.StatementLayout {
 	out := client.StatementLayout{EntityType: y.EntityType, MergeModels: y.MergeModels, GroupBy: string(y.GroupBy)}
 	if y.EntityType == "" {
 		out.Depth = &y.Depth
@@ -393,7 +394,7 @@ func wireLayout(y fsm.StatementLayout) client.StatementLayout {
 	return out
 }
 
-func (h *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
+func (h *Handlers) wireStatementHead(s *schema.StatementHead) client.StatementHead {
 	w := client.StatementHead{
 		ID: api.OrNull(s.ID), Account: s.Account, Entity: api.OrNull(s.Entity), EntityName: s.EntityName, Final: s.FinalizedAt != 0, From: api.Moment(s.From), To: api.Moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
 		Previous: api.OrNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
@@ -430,7 +431,7 @@ func (h *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead 
 	return w
 }
 
-func (h *Handlers) wireStatement(s *fsm.Statement) client.Statement {
+func (h *Handlers) wireStatement(s *schema.Statement) client.Statement {
 	s = h.Machine().Names(s.Account).Statement(s)
 	w := client.Statement{
 		StatementHead: h.wireStatementHead(&s.StatementHead),

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) invoiceRoutes() {
@@ -45,7 +46,7 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	sameCurrencies := cmp.Or(in.Body.Currency, "USD") == old.Currency && cmp.Or(in.Body.Capability, fsm.CapUSD) == old.Capability
+	sameCurrencies := cmp.Or(in.Body.Currency, "USD") == old.Currency && cmp.Or(in.Body.Capability, schema.CapUSD) == old.Capability
 	if sameCurrencies { // a rate is of one pair
 		if err := api.KeepOmitted(ctx, &in.Body, wireInvoiceSettings(&old)); err != nil {
 			return nil, err
@@ -77,7 +78,7 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 }
 
 // domainExchangeRate reads the exchange rate of settings. It is 0 if there is none.
-func domainExchangeRate(text string, s *fsm.InvoiceSettings) (fsm.Rate, error) {
+func domainExchangeRate(text string, s *schema.InvoiceSettings) (schema.Rate, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -85,25 +86,25 @@ func domainExchangeRate(text string, s *fsm.InvoiceSettings) (fsm.Rate, error) {
 	if !ok || rate <= 0 {
 		return 0, api.InvalidField("exchange_rate", "%.32q is not a valid exchange rate. Enter a number above 0 with at most six decimal places, such as 1.52.", text)
 	}
-	dollarsToDollars := s.Capability == fsm.CapUSD && s.Currency == "USD"
-	if dollarsToDollars && rate != fsm.WholeRate {
+	dollarsToDollars := s.Capability == schema.CapUSD && s.Currency == "USD"
+	if dollarsToDollars && rate != schema.WholeRate {
 		return 0, api.InvalidField("exchange_rate", "An invoice in USD cannot have the exchange rate %s. Choose another currency, or clear the rate.", text)
 	}
 	return rate, nil
 }
 
 // domainInvoiceSettings fills in the fields that a caller may leave out.
-func domainInvoiceSettings(x *client.InvoiceSettings) (s fsm.InvoiceSettings, err error) {
-	s = fsm.InvoiceSettings{
+func domainInvoiceSettings(x *client.InvoiceSettings) (s schema.InvoiceSettings, err error) {
+	s = schema.InvoiceSettings{
 		Seller: domainParty(&x.Seller), Buyer: domainParty(&x.Buyer), TaxNote: x.TaxNote,
-		Currency: cmp.Or(x.Currency, "USD"), Capability: cmp.Or(x.Capability, fsm.CapUSD), DueDays: x.DueDays, ShowCost: x.ShowCost,
-		CloseLagMS: fsm.DefaultCloseLag.Milliseconds(), Layout: fsm.DefaultLayout(),
+		Currency: cmp.Or(x.Currency, "USD"), Capability: cmp.Or(x.Capability, schema.CapUSD), DueDays: x.DueDays, ShowCost: x.ShowCost,
+		CloseLagMS: schema.DefaultCloseLag.Milliseconds(), Layout: schema.DefaultLayout(),
 	}
 	if x.CloseLagHours != nil {
 		s.CloseLagMS = (time.Duration(*x.CloseLagHours) * time.Hour).Milliseconds()
 	}
 	if n := x.Numbers; n != nil {
-		s.Numbers = fsm.NumberSequence{Prefix: n.Prefix, Digits: max(1, n.Digits), Next: n.Next}
+		s.Numbers = schema.NumberSequence{Prefix: n.Prefix, Digits: max(1, n.Digits), Next: n.Next}
 	}
 	if x.Layout != nil {
 		s.Layout, err = domainLayout("layout", x.Layout)
@@ -111,7 +112,7 @@ func domainInvoiceSettings(x *client.InvoiceSettings) (s fsm.InvoiceSettings, er
 	return s, err
 }
 
-func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
+func wireInvoiceSettings(s *schema.InvoiceSettings) client.InvoiceSettings {
 	lag, layout := int(time.Duration(s.CloseLagMS)*time.Millisecond/time.Hour), wireLayout(s.Layout)
 	w := client.InvoiceSettings{
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
@@ -130,10 +131,10 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 	return w
 }
 
-func wireParty(p *fsm.Party) client.Party {
+func wireParty(p *schema.Party) client.Party {
 	return client.Party{Name: p.Name, Address: api.OrNone(p.Address), TaxID: p.TaxID, Contact: p.Contact}
 }
 
-func domainParty(p *client.Party) fsm.Party {
-	return fsm.Party{Name: p.Name, Address: p.Address, TaxID: p.TaxID, Contact: p.Contact}
+func domainParty(p *client.Party) schema.Party {
+	return schema.Party{Name: p.Name, Address: p.Address, TaxID: p.TaxID, Contact: p.Contact}
 }

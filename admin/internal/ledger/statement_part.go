@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -43,7 +44,7 @@ type putBuyerInput struct {
 }
 
 func (h *Handlers) putBuyer(ctx context.Context, in *putBuyerInput) (*api.Response[client.Party], error) {
-	if err := h.Propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: fsm.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
+	if err := h.Propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: schema.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
 		return nil, err
 	}
 	return h.getBuyer(ctx, &buyerInput{in.Account, in.ID})
@@ -71,7 +72,7 @@ func refuseArrival(ctx context.Context, entity string) error {
 
 // finalStatement returns a final statement, or an entity's part of it. If places is not nil, it takes one of them
 // while it reads lines.
-func (h *Handlers) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
+func (h *Handlers) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*schema.Statement, error) {
 	whole, err := h.Machine().Statement(account, month)
 	if err != nil || entity == "" || entity == account {
 		return whole, err

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const formatFOCUS = "focus"
@@ -21,17 +22,17 @@ const formatFOCUS = "focus"
 var decimalForm = regexp.MustCompile(`^([+-]?\d{1,7})(?:\.(\d+))?$`)
 
 // parseRate reads a decimal in units of its last allowed place.
-func parseRate(text string, places int) (rate fsm.Rate, ok bool) {
+func parseRate(text string, places int) (rate schema.Rate, ok bool) {
 	m := decimalForm.FindStringSubmatch(text)
 	if m == nil || len(m[2]) > places {
 		return 0, false
 	}
 	n, err := strconv.ParseInt(m[1]+m[2]+strings.Repeat("0", places-len(m[2])), 10, 64)
-	return fsm.Rate(n), err == nil
+	return schema.Rate(n), err == nil
 }
 
 // domainRate reads a percentage.
-func domainRate(field, percent string) (fsm.Rate, error) {
+func domainRate(field, percent string) (schema.Rate, error) {
 	rate, ok := parseRate(percent, 4)
 	if !ok {
 		return 0, api.InvalidField(field, "%.32q is not a valid percentage. Enter a number with at most four decimal places, such as 15 or -2.5.", percent)
@@ -39,9 +40,9 @@ func domainRate(field, percent string) (fsm.Rate, error) {
 	return rate, nil
 }
 
-func wireRate(r fsm.Rate) string { return statement.Plain(int64(r), 4) }
+func wireRate(r schema.Rate) string { return statement.Plain(int64(r), 4) }
 
-func wireTax(t *fsm.Tax) *client.Tax {
+func wireTax(t *schema.Tax) *client.Tax {
 	if t == nil {
 		return nil
 	}
@@ -49,13 +50,13 @@ func wireTax(t *fsm.Tax) *client.Tax {
 }
 
 // domainRates adds markups and tax to settings. A mistyped entity would silently bill at another rate, so it is refused.
-func (h *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
+func (h *Handlers) domainRates(account string, x *client.InvoiceSettings, s *schema.InvoiceSettings) error {
 	if x.Tax != nil {
 		rate, err := domainRate("tax.percent", x.Tax.Percent)
 		if err != nil {
 			return err
 		}
-		s.Tax = &fsm.Tax{Name: x.Tax.Name, Rate: rate}
+		s.Tax = &schema.Tax{Name: x.Tax.Name, Rate: rate}
 	}
 	if len(x.Markups) == 0 {
 		return nil
@@ -75,14 +76,14 @@ func (h *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm
 			case m.Entity != "" && v.Entity(account, m.Entity) == nil:
 				return api.InvalidField(field+"entity", "There is no team or customer %.128q. Choose an existing team or customer for this markup.", m.Entity)
 			}
-			s.Markups = append(s.Markups, fsm.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
+			s.Markups = append(s.Markups, schema.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
 		}
 		return nil
 	})
 	return err
 }
 
-func wirePayable(p *fsm.Payable) *client.Payable {
+func wirePayable(p *schema.Payable) *client.Payable {
 	if p == nil {
 		return nil
 	}
@@ -90,12 +91,12 @@ func wirePayable(p *fsm.Payable) *client.Payable {
 }
 
 // addCharges adds groups, charges and subtotals to the rows of a statement. The store has checked that the sums fit.
-func addCharges(w *client.Statement, s *fsm.Statement) {
+func addCharges(w *client.Statement, s *schema.Statement) {
 	if s.Payable == nil {
 		return
 	}
 	subtotals := map[string]client.StatementSubtotal{}
-	charge := func(r *fsm.StatementRow, usage map[string]int64) *client.RowCharge {
+	charge := func(r *schema.StatementRow, usage map[string]int64) *client.RowCharge {
 		markup, amount := s.Charge(r)
 		id, name := s.Layout.SubtotalOf(r), ""
 		if s.Layout.GroupBy == "" {

@@ -4,7 +4,7 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func FuzzPercentIsWrittenAsItIsRead(f *testing.F) {
@@ -26,7 +26,7 @@ func FuzzExchangeRateIsWrittenAsItIsRead(f *testing.F) {
 	f.Add("100")
 	f.Add("0.000120")
 	f.Fuzz(func(t *testing.T, text string) {
-		rate, err := domainExchangeRate(text, new(fsm.InvoiceSettings))
+		rate, err := domainExchangeRate(text, new(schema.InvoiceSettings))
 		if err != nil || text == "" {
 			return
 		}

@@ -12,9 +12,10 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) usageRoutes() {
@@ -68,7 +69,7 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	if err = cmp.Or(err, checkShown(ctx, in.Capability)); err != nil {
 		return nil, err
 	}
-	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
+	if schema.Bucket(in.Bucket) == schema.BucketMinute {
 		from, to = minuteSpan(from, to)
 	} else if in.To.IsZero() {
 		to = math.MaxInt64
@@ -77,12 +78,12 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	q := fsm.UsageQuery{
-		Bucket: fsm.Bucket(in.Bucket), From: from, To: to, Entity: in.Entity, EntityType: in.EntityType,
+	q := ledger.UsageQuery{
+		Bucket: schema.Bucket(in.Bucket), From: from, To: to, Entity: in.Entity, EntityType: in.EntityType,
 		Member: in.Member, Subject: in.Subject, Model: in.Model, Capability: in.Capability, After: in.After, Limit: in.Limit,
 	}
 	for _, d := range in.GroupBy {
-		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
+		q.GroupBy = append(q.GroupBy, schema.Dimension(d))
 	}
 	out := &api.Response[client.ListUsageSum]{Index: index}
 	if in.Period != "" || in.Exact {
@@ -102,7 +103,7 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 }
 
 // nextEdge returns the first start of a bucket at or after a bound of a query, or nil for no bound.
-func nextEdge(bucket fsm.Bucket, zone period.Zone, at int64) *time.Time {
+func nextEdge(bucket schema.Bucket, zone period.Zone, at int64) *time.Time {
 	if at <= 0 || at == math.MaxInt64 {
 		return nil
 	}
@@ -111,7 +112,7 @@ func nextEdge(bucket fsm.Bucket, zone period.Zone, at int64) *time.Time {
 }
 
 // exactUsage returns a page whose first and last bucket are cut at the request's time.
-func (h *Handlers) exactUsage(ctx context.Context, in *sumUsageInput, zone period.Zone, q fsm.UsageQuery) (client.ListUsageSum, error) {
+func (h *Handlers) exactUsage(ctx context.Context, in *sumUsageInput, zone period.Zone, q ledger.UsageQuery) (client.ListUsageSum, error) {
 	spans, billing, err := h.spansIn(in.Account, in.Entity, usageTime{in.From, in.To, in.Period, in.Exact, in.Bucket}, zone)
 	if err != nil || len(spans) == 0 {
 		return usagePage(ctx, nil, nil, "", nil), err
@@ -130,10 +131,10 @@ func (h *Handlers) exactUsage(ctx context.Context, in *sumUsageInput, zone perio
 	return page, err
 }
 
-func usagePage(ctx context.Context, rows, remainder []fsm.UsageRow, next string, by []fsm.Dimension) client.ListUsageSum {
-	isHidden := func(r fsm.UsageRow) bool { return checkShown(ctx, r.Capability) != nil }
+func usagePage(ctx context.Context, rows, remainder []ledger.UsageRow, next string, by []schema.Dimension) client.ListUsageSum {
+	isHidden := func(r ledger.UsageRow) bool { return checkShown(ctx, r.Capability) != nil }
 	rows, remainder = slices.DeleteFunc(rows, isHidden), slices.DeleteFunc(remainder, isHidden)
-	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, by) }
+	wire := func(r *ledger.UsageRow) client.UsageSum { return wireUsage(r, by) }
 	list := api.ListOf(rows, next, wire)
 	return client.ListUsageSum{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
 }
@@ -146,12 +147,12 @@ func minuteSpan(from, to int64) (int64, int64) {
 }
 
 // wireUsage converts a sum for the wire. A group of events without a model has null there.
-func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
+func wireUsage(r *ledger.UsageRow, by []schema.Dimension) client.UsageSum {
 	out := client.UsageSum{Group: map[string]*string{}, Bucket: api.Moment(r.Bucket), Usage: map[string]int64{}, Events: r.Events}
-	values := map[fsm.Dimension]string{
-		fsm.ByEntity: r.Entity, fsm.ByEntityType: r.EntityType, fsm.ByKey: r.Key, fsm.ByMember: r.Member,
-		fsm.ByModel: r.Model, fsm.ByCapability: r.Capability, fsm.ByProvider: r.Provider, fsm.BySpender: cmp.Or(r.Member, r.Key),
-		fsm.ByFeature: r.Metadata,
+	values := map[schema.Dimension]string{
+		ledger.ByEntity: r.Entity, ledger.ByEntityType: r.EntityType, ledger.ByKey: r.Key, ledger.ByMember: r.Member,
+		ledger.ByModel: r.Model, ledger.ByCapability: r.Capability, ledger.ByProvider: r.Provider, ledger.BySpender: cmp.Or(r.Member, r.Key),
+		ledger.ByFeature: r.Metadata,
 	}
 	for _, d := range by {
 		if _, ok := d.Subject(); ok {

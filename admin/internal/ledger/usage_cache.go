@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) usageCacheRoutes() {
@@ -38,15 +40,15 @@ type cacheUsageInput struct {
 }
 
 func (h *Handlers) cacheUsage(ctx context.Context, in *cacheUsageInput) (*api.Response[client.CacheUsage], error) {
-	by := fsm.Dimension(in.GroupBy)
+	by := schema.Dimension(in.GroupBy)
 	if !insight.Groups(by) {
 		return nil, api.InvalidField("group_by", "Cache misses cannot be grouped by %q. Choose cause, member, key, model, provider or subject:NAME.", api.Shown(in.GroupBy))
 	}
 	zone, index, err := h.AccountZone(in.Account)
-	if err = cmp.Or(err, fsm.CheckSubjectFilter(in.Subject)); err != nil {
+	if err = cmp.Or(err, schema.CheckSubjectFilter(in.Subject)); err != nil {
 		return nil, err
 	}
-	spans, err := spansOf(in.From, in.To, fsm.BucketHour, zone)
+	spans, err := spansOf(in.From, in.To, schema.BucketHour, zone)
 	if err != nil {
 		return nil, err
 	}
@@ -91,11 +93,11 @@ func (h *Handlers) addOtherSpend(ctx context.Context, in *cacheUsageInput, spans
 	if in.Cause != "" || in.Subject != "" || in.Provider != "" {
 		return nil
 	}
-	by := fsm.Dimension(in.GroupBy)
-	whole := fsm.UsageQuery{Entity: in.Entity, Member: in.Member, Model: in.Model, Capability: fsm.CapUSD}
+	by := schema.Dimension(in.GroupBy)
+	whole := ledger.UsageQuery{Entity: in.Entity, Member: in.Member, Model: in.Model, Capability: schema.CapUSD}
 	grouped := whole
 	if _, bySubject := by.Subject(); !bySubject && by != insight.ByCause {
-		grouped.GroupBy = []fsm.Dimension{by}
+		grouped.GroupBy = []schema.Dimension{by}
 	}
 	rows, err := h.reports.Groups(ctx, in.Account, nil, spans, grouped, whole)
 	if err != nil {

@@ -10,9 +10,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) usageChangeRoutes() {
@@ -42,14 +44,14 @@ func (h *Handlers) usageChange(ctx context.Context, in *usageChangeInput) (*api.
 		return nil, err
 	}
 	c := Comparison{Account: in.Account, Zone: zone}
-	c.Query = fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model}
+	c.Query = ledger.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model}
 	if c.From, c.To, err = api.TimeRange(in.From, in.To); err != nil {
 		return nil, err
 	}
 	now := api.Now() + 1
 	c.To = min(cmp.Or(c.To, now), now)
 	if in.From.IsZero() {
-		c.From, _ = fsm.BucketMonth.Period(zone, c.To-1)
+		c.From, _ = schema.BucketMonth.Period(zone, c.To-1)
 	}
 	if c.From >= c.To {
 		return nil, api.InvalidField("from", "The start date is in the future. Choose an earlier date.")
@@ -69,14 +71,14 @@ func (h *Handlers) usageChange(ctx context.Context, in *usageChangeInput) (*api.
 // periodBefore returns the time with which [from, to) is compared. With soFar, a month's beginning is compared with
 // the last month's, and not with the days before it.
 func periodBefore(from, to int64, zone period.Zone, soFar bool) (baseFrom, baseTo int64) {
-	unit := fsm.BucketHour
-	month, nextMonth := fsm.BucketMonth.Period(zone, from)
-	lastMonth, _ := fsm.BucketMonth.Period(zone, to)
+	unit := schema.BucketHour
+	month, nextMonth := schema.BucketMonth.Period(zone, from)
+	lastMonth, _ := schema.BucketMonth.Period(zone, to)
 	isMonthSoFar := soFar && to < nextMonth
 	if month == from && (lastMonth == to || isMonthSoFar) {
-		unit = fsm.BucketMonth
-	} else if day, _ := fsm.BucketDay.Period(zone, from); day == from {
-		unit = fsm.BucketDay
+		unit = schema.BucketMonth
+	} else if day, _ := schema.BucketDay.Period(zone, from); day == from {
+		unit = schema.BucketDay
 	}
 	_, from = unit.Period(zone, from-1)
 	_, end := unit.Period(zone, to-1)
@@ -93,7 +95,7 @@ func periodBefore(from, to int64, zone period.Zone, soFar bool) (baseFrom, baseT
 type Comparison struct {
 	Account          string
 	Zone             period.Zone
-	Query            fsm.UsageQuery
+	Query            ledger.UsageQuery
 	From, To         int64
 	BaseFrom, BaseTo int64
 	BaseDays         int64 // the base is the mean of so many days; 0: its sum
@@ -101,7 +103,7 @@ type Comparison struct {
 
 // Explain returns the drivers of a change in spend.
 func (s *Sums) Explain(ctx context.Context, m *fsm.Machine, c Comparison) (out client.UsageChange, err error) {
-	c.Query.GroupBy = []fsm.Dimension{fsm.ByModel}
+	c.Query.GroupBy = []schema.Dimension{ledger.ByModel}
 	base, err := s.reports.Groups(ctx, c.Account, nil, report.Spans(c.BaseFrom, c.BaseTo, c.Zone), c.Query)
 	if err != nil {
 		return out, err

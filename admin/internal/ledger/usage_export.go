@@ -17,9 +17,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
 )
 
@@ -61,25 +63,25 @@ type exportUsageInput struct {
 // level is one of an export's groupings.
 type level struct {
 	title      string
-	by         fsm.Dimension
+	by         schema.Dimension
 	entityType string
 	tools      bool
 }
 
 func levelOf(text, entityType string) level {
 	if id, ok := strings.CutPrefix(text, "entity:"); ok {
-		text, entityType = string(fsm.ByEntity), id
+		text, entityType = string(ledger.ByEntity), id
 	}
 	switch {
 	case text == byTool:
-		return level{title: text, by: fsm.ByModel, tools: true}
-	case text == string(fsm.ByEntity):
-		return level{title: cmp.Or(entityType, text), by: fsm.ByEntity, entityType: entityType}
+		return level{title: text, by: ledger.ByModel, tools: true}
+	case text == string(ledger.ByEntity):
+		return level{title: cmp.Or(entityType, text), by: ledger.ByEntity, entityType: entityType}
 	}
-	return level{title: text, by: fsm.Dimension(text)}
+	return level{title: text, by: schema.Dimension(text)}
 }
 
-func (l level) isOfTree() bool { return l.by == fsm.ByKey || l.entityType != "" }
+func (l level) isOfTree() bool { return l.by == ledger.ByKey || l.entityType != "" }
 
 // groups returns those of a tally that belong to the level.
 func (l level) groups(t *report.Tally) []*report.Group {
@@ -132,7 +134,7 @@ func (h *Handlers) exportUsage(ctx context.Context, in *exportUsageInput) (*api.
 }
 
 // capabilityOf returns the capability that a query names, if the caller may know of it.
-func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *fsm.Capability, err error) {
+func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *schema.Capability, err error) {
 	if err := checkShown(ctx, id); err != nil {
 		return nil, err
 	}
@@ -144,10 +146,10 @@ func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *fsm
 }
 
 func (x *usageExport) checkLevel(l level) error {
-	if l.by == fsm.ByCapability {
+	if l.by == ledger.ByCapability {
 		return api.InvalidField("group_by", "An export has the amounts of one metric, so it cannot be grouped by metric. Choose another grouping.")
 	}
-	isKnown := l.entityType == "" || l.entityType == fsm.TypeKey
+	isKnown := l.entityType == "" || l.entityType == schema.TypeKey
 	x.h.Machine().View(func(v *fsm.View) { isKnown = isKnown || v.EntityType(l.entityType) != nil })
 	if !isKnown {
 		return api.InvalidField("group_by", "There is no entity type %q to group by. Choose one such as team or project.", api.Shown(l.entityType))
@@ -173,7 +175,7 @@ func (x *usageExport) check(ctx context.Context) error {
 		return nil
 	}
 	first, second := x.levels[0], x.levels[1]
-	oneIsOfModels := (first.by == fsm.ByModel) != (second.by == fsm.ByModel)
+	oneIsOfModels := (first.by == ledger.ByModel) != (second.by == ledger.ByModel)
 	if !oneIsOfModels && (first.entityType == "" || !second.isOfTree()) {
 		return api.InvalidField("group_by", "An export by %s cannot be broken down by %s. Choose another combination, such as projects broken down by model or by team.", first.title, second.title)
 	}
@@ -181,9 +183,9 @@ func (x *usageExport) check(ctx context.Context) error {
 }
 
 // query returns the query of the groups of some levels, or of the total.
-func (x *usageExport) query(levels ...level) fsm.UsageQuery {
-	q := fsm.UsageQuery{Entity: x.in.Entity, Member: x.in.Member, Subject: x.in.Subject, Model: x.in.Model, Limit: fsm.MaxPage}
-	if !slices.ContainsFunc(x.levels, func(l level) bool { return l.by == fsm.ByEntity }) {
+func (x *usageExport) query(levels ...level) ledger.UsageQuery {
+	q := ledger.UsageQuery{Entity: x.in.Entity, Member: x.in.Member, Subject: x.in.Subject, Model: x.in.Model, Limit: ledger.MaxPage}
+	if !slices.ContainsFunc(x.levels, func(l level) bool { return l.by == ledger.ByEntity }) {
 		q.EntityType = x.in.EntityType
 	}
 	for _, l := range levels {
@@ -201,14 +203,14 @@ type exportPeriod struct {
 
 // periods returns those that have usage, in order.
 func (x *usageExport) periods(ctx context.Context) (all []exportPeriod, err error) {
-	bucket, zone := fsm.Bucket(x.in.Bucket), x.zone
+	bucket, zone := schema.Bucket(x.in.Bucket), x.zone
 	spans, _, err := x.h.spansIn(x.in.Account, x.in.Entity, usageTime{x.in.From, x.in.To, x.in.Period, x.in.Exact, x.in.Bucket}, zone)
 	if err != nil || len(spans) == 0 {
 		return nil, err
 	}
 	q := x.query()
 	q.Bucket = spans[0].Bucket
-	err = x.h.SourceWithin(ctx, x.in.Account, nil, q).Each(ctx, report.InBuckets(spans, bucket), q, func(row *fsm.UsageRow) error {
+	err = x.h.SourceWithin(ctx, x.in.Account, nil, q).Each(ctx, report.InBuckets(spans, bucket), q, func(row *ledger.UsageRow) error {
 		start, end := bucket.Period(zone, row.Bucket)
 		if len(all) > 0 && all[len(all)-1].start == start {
 			return nil
@@ -217,7 +219,7 @@ func (x *usageExport) periods(ctx context.Context) (all []exportPeriod, err erro
 		from, to := max(start, spans[0].From), min(end, spans[len(spans)-1].To)
 		if x.isExact() {
 			part = report.ExactSpans(from, to, zone)
-		} else if bucket == fsm.BucketDay || bucket == fsm.BucketMonth {
+		} else if bucket == schema.BucketDay || bucket == schema.BucketMonth {
 			part = report.Spans(from, to, zone)
 		}
 		all = append(all, exportPeriod{start, part})
@@ -277,7 +279,7 @@ func (x *usageExport) isInTree() bool {
 
 // tally returns the groups of the first level, and those of the second by the first.
 func (w *periodWriter) tally(ctx context.Context, pass *report.Pass, spans []UsageSpan) (groups []*report.Group, parts map[groupID][]candidate, err error) {
-	var queries []fsm.UsageQuery // the finest first
+	var queries []ledger.UsageQuery // the finest first
 	for n := len(w.levels); n >= 0; n-- {
 		queries = append(queries, w.query(w.levels[:n]...))
 	}
@@ -361,12 +363,12 @@ func (w *periodWriter) writePass(ctx context.Context, pass *report.Pass, spans [
 			subtract(w.divided[c.groupID], part.now)
 			w.write(w.row(g, itemOf(part.groupID, part.now), w.times))
 		}
-		if w.levels[0].by == fsm.ByModel && !pass.IsLast { // later passes have more of its parts
+		if w.levels[0].by == ledger.ByModel && !pass.IsLast { // later passes have more of its parts
 			continue
 		}
 		if left := w.divided[c.groupID]; left == nil {
 			w.write(w.row(g, &client.TopItem{Usage: g.Usage, Events: g.Events}, w.times))
-		} else if remainderOf(left) != nil && w.levels[1].by != fsm.ByEntityType { // levels contain one another
+		} else if remainderOf(left) != nil && w.levels[1].by != ledger.ByEntityType { // levels contain one another
 			w.write(w.row(g, left, w.times))
 		}
 		delete(w.divided, c.groupID)

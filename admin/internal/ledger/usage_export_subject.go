@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -14,7 +14,7 @@ const maxDividingValues = 100
 
 // dividingSubject returns the subject that divides the groups, such as a feature, or "". Models need none of this.
 func (x *usageExport) dividingSubject() string {
-	if len(x.levels) < 2 || x.levels[0].by == fsm.ByModel || x.levels[0].by == x.levels[1].by || x.in.Subject != "" {
+	if len(x.levels) < 2 || x.levels[0].by == ledger.ByModel || x.levels[0].by == x.levels[1].by || x.in.Subject != "" {
 		return ""
 	}
 	if name, ok := x.levels[1].by.Subject(); ok {

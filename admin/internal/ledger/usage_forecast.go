@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -43,7 +45,7 @@ func (h *Handlers) getForecast(ctx context.Context, in *forecastInput) (*api.Res
 	if err != nil {
 		return nil, err
 	}
-	trend, err := forecaster.Trend(ctx, fsm.UsageQuery{Entity: in.Entity, Model: in.Model, Capability: in.Capability})
+	trend, err := forecaster.Trend(ctx, ledger.UsageQuery{Entity: in.Entity, Model: in.Model, Capability: in.Capability})
 	f := forecaster.Forecast(trend, trend.month)
 	f.Capability = in.Capability
 	h.Machine().View(func(v *fsm.View) {
@@ -83,7 +85,7 @@ type Forecaster struct {
 	now     int64
 
 	bills   map[string]knownDays // by report
-	entries []fsm.Booking        // manual ones, since the first of those days
+	entries []schema.Booking     // manual ones, since the first of those days
 }
 
 // Trend is what a forecast extends. The zero value is no usage.
@@ -108,29 +110,29 @@ func (t *Trend) Add(other Trend, sign int64) {
 
 // firstForecastDay returns the start of the first day that a forecast looks back on.
 func firstForecastDay(zone period.Zone, now int64) int64 {
-	today, _ := fsm.BucketDay.Period(zone, now)
-	first, _ := fsm.BucketDay.Period(zone, today-forecastDays*api.DayMS+api.DayMS/2)
+	today, _ := schema.BucketDay.Period(zone, now)
+	first, _ := schema.BucketDay.Period(zone, today-forecastDays*api.DayMS+api.DayMS/2)
 	return first
 }
 
 // Trend reads the recent usage for the capability and the filters of a query.
-func (f *Forecaster) Trend(ctx context.Context, q fsm.UsageQuery) (Trend, error) {
-	monthStart, monthEnd := fsm.BucketMonth.Period(f.zone, f.now)
+func (f *Forecaster) Trend(ctx context.Context, q ledger.UsageQuery) (Trend, error) {
+	monthStart, monthEnd := schema.BucketMonth.Period(f.zone, f.now)
 	t, capability := Trend{calls: map[int64]int64{}}, q.Capability
 	if err := f.extendBills(ctx, q, &t); err != nil {
 		return t, err
 	}
-	q = fsm.UsageQuery{Entity: q.Entity, Model: q.Model, Bucket: fsm.BucketDay, Limit: fsm.MaxPage}
+	q = ledger.UsageQuery{Entity: q.Entity, Model: q.Model, Bucket: schema.BucketDay, Limit: ledger.MaxPage}
 	spans := []UsageSpan{{Bucket: q.Bucket, From: min(firstForecastDay(f.zone, f.now), monthStart), To: monthEnd}}
-	err := f.sums.SourceWithin(ctx, f.account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	err := f.sums.SourceWithin(ctx, f.account, nil, q).Each(ctx, spans, q, func(row *ledger.UsageRow) error {
 		amounts := api.AmountsOf(row.Usage)
 		if row.Bucket >= monthStart {
 			t.month = saturate.Add(t.month, amounts[capability])
 		}
 		switch {
-		case capability == fsm.CapUSD:
+		case capability == schema.CapUSD:
 			t.calls[row.Bucket] = fsm.CostOfCalls(row.Usage)
-		case !fsm.IsDollars(capability):
+		case !schema.IsDollars(capability):
 			t.calls[row.Bucket] = amounts[capability]
 		}
 		return nil
@@ -140,10 +142,10 @@ func (f *Forecaster) Trend(ctx context.Context, q fsm.UsageQuery) (Trend, error)
 
 // Forecast returns where the month is heading, of which so much has been used.
 func (f *Forecaster) Forecast(t Trend, soFar int64) client.Forecast {
-	today, _ := fsm.BucketDay.Period(f.zone, f.now)
-	_, monthEnd := fsm.BucketMonth.Period(f.zone, f.now)
+	today, _ := schema.BucketDay.Period(f.zone, f.now)
+	_, monthEnd := schema.BucketMonth.Period(f.zone, f.now)
 	var whole []int64
-	for start := firstForecastDay(f.zone, f.now); start < today; _, start = fsm.BucketDay.Period(f.zone, start) {
+	for start := firstForecastDay(f.zone, f.now); start < today; _, start = schema.BucketDay.Period(f.zone, start) {
 		whole = append(whole, max(0, t.calls[start]))
 	}
 	daily := usualDay(whole)
@@ -167,11 +169,11 @@ func usualDay(days []int64) int64 {
 	return sum / int64(len(days))
 }
 
-// share returns amount · part / whole, for numbers that are not negative. It is at most fsm.MaxAmount.
+// share returns amount · part / whole, for numbers that are not negative. It is at most schema.MaxAmount.
 func share(amount, part, whole int64) int64 {
 	product := new(big.Int).Mul(big.NewInt(amount), big.NewInt(part))
 	if product.Quo(product, big.NewInt(whole)); !product.IsInt64() {
-		return fsm.MaxAmount
+		return schema.MaxAmount
 	}
-	return min(product.Int64(), fsm.MaxAmount)
+	return min(product.Int64(), schema.MaxAmount)
 }

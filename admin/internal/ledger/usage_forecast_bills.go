@@ -8,8 +8,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -28,15 +30,15 @@ type knownDays struct{ from, to int64 }
 // NewForecaster finds the reports to extend. One that is not known beyond the month before last has probably ended.
 func (s *Sums) NewForecaster(m *fsm.Machine, account string, zone period.Zone, now int64) (*Forecaster, error) {
 	f := &Forecaster{sums: s, account: account, zone: zone, now: now, bills: map[string]knownDays{}}
-	thisMonth, _ := fsm.BucketMonth.Period(zone, now)
-	lastMonth, _ := fsm.BucketMonth.Period(zone, thisMonth-1)
+	thisMonth, _ := schema.BucketMonth.Period(zone, now)
+	lastMonth, _ := schema.BucketMonth.Period(zone, thisMonth-1)
 	m.View(func(v *fsm.View) {
 		for _, b := range costreport.Of(v).Bills(account) {
 			first, last := b.Known.Noons(zone)
 			if !bill.IsVendor(b.Vendor) || b.Mapped || last < lastMonth {
 				continue
 			}
-			month, _ := fsm.BucketMonth.Period(zone, last)
+			month, _ := schema.BucketMonth.Period(zone, last)
 			from, _ := zone.Day(first)
 			_, to := zone.Day(last)
 			f.bills[b.Name.ID] = knownDays{max(from, month), to}
@@ -69,13 +71,13 @@ func (f *Forecaster) readEntries(m *fsm.Machine, since int64) error {
 }
 
 // extendBills adds what vendors will probably bill for the days of this month that are not known.
-func (f *Forecaster) extendBills(ctx context.Context, q fsm.UsageQuery, t *Trend) error {
-	if q.Capability != fsm.CapUSD && q.Capability != fsm.CapBookedUSD {
+func (f *Forecaster) extendBills(ctx context.Context, q ledger.UsageQuery, t *Trend) error {
+	if q.Capability != schema.CapUSD && q.Capability != schema.CapBookedUSD {
 		return nil
 	}
-	monthStart, monthEnd := fsm.BucketMonth.Period(f.zone, f.now)
-	q.GroupBy = []fsm.Dimension{fsm.ByProvider}
-	q.Capability = fsm.CapBookedUSD
+	monthStart, monthEnd := schema.BucketMonth.Period(f.zone, f.now)
+	q.GroupBy = []schema.Dimension{ledger.ByProvider}
+	q.Capability = schema.CapBookedUSD
 	for id, known := range f.bills {
 		q.Provider = id
 		groups, err := f.sums.GroupsWithin(ctx, f.account, nil, report.Spans(known.from, known.to, f.zone), q)
@@ -84,7 +86,7 @@ func (f *Forecaster) extendBills(ctx context.Context, q fsm.UsageQuery, t *Trend
 		}
 		usage := -f.manualSum(q, known)
 		for _, row := range groups[0] {
-			usage = saturate.Add(usage, api.AmountsOf(row.Usage)[fsm.CapBookedUSD])
+			usage = saturate.Add(usage, api.AmountsOf(row.Usage)[schema.CapBookedUSD])
 		}
 		days := max(1, daysBetween(known.from, known.to))
 		if known.to <= monthStart {
@@ -101,7 +103,7 @@ func (f *Forecaster) extendBills(ctx context.Context, q fsm.UsageQuery, t *Trend
 func daysBetween(from, to int64) int64 { return max(0, to-from+api.DayMS/2) / api.DayMS }
 
 // manualSum returns the part of a query's sum that is from manual entries.
-func (f *Forecaster) manualSum(q fsm.UsageQuery, known knownDays) (usd int64) {
+func (f *Forecaster) manualSum(q ledger.UsageQuery, known knownDays) (usd int64) {
 	for _, b := range f.entries {
 		isAtPlace := q.Entity == "" || slices.Contains(b.Chain, q.Entity)
 		isInTime := known.from <= b.At && b.At < known.to

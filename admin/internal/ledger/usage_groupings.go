@@ -7,6 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 type groupingsInput struct {
@@ -20,28 +22,28 @@ func (h *Handlers) groupingChoices(ctx context.Context, in *groupingsInput) (*ap
 	if err != nil {
 		return nil, err
 	}
-	all := groupings(fsm.ByModel, byTool)
+	all := groupings(ledger.ByModel, byTool)
 	if in.Member == "" {
 		levels, err := h.levelsInUse(in.Account, cmp.Or(in.Entity, in.Account))
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, levels...)
-		all = append(all, groupings(fsm.ByKey, fsm.ByMember, fsm.BySpender)...)
+		all = append(all, groupings(ledger.ByKey, ledger.ByMember, ledger.BySpender)...)
 		if !api.Caller(ctx).Screen().HidesCosts() {
-			all = append(all, groupings(fsm.ByProvider)...)
+			all = append(all, groupings(ledger.ByProvider)...)
 		}
 	}
 	for _, name := range subjects {
 		all = append(all, client.Grouping{By: "subject:" + name})
 	}
 	if in.Member == "" && in.Entity == "" {
-		all = append(all, groupings(fsm.ByEntityType)...)
+		all = append(all, groupings(ledger.ByEntityType)...)
 	}
 	return &api.Response[client.Choices]{Index: h.Applied(), Body: client.Choices{Groupings: all}}, nil
 }
 
-func groupings(dimensions ...fsm.Dimension) (all []client.Grouping) {
+func groupings(dimensions ...schema.Dimension) (all []client.Grouping) {
 	for _, by := range dimensions {
 		all = append(all, client.Grouping{By: string(by)})
 	}
@@ -50,7 +52,7 @@ func groupings(dimensions ...fsm.Dimension) (all []client.Grouping) {
 
 func (h *Handlers) subjectsInUse(ctx context.Context, in *groupingsInput) ([]string, error) {
 	if in.Member != "" {
-		return h.subjectNamesOf(ctx, in.Account, fsm.LedgerFilter{Entity: in.Entity, Member: in.Member})
+		return h.subjectNamesOf(ctx, in.Account, ledger.Filter{Entity: in.Entity, Member: in.Member})
 	}
 	used, err := h.getUsageSubjects(ctx, &usageSubjectsInput{in.Account, in.Entity})
 	if err != nil {
@@ -63,11 +65,11 @@ func (h *Handlers) subjectsInUse(ctx context.Context, in *groupingsInput) ([]str
 func (h *Handlers) levelsInUse(account, top string) (levels []client.Grouping, err error) {
 	types, _, err := h.Machine().ListEntityTypes("", api.PageMax)
 	for _, t := range types {
-		if t.ID == fsm.TypeAccount || t.ID == fsm.TypeKey {
+		if t.ID == schema.TypeAccount || t.ID == schema.TypeKey {
 			continue
 		}
-		h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.Subtrees{top}, Type: t.ID}, func(*fsm.View, *fsm.Entity) bool {
-			levels = append(levels, client.Grouping{By: string(fsm.ByEntity), EntityType: t.ID})
+		h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.Subtrees{top}, Type: t.ID}, func(*fsm.View, *schema.Entity) bool {
+			levels = append(levels, client.Grouping{By: string(ledger.ByEntity), EntityType: t.ID})
 			return false
 		})
 	}

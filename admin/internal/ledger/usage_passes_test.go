@@ -14,33 +14,34 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestRankingsAndExportsAreTheSameInLittleMemory(t *testing.T) {
 	p, dice := admintest.NewPlane(t), rand.New(rand.NewPCG(1, 2))
-	var entities []fsm.Entity
+	var entities []schema.Entity
 	for i := range 90 {
 		if i%3 == 0 {
-			entities = append(entities, fsm.Entity{ID: fmt.Sprint("c", i/3), Type: "customer"})
+			entities = append(entities, schema.Entity{ID: fmt.Sprint("c", i/3), Type: "customer"})
 		}
-		entities = append(entities, fsm.Entity{ID: fmt.Sprint("t", i), Type: "team", Parent: fmt.Sprint("c", i/3)})
+		entities = append(entities, schema.Entity{ID: fmt.Sprint("t", i), Type: "team", Parent: fmt.Sprint("c", i/3)})
 	}
-	p.Apply(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "customer"}, {ID: "team"}}})
+	p.Apply(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "customer"}, {ID: "team"}}})
 	p.Apply(fsm.PutEntities{Account: "acme", Items: entities})
-	var events []fsm.Event
+	var events []schema.Event
 	for i := range 600 {
 		id, team, at := fmt.Sprint("e", i), dice.IntN(90), api.Now()-dice.Int64N(2)*2*api.DayMS
-		e := fsm.Event{
+		e := schema.Event{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Node: 1, At: at, ReceivedAt: at, Model: []string{"", "small", "large"}[dice.IntN(3)],
 			Chain: []string{fmt.Sprint("t", team), fmt.Sprint("c", team/3), "acme"}[dice.IntN(3):],
-			Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: dice.Int64N(5)}},
+			Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: dice.Int64N(5)}},
 		}
 		if dice.IntN(5) > 0 {
 			e.Subjects = fmt.Appendf(nil, "user:u%d\n", dice.IntN(200))
 		}
 		events = append(events, e)
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: events}}})
 
 	h := New(api.New(p.Config()), p.Config())
 	h.reports.MaxGroups = 2

@@ -8,17 +8,19 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // UsageSpan is a span of time in whole buckets of one length: those that begin in [from, to).
 type UsageSpan = report.Span
 
 // spansOf returns the spans of a request's time: whole hours, or with a bucket of minutes whole minutes.
-func spansOf(fromTime, toTime time.Time, bucket fsm.Bucket, zone period.Zone) ([]UsageSpan, error) {
+func spansOf(fromTime, toTime time.Time, bucket schema.Bucket, zone period.Zone) ([]UsageSpan, error) {
 	from, to, err := api.TimeRange(fromTime, toTime)
-	if bucket == fsm.BucketMinute {
+	if bucket == schema.BucketMinute {
 		from, to = minuteSpan(from, to)
 		return []UsageSpan{{Bucket: bucket, From: from, To: to}}, err
 	}
@@ -29,7 +31,7 @@ func spansOf(fromTime, toTime time.Time, bucket fsm.Bucket, zone period.Zone) ([
 }
 
 // Each calls f for every row of a query over the spans.
-func (source UsageSource) Each(ctx context.Context, spans []UsageSpan, q fsm.UsageQuery, f func(*fsm.UsageRow) error) error {
+func (source UsageSource) Each(ctx context.Context, spans []UsageSpan, q ledger.UsageQuery, f func(*ledger.UsageRow) error) error {
 	for _, s := range spans {
 		q.Bucket, q.From, q.To, q.After = s.Bucket, s.From, s.To, ""
 		for {
@@ -66,9 +68,9 @@ func (h *Handlers) spansIn(account, entity string, t usageTime, zone period.Zone
 	hasTimes := !t.from.IsZero() || !t.to.IsZero()
 	switch {
 	case t.period == "" && !t.exact:
-		spans, err := spansOf(t.from, t.to, fsm.Bucket(t.bucket), zone)
+		spans, err := spansOf(t.from, t.to, schema.Bucket(t.bucket), zone)
 		return spans, nil, err
-	case fsm.Bucket(t.bucket) == fsm.BucketMinute:
+	case schema.Bucket(t.bucket) == schema.BucketMinute:
 		return nil, nil, api.InvalidField("bucket", "Usage by minute cannot be combined with a billing period or with the parameter \"exact\". Choose usage by hour, day or month instead.")
 	case t.period != "" && hasTimes:
 		return nil, nil, api.InvalidField("period", "Choose either a billing period or a date range, but not both.")
@@ -80,14 +82,14 @@ func (h *Handlers) spansIn(account, entity string, t usageTime, zone period.Zone
 	}
 	from, to, err := api.TimeRange(t.from, t.to)
 	if from <= 0 { // no event is that old, so no edge is read
-		from, _ = fsm.BucketMonth.Period(zone, 0)
+		from, _ = schema.BucketMonth.Period(zone, 0)
 	}
-	return report.ExactSpans(from, min(cmp.Or(to, fsm.Forever), endOfEvents(zone)), zone), billing, err
+	return report.ExactSpans(from, min(cmp.Or(to, schema.Forever), endOfEvents(zone)), zone), billing, err
 }
 
 // endOfEvents returns the end of the last month that can have an event by now.
 func endOfEvents(zone period.Zone) int64 {
-	_, end := fsm.BucketMonth.Period(zone, time.Now().Add(24*time.Hour).UnixMilli())
+	_, end := schema.BucketMonth.Period(zone, time.Now().Add(24*time.Hour).UnixMilli())
 	return end
 }
 

@@ -9,8 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxSubjectNames bounds the names of one month. Callers choose them.
@@ -36,13 +37,13 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 		return nil, err
 	}
 	if in.Entity != "" && in.Entity != in.Account {
-		names, err := h.subjectNamesOf(ctx, in.Account, fsm.LedgerFilter{Entity: in.Entity})
+		names, err := h.subjectNamesOf(ctx, in.Account, ledger.Filter{Entity: in.Entity})
 		return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: names}}, err
 	}
-	thisMonth, _ := fsm.BucketMonth.Period(zone, api.Now())
-	lastMonth, _ := fsm.BucketMonth.Period(zone, thisMonth-1)
+	thisMonth, _ := schema.BucketMonth.Period(zone, api.Now())
+	lastMonth, _ := schema.BucketMonth.Period(zone, thisMonth-1)
 	names := []string{}
-	err = h.Machine().ReadLedger(ctx, in.Account, func(l *fsm.Reader) error {
+	err = h.Machine().ReadLedger(ctx, in.Account, func(l *ledger.Reader) error {
 		for _, month := range []int64{lastMonth, thisMonth} {
 			found, err := subjectNames(l, month)
 			if err != nil {
@@ -58,9 +59,9 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 }
 
 // subjectNamesOf reads the latest lines of an entity or a member, because the sums of subjects are those of the whole account.
-func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose fsm.LedgerFilter) ([]string, error) {
+func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose ledger.Filter) ([]string, error) {
 	whose.SkipWrittenOff = true
-	lines, _, err := h.ListLines(ctx, account, whose, 0, fsm.MaxPage)
+	lines, _, err := h.ListLines(ctx, account, whose, 0, ledger.MaxPage)
 	found := map[string]bool{}
 	for i := 0; i < len(lines) && len(found) < maxSubjectNames; i++ {
 		for name := range lines[i].Event.Subjects.All() {
@@ -71,13 +72,13 @@ func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose fsm
 }
 
 // subjectNames reads one sum of each subject of a month, and leaps over its other values.
-func subjectNames(l *fsm.Reader, month int64) (names []string, err error) {
+func subjectNames(l *ledger.Reader, month int64) (names []string, err error) {
 	const afterColon = ";"
-	it, err := l.Sums(fsm.BucketMonth, fsm.SumBySubject, month, month+1)
+	it, err := l.Sums(schema.BucketMonth, ledger.SumBySubject, month, month+1)
 	if err != nil {
 		return nil, err
 	}
-	for from := ""; len(names) < maxSubjectNames && it.Seek(fsm.SumKey{Start: month, Value: from}); {
+	for from := ""; len(names) < maxSubjectNames && it.Seek(ledger.SumKey{Start: month, Value: from}); {
 		name, _, _ := strings.Cut(it.Key().Value, ":")
 		names, from = append(names, name), name+afterColon
 	}

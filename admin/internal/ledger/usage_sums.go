@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -21,7 +22,7 @@ type UsageSource report.Source
 
 // SourceWithin returns the source of report.Reader.Source for the events of some entities, of which none is below
 // another; nil: of the whole account. It has the rows of one place after another, so its reader must add them up.
-func (s *Sums) SourceWithin(ctx context.Context, account string, places []string, q fsm.UsageQuery, others ...fsm.UsageQuery) UsageSource {
+func (s *Sums) SourceWithin(ctx context.Context, account string, places []string, q ledger.UsageQuery, others ...ledger.UsageQuery) UsageSource {
 	if places == nil {
 		return UsageSource(s.reports.Source(ctx, account, q, others...))
 	}
@@ -34,7 +35,7 @@ func (s *Sums) SourceWithin(ctx context.Context, account string, places []string
 		q.Entity = place
 		sources[i] = s.reports.Source(ctx, account, q, narrowed...)
 	}
-	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+	return func(asked ledger.UsageQuery) (rows []ledger.UsageRow, next string, err error) {
 		number, after, _ := strings.Cut(asked.After, " ")
 		i, _ := strconv.Atoi(number) // no cursor: the first place
 		if i >= len(places) {
@@ -49,6 +50,8 @@ func (s *Sums) SourceWithin(ctx context.Context, account string, places []string
 }
 
 // GroupsWithin is report.Reader.Groups for the events of some places; see SourceWithin.
-func (s *Sums) GroupsWithin(ctx context.Context, account string, places []string, spans []UsageSpan, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
+func (s *Sums) GroupsWithin(
+	ctx context.Context, account string, places []string, spans []UsageSpan, queries ...ledger.UsageQuery,
+) ([][]ledger.UsageRow, error) {
 	return s.reports.Groups(ctx, account, places, spans, queries...)
 }

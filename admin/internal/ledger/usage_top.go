@@ -12,9 +12,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -62,16 +64,16 @@ func (h *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 
 // TopUsageWithin is TopUsage over some places; see SourceWithin.
 func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places []string) (*api.Response[client.Top], error) {
-	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
+	if _, byCenter := schema.Dimension(in.GroupBy).Metadata(); byCenter || schema.Dimension(in.GroupBy) == ledger.ByCapability { // the reader refuses every other wrong dimension
 		return nil, api.InvalidField("group_by", "Usage cannot be ranked by %q. Choose entity, entity_type, key, member, spender, provider, priced_feature, model, tool or subject:NAME.", in.GroupBy)
 	}
 	if in.BeforeFrom.IsZero() != in.BeforeTo.IsZero() || in.BeforeTo.Before(in.BeforeFrom) {
 		return nil, api.InvalidField("before_to", "The period to compare with needs both a start and an end, and the end cannot be before the start.")
 	}
-	r := &ranking{h: h, in: in, places: places, by: fsm.Dimension(in.GroupBy),
-		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
+	r := &ranking{h: h, in: in, places: places, by: schema.Dimension(in.GroupBy),
+		query: ledger.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: ledger.MaxPage}}
 	if in.GroupBy == byTool {
-		r.by = fsm.ByModel
+		r.by = ledger.ByModel
 	}
 	var err error
 	out := &api.Response[client.Top]{}
@@ -83,8 +85,8 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 		return nil, err
 	}
 	q := r.grouped()
-	if q.Bucket = fsm.BucketHour; in.Bucket == string(fsm.BucketMinute) {
-		q.Bucket = fsm.BucketMinute
+	if q.Bucket = schema.BucketHour; in.Bucket == string(schema.BucketMinute) {
+		q.Bucket = schema.BucketMinute
 	}
 	r.reports, r.placement = h.reports.WithPlacement()
 	r.source = (&Sums{r.reports}).SourceWithin(ctx, in.Account, places, q, r.whole(), r.overall())
@@ -95,7 +97,7 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 		return nil, err
 	}
 	if in.Bucket != "none" {
-		if err := r.course(ctx, fsm.Bucket(in.Bucket)); err != nil {
+		if err := r.course(ctx, schema.Bucket(in.Bucket)); err != nil {
 			return nil, err
 		}
 	}
@@ -130,8 +132,8 @@ type ranking struct {
 	places []string
 	source UsageSource
 	zone   period.Zone
-	by     fsm.Dimension
-	query  fsm.UsageQuery // its filters
+	by     schema.Dimension
+	query  ledger.UsageQuery // its filters
 	spans  []UsageSpan
 	top    client.Top
 
@@ -140,15 +142,15 @@ type ranking struct {
 }
 
 // nameGroup gives a member, an entity or a key its name.
-func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimension, g *client.TopItem) {
-	if by == fsm.ByMember || g.Kind == string(fsm.ByMember) {
+func nameGroup(ctx context.Context, v *fsm.View, account string, by schema.Dimension, g *client.TopItem) {
+	if by == ledger.ByMember || g.Kind == string(ledger.ByMember) {
 		g.Name = api.MemberName(ctx, v, account, api.OrEmpty(g.ID))
 		m := people.Of(v).MemberByAnyAddress(account, api.OrEmpty(g.ID))
 		if m != nil && api.LedgerEmail(m) != "" && !api.Caller(ctx).IsView() { // the id is a former address
 			g.Name = cmp.Or(g.Name, people.Of(v).Address(m))
 		}
 	}
-	isEntity := by == fsm.ByEntity || by == fsm.ByKey || g.Kind == string(fsm.ByKey)
+	isEntity := by == ledger.ByEntity || by == ledger.ByKey || g.Kind == string(ledger.ByKey)
 	if e := v.Entity(account, api.OrEmpty(g.ID)); e != nil && isEntity {
 		if rights := api.Caller(ctx).In(account); rights != nil && !v.Within(account, e.ID, rights.Within) {
 			return // it has moved out of the embedded view, perhaps to another customer
@@ -160,11 +162,11 @@ func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimensio
 
 // course adds what the first items, and all groups together, have used of the capability in each bucket.
 // The first and the last bucket have only their part of the span, so the series adds up to the total.
-func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
+func (r *ranking) course(ctx context.Context, bucket schema.Bucket) error {
 	charted := r.top.Items[:min(len(r.top.Items), cmp.Or(r.in.Charted, maxCharted))]
 	at := map[int64]*client.TopBucket{}
-	read := func(q fsm.UsageQuery, into seriesCell) error {
-		return r.source.Each(ctx, report.InBuckets(r.spans, bucket), q, func(row *fsm.UsageRow) error {
+	read := func(q ledger.UsageQuery, into seriesCell) error {
+		return r.source.Each(ctx, report.InBuckets(r.spans, bucket), q, func(row *ledger.UsageRow) error {
 			start, _ := bucket.Period(r.zone, row.Bucket)
 			b := at[start]
 			if b == nil {
@@ -179,11 +181,11 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
 			return nil
 		})
 	}
-	if err := read(r.whole(), func(b *client.TopBucket, _ *fsm.UsageRow) *int64 { return &b.Total }); err != nil {
+	if err := read(r.whole(), func(b *client.TopBucket, _ *ledger.UsageRow) *int64 { return &b.Total }); err != nil {
 		return err
 	}
 	if r.hasOverall() && r.in.Charted != 0 { // it may add buckets, which released programs do not expect
-		if err := read(r.overall(), func(b *client.TopBucket, _ *fsm.UsageRow) *int64 { return &b.Overall }); err != nil {
+		if err := read(r.overall(), func(b *client.TopBucket, _ *ledger.UsageRow) *int64 { return &b.Overall }); err != nil {
 			return err
 		}
 	}
@@ -203,10 +205,10 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
 }
 
 // seriesCell returns the amount of a bucket to which a row adds.
-type seriesCell func(*client.TopBucket, *fsm.UsageRow) *int64
+type seriesCell func(*client.TopBucket, *ledger.UsageRow) *int64
 
 // readItems reads the series of some items.
-func (r *ranking) readItems(items []client.TopItem, read func(fsm.UsageQuery, seriesCell) error) error {
+func (r *ranking) readItems(items []client.TopItem, read func(ledger.UsageQuery, seriesCell) error) error {
 	column := map[string]int{}
 	for i, item := range items {
 		switch {
@@ -214,7 +216,7 @@ func (r *ranking) readItems(items []client.TopItem, read func(fsm.UsageQuery, se
 		case r.placement.IsFromLines: // an entity's own sums also have what was charged elsewhere
 			column[*item.ID] = i
 		default:
-			cell := func(b *client.TopBucket, _ *fsm.UsageRow) *int64 { return &b.Amounts[i] }
+			cell := func(b *client.TopBucket, _ *ledger.UsageRow) *int64 { return &b.Amounts[i] }
 			if err := read(r.only(groupID{*item.ID, item.Kind}), cell); err != nil {
 				return err
 			}
@@ -225,18 +227,20 @@ func (r *ranking) readItems(items []client.TopItem, read func(fsm.UsageQuery, se
 	}
 	q := r.grouped()
 	q.Only = slices.Sorted(maps.Keys(column))
-	return read(q, func(b *client.TopBucket, row *fsm.UsageRow) *int64 { return &b.Amounts[column[groupOf(*row, r.by).id]] })
+	return read(q, func(b *client.TopBucket, row *ledger.UsageRow) *int64 {
+		return &b.Amounts[column[groupOf(*row, r.by).id]]
+	})
 }
 
 // grouped returns the query of all groups.
-func (r *ranking) grouped() fsm.UsageQuery {
+func (r *ranking) grouped() ledger.UsageQuery {
 	q := r.query
-	q.GroupBy = []fsm.Dimension{r.by}
+	q.GroupBy = []schema.Dimension{r.by}
 	return q
 }
 
 // whole returns the query of everything that the groups are part of.
-func (r *ranking) whole() fsm.UsageQuery {
+func (r *ranking) whole() ledger.UsageQuery {
 	q := r.query
 	if q.Entity != "" {
 		q.EntityType = "" // it selects the groups below the entity
@@ -245,9 +249,9 @@ func (r *ranking) whole() fsm.UsageQuery {
 }
 
 // overall is whole with the events that have no entity of the groups' type.
-func (r *ranking) overall() fsm.UsageQuery {
+func (r *ranking) overall() ledger.UsageQuery {
 	q := r.whole()
-	if r.by == fsm.ByEntity {
+	if r.by == ledger.ByEntity {
 		q.EntityType = ""
 	}
 	return q
@@ -256,24 +260,24 @@ func (r *ranking) overall() fsm.UsageQuery {
 func (r *ranking) hasOverall() bool { return r.whole().EntityType != r.overall().EntityType }
 
 // only narrows the query to one group.
-func (r *ranking) only(g groupID) fsm.UsageQuery {
+func (r *ranking) only(g groupID) ledger.UsageQuery {
 	q := r.query
 	if name, ok := r.by.Subject(); ok {
 		q.Subject = name + ":" + g.id
 		return q
 	}
 	switch {
-	case r.by == fsm.ByEntityType:
+	case r.by == ledger.ByEntityType:
 		q.EntityType = g.id
-	case r.by == fsm.ByMember:
+	case r.by == ledger.ByMember:
 		q.Member = g.id
-	case r.by == fsm.ByProvider:
-		q.GroupBy, q.Provider = []fsm.Dimension{r.by}, g.id
-	case r.by == fsm.ByFeature:
-		q.GroupBy, q.Feature = []fsm.Dimension{r.by}, g.id
-	case r.by == fsm.BySpender:
-		q.GroupBy, q.Spender = []fsm.Dimension{r.by}, fsm.OneSpender{ID: g.id, IsKey: g.kind == string(fsm.ByKey)}
-	case r.by == fsm.ByModel:
+	case r.by == ledger.ByProvider:
+		q.GroupBy, q.Provider = []schema.Dimension{r.by}, g.id
+	case r.by == ledger.ByFeature:
+		q.GroupBy, q.Feature = []schema.Dimension{r.by}, g.id
+	case r.by == ledger.BySpender:
+		q.GroupBy, q.Spender = []schema.Dimension{r.by}, ledger.OneSpender{ID: g.id, IsKey: g.kind == string(ledger.ByKey)}
+	case r.by == ledger.ByModel:
 		q.Model = g.id
 	default:
 		q.Entity, q.EntityType = g.id, ""

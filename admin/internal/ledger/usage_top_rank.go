@@ -9,8 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
@@ -18,14 +19,14 @@ import (
 // groupID tells groups apart. Only a spender has a kind.
 type groupID struct{ id, kind string }
 
-func groupOf(row fsm.UsageRow, by fsm.Dimension) groupID {
+func groupOf(row ledger.UsageRow, by schema.Dimension) groupID {
 	switch {
-	case by == fsm.ByModel:
+	case by == ledger.ByModel:
 		return groupID{id: row.Model}
-	case by == fsm.BySpender && row.Key != "":
-		return groupID{row.Key, string(fsm.ByKey)}
-	case by == fsm.BySpender:
-		return groupID{row.Member, string(fsm.ByMember)}
+	case by == ledger.BySpender && row.Key != "":
+		return groupID{row.Key, string(ledger.ByKey)}
+	case by == ledger.BySpender:
+		return groupID{row.Member, string(ledger.ByMember)}
 	}
 	return groupID{id: cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Provider, row.Subject, row.Metadata)}
 }
@@ -73,7 +74,7 @@ type candidate struct {
 	item          *client.TopItem // in their place, once a pass is over
 }
 
-func candidateOf(g *report.Group, by fsm.Dimension, capability string) candidate {
+func candidateOf(g *report.Group, by schema.Dimension, capability string) candidate {
 	return candidate{groupID: groupOf(g.Labels(), by), score: g.Amount(capability), events: g.Events, now: g}
 }
 
@@ -129,12 +130,12 @@ func (r *ranking) tallyBefore(ctx context.Context, p *report.Pass) (tallies []*r
 	}
 	var spans []UsageSpan
 	if r.in.BeforeTo.After(r.in.BeforeFrom) {
-		if spans, err = spansOf(r.in.BeforeFrom, r.in.BeforeTo, fsm.Bucket(r.in.Bucket), r.zone); err != nil {
+		if spans, err = spansOf(r.in.BeforeFrom, r.in.BeforeTo, schema.Bucket(r.in.Bucket), r.zone); err != nil {
 			return nil, err
 		}
 	}
 	tallies, err = r.tally(ctx, p, spans)
-	if errors.Is(err, fsm.ErrConflict) && !errors.Is(err, report.ErrTooManyGroups) { // such as lines that retention has dropped
+	if errors.Is(err, schema.ErrConflict) && !errors.Is(err, report.ErrTooManyGroups) { // such as lines that retention has dropped
 		return nil, nil
 	}
 	return tallies, err

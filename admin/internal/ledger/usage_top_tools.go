@@ -3,7 +3,8 @@ package ledger
 import (
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -12,14 +13,14 @@ const byTool = "tool"
 
 // onlyTools narrows the sums of a ranking by model to tools. Its total is then that of all tools.
 func (source UsageSource) onlyTools() UsageSource {
-	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
-		q.GroupBy = []fsm.Dimension{fsm.ByModel}
+	return func(q ledger.UsageQuery) ([]ledger.UsageRow, string, error) {
+		q.GroupBy = []schema.Dimension{ledger.ByModel}
 		rows, next, err := source(q)
-		return slices.DeleteFunc(slices.Clone(rows), func(row fsm.UsageRow) bool { return !isTool(row) }), next, err
+		return slices.DeleteFunc(slices.Clone(rows), func(row ledger.UsageRow) bool { return !isTool(row) }), next, err
 	}
 }
 
-func isTool(row fsm.UsageRow) bool {
+func isTool(row ledger.UsageRow) bool {
 	_, ok := modelname.Tool(row.Model)
 	return ok
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/verify"
 )
 
 // maxVerifications is how many ledgers a node verifies at once. A verification reads as fast as the
@@ -128,7 +129,7 @@ func (p *verifyPace) step(ctx context.Context) func(done, total uint64) error {
 }
 
 // Verification converts the result of a verification for the wire.
-func Verification(v *fsm.LedgerVerification) client.LedgerVerification {
+func Verification(v *verify.Report) client.LedgerVerification {
 	w := client.LedgerVerification{
 		Account: v.Account, Valid: v.Sound(), Index: v.Index, Lines: v.Lines, FirstSeq: v.First, LastSeq: v.Last, DroppedThrough: v.Dropped,
 		Checked:   client.VerifiedRows{Events: v.Events, IndexRows: v.IndexRows, Budgets: v.Budgets, Sums: v.Sums, Statements: v.Statements, Credits: v.Credits},

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -211,7 +212,7 @@ func dollarLimits(ctx context.Context, box *fsm.Sandbox, account, member, place 
 
 // problem names the rows that are wrong, or returns nil.
 func (p *importPlan) problem() error {
-	var faults fsm.Faults
+	var faults schema.Faults
 	for _, line := range slices.Sorted(maps.Keys(p.wrong)) {
 		field := p.sheet.field(line)
 		if line == 0 {

@@ -10,13 +10,14 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // costCenters has those that a sheet gives to teams without one. A cost center never makes a row wrong.
 type costCenters map[string]*teamCenter
 
 type teamCenter struct {
-	team    *fsm.Entity
+	team    *schema.Entity
 	center  string
 	isMixed bool // its rows disagree
 }
@@ -30,7 +31,7 @@ func costCenterIn(cell string) string {
 }
 
 // note takes in a row. team may be nil.
-func (all costCenters) note(team *fsm.Entity, center string) {
+func (all costCenters) note(team *schema.Entity, center string) {
 	if team == nil || center == "" || team.Metadata[api.CostCenterKey] == center {
 		return
 	}
@@ -59,7 +60,7 @@ func (h *Handlers) settleCostCenters(ctx context.Context, p *importPlan) {
 	skip("a different cost center is already set", func(x *teamCenter) bool { return x.team.Metadata[api.CostCenterKey] != "" })
 	skip("the rows name different cost centers", func(x *teamCenter) bool { return x.isMixed })
 	skip("the cell is too long or not plain text", func(x *teamCenter) bool {
-		var faults fsm.Faults
+		var faults schema.Faults
 		faults.Name("cost center", "cost center", x.center)
 		return faults.Err() != nil
 	})

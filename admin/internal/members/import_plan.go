@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -100,7 +101,7 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 	}
 	p.listed[row.Email] = row
 	role, err := roleNamed(v, p.account, row.Role)
-	var team *fsm.Entity
+	var team *schema.Entity
 	if err == nil && row.Team != "" {
 		team, err = p.teams.find(v, row.Team)
 	}
@@ -197,7 +198,7 @@ func roleNamed(v *fsm.View, account, cell string) (*people.Role, error) {
 
 // grantNear returns a role at a team, which may be nil, or at the nearest entity above it where that role is held.
 // A project_admin is a team's only if no project is above.
-func (p *importPlan) grantNear(v *fsm.View, role *people.Role, team *fsm.Entity) (people.Grant, error) {
+func (p *importPlan) grantNear(v *fsm.View, role *people.Role, team *schema.Entity) (people.Grant, error) {
 	for e := cmp.Or(team, v.Entity(p.account, p.account)); e != nil; e = v.Entity(p.account, e.Parent) {
 		prefersProject := role.ID == people.ProjectAdmin && e.Type == people.TypeTeam
 		if role.HeldAt(v.Version(), e.Type) && !prefersProject {
@@ -213,10 +214,10 @@ func (p *importPlan) grantNear(v *fsm.View, role *people.Role, team *fsm.Entity)
 	return people.Grant{}, message.New("The role %s cannot be assigned in the %s %q. Choose another team or role.", message.Role(role.ID), change.Noun(team.Type), nameOf(team))
 }
 
-func nameOf(e *fsm.Entity) string { return cmp.Or(e.Name, e.ID) }
+func nameOf(e *schema.Entity) string { return cmp.Or(e.Name, e.ID) }
 
 // invite plans the invitation of a new person. team and role may be nil.
-func (p *importPlan) invite(v *fsm.View, c *memberChange, team *fsm.Entity, role *people.Role) error {
+func (p *importPlan) invite(v *fsm.View, c *memberChange, team *schema.Entity, role *people.Role) error {
 	ordinary := people.Of(v).Role(p.account, people.Ordinary)
 	if role = cmp.Or(role, ordinary); role == ordinary {
 		team = cmp.Or(team, p.teams.usual)
@@ -237,7 +238,7 @@ func (p *importPlan) invite(v *fsm.View, c *memberChange, team *fsm.Entity, role
 }
 
 // update plans the change of a member. team and role may be nil.
-func (p *importPlan) update(ctx context.Context, v *fsm.View, c *memberChange, m *people.Member, team *fsm.Entity, role *people.Role) error {
+func (p *importPlan) update(ctx context.Context, v *fsm.View, c *memberChange, m *people.Member, team *schema.Entity, role *people.Role) error {
 	seen, isSeen := MemberSeen(ctx, v, m)
 	present := v.Entity(p.account, m.Place())
 	may := api.Sees(ctx, v, p.account, "member:read")

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -28,15 +29,15 @@ const (
 // teamIndex finds the teams that a spreadsheet names, among those whose members the caller may read.
 type teamIndex struct {
 	account string
-	byName  map[string][]*fsm.Entity // by id and by name; see teamKey
-	hidden  map[string]bool          // the same of the others, which must not get a namesake
-	usual   *fsm.Entity              // of a new person without a team; may be nil
-	parent  string                   // of new teams; empty: the caller may create none
-	created []fsm.Entity
+	byName  map[string][]*schema.Entity // by id and by name; see teamKey
+	hidden  map[string]bool             // the same of the others, which must not get a namesake
+	usual   *schema.Entity              // of a new person without a team; may be nil
+	parent  string                      // of new teams; empty: the caller may create none
+	created []schema.Entity
 }
 
 func (h *Handlers) teamIndexOf(ctx context.Context, account string) (*teamIndex, error) {
-	x := &teamIndex{account: account, byName: map[string][]*fsm.Entity{}, hidden: map[string]bool{}}
+	x := &teamIndex{account: account, byName: map[string][]*schema.Entity{}, hidden: map[string]bool{}}
 	for after, more := "", true; more; more = after != "" {
 		page, next, err := h.Machine().ListEntities(account, after, api.PageMax)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -87,7 +88,7 @@ func teamKey(name string) string {
 	return strings.TrimRight(strings.ToLower(norm.NFKC.String(tidy(name))), ".")
 }
 
-func (x *teamIndex) add(e *fsm.Entity) {
+func (x *teamIndex) add(e *schema.Entity) {
 	for _, name := range slices.Compact([]string{teamKey(e.ID), teamKey(e.Name)}) {
 		if name != "" {
 			x.byName[name] = append(x.byName[name], e)
@@ -96,10 +97,10 @@ func (x *teamIndex) add(e *fsm.Entity) {
 }
 
 // find returns the team that a cell names, which it plans to create if need be.
-func (x *teamIndex) find(v *fsm.View, cell string) (*fsm.Entity, error) {
+func (x *teamIndex) find(v *fsm.View, cell string) (*schema.Entity, error) {
 	all := x.byName[teamKey(cell)]
-	active := slices.DeleteFunc(slices.Clone(all), func(e *fsm.Entity) bool { return e.Archived })
-	if i := slices.IndexFunc(active, func(e *fsm.Entity) bool { return e.ID == cell }); i >= 0 {
+	active := slices.DeleteFunc(slices.Clone(all), func(e *schema.Entity) bool { return e.Archived })
+	if i := slices.IndexFunc(active, func(e *schema.Entity) bool { return e.ID == cell }); i >= 0 {
 		return active[i], nil
 	}
 	switch {
@@ -116,8 +117,8 @@ func (x *teamIndex) find(v *fsm.View, cell string) (*fsm.Entity, error) {
 // placeholders are what spreadsheets have in place of a missing value.
 var placeholders = []string{"", "-", "–", "—", "?", "n/a", "null", "none", "0"}
 
-func (x *teamIndex) create(v *fsm.View, name string) (*fsm.Entity, error) {
-	var faults fsm.Faults
+func (x *teamIndex) create(v *fsm.View, name string) (*schema.Entity, error) {
+	var faults schema.Faults
 	faults.Name("team", "team's name", name)
 	switch {
 	case faults.Err() != nil:
@@ -129,7 +130,7 @@ func (x *teamIndex) create(v *fsm.View, name string) (*fsm.Entity, error) {
 	case len(x.created) == maxNewTeams:
 		return nil, message.New("The team %q is new, and one import can create at most %d teams. Split the file.", name, maxNewTeams)
 	}
-	e := fsm.Entity{Account: x.account, ID: teamID(name), Type: people.TypeTeam, Parent: x.parent, Name: name}
+	e := schema.Entity{Account: x.account, ID: teamID(name), Type: people.TypeTeam, Parent: x.parent, Name: name}
 	for n := 2; v.Entity(x.account, e.ID) != nil || x.byName[e.ID] != nil; n++ {
 		e.ID = fmt.Sprint(teamID(name), "-", n)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -22,7 +23,7 @@ func composeInvitation(v *fsm.View, m *people.Member, link string) mail.Message 
 	if p := people.Of(v).Person(m.Person); !p.SignsIn() { // the link chooses their password, so no directory may divert it
 		to = p.Email
 	}
-	zone, _ := period.Location(cmp.Or(v.Account(account), &fsm.Account{}).Timezone)
+	zone, _ := period.Location(cmp.Or(v.Account(account), &schema.Account{}).Timezone)
 	company := api.EntityName(v, account, account)
 	inviter, inviterInFull := inviterOf(v, m)
 

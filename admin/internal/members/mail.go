@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -77,7 +78,7 @@ func (h *Handlers) mailInvitation(ctx context.Context, secret string, terms mail
 	message.Patience, message.HandBackUntil = terms.Patience, terms.HandBackUntil
 	isSent := h.Mail(ctx, message, "an invitation could not be mailed", "member", m.ID)
 	if isSent && m.Invitation.Unmailed {
-		node := api.AsActor(context.WithoutCancel(ctx), fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()})
+		node := api.AsActor(context.WithoutCancel(ctx), schema.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()})
 		if err := h.Propose(node, people.Body(people.NoteMailed{Digest: m.Invitation.Digest})); err != nil {
 			h.Log().WarnContext(ctx, "an invitation was mailed, but is still shown as not mailed", "member", m.ID, "err", err)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) roleChoices(ctx context.Context, in *api.AccountInput) (*api.Response[client.Choices], error) {
@@ -47,7 +48,7 @@ func (h *Handlers) whereToGive(rights *people.Rights, role *people.Role, places 
 		}
 		before := len(found)
 		candidates := fsm.EntityQuery{Account: rights.Account, Part: places, Type: entityType}
-		h.Machine().EachEntity(candidates, func(v *fsm.View, e *fsm.Entity) bool {
+		h.Machine().EachEntity(candidates, func(v *fsm.View, e *schema.Entity) bool {
 			if !e.Archived && people.Of(v).MayAppoint(v, rights, role, e) {
 				found = append(found, e.ID)
 			}

@@ -9,19 +9,20 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // explainToken judges place and role of an access token, each by itself, also after one has refused.
 // It holds its role at the account's root, and with it everywhere below. path leads from there to the
 // entity.
-func explainToken(t *fsm.Token, account, action string, path []string) client.Explanation {
+func explainToken(t *schema.Token, account, action string, path []string) client.Explanation {
 	out := client.Explanation{
 		Place: client.PlaceSaid{OK: t.Account == "" || t.Account == account, Path: path},
 		Role: client.RoleSaid{
 			OK: tokenGives(t.Role, action), Needs: action, At: path[len(path)-1], Held: []client.HeldRole{{Role: string(t.Role), Entity: account}}, GivenBy: []string{},
 		},
 	}
-	for _, role := range []fsm.Role{fsm.RoleRoot, fsm.RoleAdmin, fsm.RoleAuditor} {
+	for _, role := range []schema.Role{schema.RoleRoot, schema.RoleAdmin, schema.RoleAuditor} {
 		if tokenGives(role, action) {
 			out.Role.GivenBy = append(out.Role.GivenBy, string(role))
 		}
@@ -35,11 +36,11 @@ func explainToken(t *fsm.Token, account, action string, path []string) client.Ex
 
 // tokenGives says what a token's role allows, as api.Route.admit decides it: administrators everything,
 // auditors to read, services nothing here.
-func tokenGives(role fsm.Role, action string) bool {
+func tokenGives(role schema.Role, action string) bool {
 	switch role {
-	case fsm.RoleRoot, fsm.RoleAdmin:
+	case schema.RoleRoot, schema.RoleAdmin:
 		return true
-	case fsm.RoleAuditor:
+	case schema.RoleAuditor:
 		return people.Permission(action).Reads()
 	}
 	return false

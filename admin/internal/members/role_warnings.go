@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // roleWarnings names the teams that get an admin and have no hard budget. A service's key is outside every member's limit.
@@ -27,5 +28,5 @@ func roleWarnings(state *fsm.Machine, account string, given []people.Grant) []st
 }
 
 func hasHardBudget(v *fsm.View, account, entity string) bool {
-	return slices.ContainsFunc(v.BudgetsOf(account, fsm.Spender{Entity: entity}), (*fsm.Assignment).Leased)
+	return slices.ContainsFunc(v.BudgetsOf(account, schema.Spender{Entity: entity}), (*schema.Assignment).Leased)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 )
@@ -42,7 +43,7 @@ func (h *Handlers) scimRoutes(mux *http.ServeMux) {
 			scim.WriteError(w, scimError(err))
 			return
 		}
-		who := fsm.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}
+		who := schema.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}
 		who.IP, who.Agent = api.SenderOf(r)
 		ctx := context.WithValue(api.AsActor(r.Context(), who), directoryKey{}, c)
 		r = r.WithContext(ctx)

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -120,7 +121,7 @@ func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.
 	}
 	for after, more := "", len(gone) > 0; more; more = after != "" && ctx.Err() == nil {
 		var keys []access.Key
-		if keys, after, err = access.List(h.Machine(), in.Account, "", after, fsm.MaxPage, api.Now()); err != nil {
+		if keys, after, err = access.List(h.Machine(), in.Account, "", after, ledger.MaxPage, api.Now()); err != nil {
 			return nil, err
 		}
 		for i := range keys {

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -41,7 +42,7 @@ func (h *Handlers) listTokens(ctx context.Context, in *listTokensInput) (*api.Re
 	}
 	out := &api.Response[client.List[client.Token]]{Index: index}
 	h.Machine().View(func(v *fsm.View) {
-		out.Body = api.ListOf(items, next, func(t *fsm.Token) client.Token { return wireToken(v, t) })
+		out.Body = api.ListOf(items, next, func(t *schema.Token) client.Token { return wireToken(v, t) })
 	})
 	return out, nil
 }
@@ -50,7 +51,7 @@ type createTokenInput struct{ Body client.Token }
 
 func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.Response[client.Token], error) {
 	x := &in.Body
-	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: api.OrEmpty(x.Account)}
+	token := schema.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: schema.Role(x.Role), Account: api.OrEmpty(x.Account)}
 	switch {
 	case x.Account != nil && *x.Account == "":
 		return nil, api.InvalidField("account", "The token's account ID is empty. Give an account's ID, or null for all accounts.")
@@ -99,7 +100,7 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 }
 
 // mayHandOut refuses to make or revoke a token that may do more than the caller.
-func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
+func (h *Handlers) mayHandOut(ctx context.Context, t *schema.Token) error {
 	who := api.Caller(ctx)
 	if who.Token() != nil && api.TokenPower(t.Role) > api.TokenPower(who.Token().Role) {
 		return api.Forbidden("Your access token has the role %s, so it cannot create or revoke tokens with the higher role %s. Use a token that has at least that role.", who.Token().Role, t.Role)
@@ -115,7 +116,7 @@ func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	case t.Account == "":
 		return api.InvalidField("account", "Choose an account for the access token. You can create tokens only for your own accounts.")
 	}
-	if err := h.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
+	if err := h.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == schema.RoleService {
 		return err
 	}
 	ok := false
@@ -145,7 +146,7 @@ func (h *Handlers) deleteToken(ctx context.Context, in *tokenInput) (*api.Done, 
 }
 
 // tokenSeen returns a token by id among those of the accounts that the caller reaches.
-func (h *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
+func (h *Handlers) tokenSeen(ctx context.Context, id string) (*schema.Token, error) {
 	who := api.Caller(ctx)
 	if who.Token() != nil {
 		return h.findToken(who.Bound(), id)
@@ -159,7 +160,7 @@ func (h *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error)
 }
 
 // findToken returns a token by id among those of an account (empty: all).
-func (h *Handlers) findToken(account, id string) (*fsm.Token, error) {
+func (h *Handlers) findToken(account, id string) (*schema.Token, error) {
 	for after := ""; ; {
 		items, next, err := h.Machine().ListTokens(account, after, api.PageMax)
 		if err != nil {
@@ -177,7 +178,7 @@ func (h *Handlers) findToken(account, id string) (*fsm.Token, error) {
 	}
 }
 
-func wireToken(v *fsm.View, x *fsm.Token) client.Token {
+func wireToken(v *fsm.View, x *schema.Token) client.Token {
 	return client.Token{
 		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: api.OrNull(x.Account),
 		ExpiresAt: api.MomentOrNull(x.ExpiresAt), CreatedAt: api.MomentOrNull(x.CreatedAt),

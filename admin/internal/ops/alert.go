@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Deliverer returns what carries alerts to people while a node leads.
@@ -35,7 +36,8 @@ type listAlertsInput struct {
 
 func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Response[client.List[client.Alert]], error) {
 	if in.Event != "" && !fsm.ValidEventPattern(in.Event) {
-		return nil, api.InvalidField("event", "There is no alert event %q. Use an event such as %s, or a group such as budget.*.", in.Event, fsm.EventThreshold)
+		return nil, api.InvalidField("event", "There is no alert event %q. Use an event such as %s, or a group such as budget.*.", in.Event,
+			schema.EventThreshold)
 	}
 	if _, err := api.SeqAfter(in.After); err != nil {
 		return nil, err
@@ -60,29 +62,30 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	see := func(v *fsm.View, x *fsm.Alert, may func(string) bool) bool {
+	see := func(v *fsm.View, x *schema.Alert, may func(string) bool) bool {
 		concerns := x.At
 		if x.Budget != nil {
 			concerns = min(x.At, x.Budget.End) // a late event can raise an alert for a period that has ended
 		}
 		return may(x.Entity) && !arrivals.Predates(x.Entity, concerns) && !api.IsOfFormerCustomer(v, arrivals, in.Account, x.Target)
 	}
-	alerts, next, err := api.ListPart(ctx, h.API, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
-		seq, err := api.SeqAfter(after)
-		if err != nil {
-			return nil, "", err
-		}
-		page, next, err := h.Machine().ListAlerts(in.Account, filter, seq, limit)
-		if s := api.Caller(ctx).Screen(); s != nil {
-			page = slices.DeleteFunc(page, func(x fsm.Alert) bool {
-				if x.Budget == nil {
-					return s.HidesCosts() // such alerts have costs in their details
-				}
-				return s.Hides(x.Budget.Capability) || s.HidesSubject(x.Budget.Subject)
-			})
-		}
-		return page, api.SeqCursor(next), err
-	})
+	alerts, next, err := api.ListPart(ctx, h.API, in.Account, "alert:read", in.After, in.Limit, see,
+		func(after string, limit int) ([]schema.Alert, string, error) {
+			seq, err := api.SeqAfter(after)
+			if err != nil {
+				return nil, "", err
+			}
+			page, next, err := h.Machine().ListAlerts(in.Account, filter, seq, limit)
+			if s := api.Caller(ctx).Screen(); s != nil {
+				page = slices.DeleteFunc(page, func(x schema.Alert) bool {
+					if x.Budget == nil {
+						return s.HidesCosts() // such alerts have costs in their details
+					}
+					return s.Hides(x.Budget.Capability) || s.HidesSubject(x.Budget.Subject)
+				})
+			}
+			return page, api.SeqCursor(next), err
+		})
 	if err != nil {
 		return nil, err
 	}
@@ -90,8 +93,8 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 }
 
 // namedAlert returns wireAlert with the target's name. Call the result outside any view.
-func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
-	return func(x *fsm.Alert) client.Alert {
+func namedAlert(m *fsm.Machine) func(*schema.Alert) client.Alert {
+	return func(x *schema.Alert) client.Alert {
 		if x.Pseudonyms {
 			x = m.Names(x.Account).Alert(x)
 		}
@@ -108,7 +111,7 @@ func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
 			if customer := v.CustomerOf(x.Account, x.Entity); customer != nil {
 				a.Customer, a.CustomerName = customer.ID, customer.Name
 			}
-			if x.Event == fsm.EventWeeklySummary {
+			if x.Event == schema.EventWeeklySummary {
 				a.Details = namedSummary(v, x)
 			}
 		})
@@ -120,7 +123,7 @@ func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
 }
 
 // namedSummary returns the details of a summary with the present names of its spenders.
-func namedSummary(v *fsm.View, x *fsm.Alert) json.RawMessage {
+func namedSummary(v *fsm.View, x *schema.Alert) json.RawMessage {
 	var s client.WeeklySummary
 	if json.Unmarshal(x.Details, &s) != nil {
 		return x.Details
@@ -132,7 +135,7 @@ func namedSummary(v *fsm.View, x *fsm.Alert) json.RawMessage {
 	return details
 }
 
-func wireAlert(x *fsm.Alert) client.Alert {
+func wireAlert(x *schema.Alert) client.Alert {
 	a := client.Alert{Seq: x.Seq, Event: x.Event, At: api.Moment(x.At), Entity: x.Entity, Target: x.Target, Details: x.Details}
 	b := x.Budget
 	if b == nil {
@@ -143,7 +146,7 @@ func wireAlert(x *fsm.Alert) client.Alert {
 	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
 	a.HasBookings = b.HasBookings
 	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, api.MomentOrNull(b.ExhaustedAt)
-	if b.End != fsm.Forever {
+	if b.End != schema.Forever {
 		a.ResetsAt = api.MomentOrNull(b.End)
 	}
 	if b.Threshold != 0 {

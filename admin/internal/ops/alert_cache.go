@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -44,7 +45,7 @@ func (b BrokenCaches) Raise(ctx context.Context, now int64, propose func(context
 		var from, to int64
 		b.Machine.View(func(v *fsm.View) {
 			if a := v.Account(account); a != nil {
-				from, to = fsm.BucketDay.Period(v.Zone(account), now)
+				from, to = schema.BucketDay.Period(v.Zone(account), now)
 			}
 		})
 		breaks, err := b.Cache.Breaks(account, from, to)
@@ -59,8 +60,8 @@ func (b BrokenCaches) Raise(ctx context.Context, now int64, propose func(context
 }
 
 // alertOf names its target by id alone, so that an erasure reaches it. Calls of neither a member nor a key are the account's.
-func (b BrokenCaches) alertOf(account string, call client.CacheMiss, now int64) (a fsm.Alert, isNews bool) {
-	a = fsm.Alert{Event: fsm.EventCacheFailing, Account: account, Entity: account, Target: account}
+func (b BrokenCaches) alertOf(account string, call client.CacheMiss, now int64) (a schema.Alert, isNews bool) {
+	a = schema.Alert{Event: schema.EventCacheFailing, Account: account, Entity: account, Target: account}
 	details := client.CacheFailure{Model: call.Model, Provider: call.Provider, Excess: call.ExcessUSD, Line: call.Seq, Cause: call.Cause}
 	a.Details, _ = json.Marshal(details) // numbers and strings
 	b.Machine.View(func(v *fsm.View) {

@@ -15,9 +15,11 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -52,7 +54,7 @@ func (s Spikes) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 // CheckAccounts checks every account once, and returns the last error.
 func (s Spikes) CheckAccounts(ctx context.Context, at int64, propose func(context.Context, fsm.Body) error) (last error) {
 	for after, more := "", true; more; more = after != "" {
-		accounts, next, err := s.Machine.ListAccounts(after, fsm.MaxPage)
+		accounts, next, err := s.Machine.ListAccounts(after, fsmledger.MaxPage)
 		if err != nil {
 			return err
 		}
@@ -73,23 +75,25 @@ type spendDays struct {
 	source         ledger.UsageSource
 	today, history []ledger.UsageSpan
 	m              *fsm.Machine
-	account        *fsm.Account
+	account        *schema.Account
 }
 
 // dollarsBy returns what calls have cost on some days, by what key makes of each row.
-func dollarsBy[K comparable](ctx context.Context, source ledger.UsageSource, spans []ledger.UsageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
+func dollarsBy[K comparable](
+	ctx context.Context, source ledger.UsageSource, spans []ledger.UsageSpan, q fsmledger.UsageQuery, key func(*fsmledger.UsageRow) K,
+) (map[K]int64, error) {
 	all := map[K]int64{}
-	q.Limit = fsm.MaxPage
-	return all, source.Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	q.Limit = fsmledger.MaxPage
+	return all, source.Each(ctx, spans, q, func(row *fsmledger.UsageRow) error {
 		all[key(row)] += fsm.CostOfCalls(row.Usage)
 		return nil
 	})
 }
 
 // highest returns today's groups that could be spikes, the highest first.
-func (d *spendDays) highest(ctx context.Context, q fsm.UsageQuery, by fsm.Dimension, least int64) ([]string, error) {
-	q.GroupBy = []fsm.Dimension{by}
-	spent, err := dollarsBy(ctx, d.source, d.today, q, func(r *fsm.UsageRow) string { return cmp.Or(r.Member, r.Key, r.Model) })
+func (d *spendDays) highest(ctx context.Context, q fsmledger.UsageQuery, by schema.Dimension, least int64) ([]string, error) {
+	q.GroupBy = []schema.Dimension{by}
+	spent, err := dollarsBy(ctx, d.source, d.today, q, func(r *fsmledger.UsageRow) string { return cmp.Or(r.Member, r.Key, r.Model) })
 	maps.DeleteFunc(spent, func(id string, n int64) bool { return id == "" || n < least })
 	ids := slices.SortedFunc(maps.Keys(spent), func(a, b string) int { return cmp.Or(cmp.Compare(spent[b], spent[a]), cmp.Compare(a, b)) })
 	return ids[:min(len(ids), spikeChecked)], err
@@ -103,8 +107,8 @@ type spending struct {
 }
 
 // spendingOf returns the spending that a query selects.
-func (d *spendDays) spendingOf(ctx context.Context, q fsm.UsageQuery) (spending, error) {
-	days, err := dollarsBy(ctx, d.source, slices.Concat(d.history, d.today), q, func(r *fsm.UsageRow) int64 { return r.Bucket })
+func (d *spendDays) spendingOf(ctx context.Context, q fsmledger.UsageQuery) (spending, error) {
+	days, err := dollarsBy(ctx, d.source, slices.Concat(d.history, d.today), q, func(r *fsmledger.UsageRow) int64 { return r.Bucket })
 	x := spending{today: days[d.today[0].From]}
 	delete(days, d.today[0].From)
 	x.usual, x.days = meanOfPositive(days)
@@ -118,9 +122,9 @@ func (d *spendDays) averageSpender(ctx context.Context) (int64, error) {
 		day         int64
 	}
 	days := map[spenderDay]int64{}
-	for _, by := range []fsm.Dimension{fsm.ByMember, fsm.ByKey} {
-		q := fsm.UsageQuery{GroupBy: []fsm.Dimension{by}}
-		spent, err := dollarsBy(ctx, d.source, d.history, q, func(r *fsm.UsageRow) spenderDay { return spenderDay{r.Member, r.Key, r.Bucket} })
+	for _, by := range []schema.Dimension{fsmledger.ByMember, fsmledger.ByKey} {
+		q := fsmledger.UsageQuery{GroupBy: []schema.Dimension{by}}
+		spent, err := dollarsBy(ctx, d.source, d.history, q, func(r *fsmledger.UsageRow) spenderDay { return spenderDay{r.Member, r.Key, r.Bucket} })
 		if err != nil {
 			return 0, err
 		}
@@ -191,7 +195,7 @@ func (d *spendDays) spike(ctx context.Context, sp spender) (*client.Spike, error
 	if !sp.isNew() {
 		x.Driver = d.driver(ctx, sp)
 	}
-	models, err := d.highest(ctx, sp.query, fsm.ByModel, 1)
+	models, err := d.highest(ctx, sp.query, fsmledger.ByModel, 1)
 	if len(models) > 0 {
 		x.Model = models[0]
 	}
@@ -211,22 +215,22 @@ func (d *spendDays) driver(ctx context.Context, sp spender) string {
 }
 
 // find returns the alerts that an account has not had today.
-func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alerts []fsm.Alert, err error) {
+func (s Spikes) find(ctx context.Context, account *schema.Account, at int64) (alerts []schema.Alert, err error) {
 	zone := s.Machine.ZoneRules().Zone(account.Timezone)
 	from, to := zone.Day(at)
 	first, _ := zone.Day(from - spikeHistory*api.DayMS + api.DayMS/2)
 	d := &spendDays{
 		source:  ledger.UsageSource(report.Stored(ctx, s.Machine, account.ID)),
-		today:   []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: from, To: to}},
-		history: []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: from}},
+		today:   []ledger.UsageSpan{{Bucket: schema.BucketDay, From: from, To: to}},
+		history: []ledger.UsageSpan{{Bucket: schema.BucketDay, From: first, To: from}},
 		m:       s.Machine,
 		account: account,
 	}
-	members, err := d.highest(ctx, fsm.UsageQuery{}, fsm.ByMember, spikeLeast)
+	members, err := d.highest(ctx, fsmledger.UsageQuery{}, fsmledger.ByMember, spikeLeast)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := d.highest(ctx, fsm.UsageQuery{}, fsm.ByKey, spikeLeast)
+	keys, err := d.highest(ctx, fsmledger.UsageQuery{}, fsmledger.ByKey, spikeLeast)
 	if err != nil {
 		return nil, err
 	}
@@ -249,8 +253,8 @@ func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alert
 // spender is somebody who may have a spike.
 type spender struct {
 	name  string
-	query fsm.UsageQuery
-	alert fsm.Alert
+	query fsmledger.UsageQuery
+	alert schema.Alert
 
 	spending
 	byAverage bool // usual is that of the average spender
@@ -258,22 +262,22 @@ type spender struct {
 
 // spenders returns the members, the keys that are nobody's own, and last the account.
 func (s Spikes) spenders(account string, members, keys []string) (all []spender) {
-	add := func(name, target, entity string, q fsm.UsageQuery) {
-		all = append(all, spender{name: name, query: q, alert: fsm.Alert{Event: fsm.EventSpike, Account: account, Entity: entity, Target: target}})
+	add := func(name, target, entity string, q fsmledger.UsageQuery) {
+		all = append(all, spender{name: name, query: q, alert: schema.Alert{Event: schema.EventSpike, Account: account, Entity: entity, Target: target}})
 	}
 	s.Machine.View(func(v *fsm.View) {
 		for _, email := range members {
 			if m := people.Of(v).MemberByAnyAddress(account, email); m != nil {
-				add(api.MemberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
+				add(api.MemberOrKeyName(v, account, m.ID), m.ID, account, fsmledger.UsageQuery{Member: email})
 			}
 		}
 		for _, id := range keys {
 			if k := access.Of(v).Key(account, id); k != nil && k.Member == "" {
-				add("Key "+k.Name, id, k.Entity, fsm.UsageQuery{Entity: id})
+				add("Key "+k.Name, id, k.Entity, fsmledger.UsageQuery{Entity: id})
 			}
 		}
 	})
-	add("", account, account, fsm.UsageQuery{})
+	add("", account, account, fsmledger.UsageQuery{})
 	return all
 }
 
@@ -286,7 +290,7 @@ func (s Spikes) raisedSince(account string, since int64) (map[string]bool, error
 			if a.At < since {
 				return raised, nil
 			}
-			raised[a.Target] = raised[a.Target] || a.Event == fsm.EventSpike
+			raised[a.Target] = raised[a.Target] || a.Event == schema.EventSpike
 		}
 		if after = next; err != nil {
 			return nil, err

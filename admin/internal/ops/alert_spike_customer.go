@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A small customer's spike may cost less than a large one's usual day. So every customer that could have a spike is
@@ -41,8 +43,8 @@ func (d *spendDays) spikingCustomers(ctx context.Context, raised map[string]bool
 
 // busyCustomers returns the customers that have spent at least spikeLeast today, the highest last.
 func (d *spendDays) busyCustomers(ctx context.Context) (all []spender, err error) {
-	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByEntity}}
-	today, err := dollarsBy(ctx, d.source, d.today, q, func(r *fsm.UsageRow) string { return r.Entity })
+	q := ledger.UsageQuery{GroupBy: []schema.Dimension{ledger.ByEntity}}
+	today, err := dollarsBy(ctx, d.source, d.today, q, func(r *ledger.UsageRow) string { return r.Entity })
 	if err != nil {
 		return nil, err
 	}
@@ -53,8 +55,8 @@ func (d *spendDays) busyCustomers(ctx context.Context) (all []spender, err error
 				q.Only = append(q.Only, id)
 				all = append(all, spender{
 					name:  cmp.Or(customer.Name, id),
-					query: fsm.UsageQuery{Entity: id},
-					alert: fsm.Alert{Event: fsm.EventSpike, Account: d.account.ID, Entity: id, Target: id},
+					query: ledger.UsageQuery{Entity: id},
+					alert: schema.Alert{Event: schema.EventSpike, Account: d.account.ID, Entity: id, Target: id},
 				})
 			}
 		})
@@ -66,8 +68,8 @@ func (d *spendDays) busyCustomers(ctx context.Context) (all []spender, err error
 	for _, id := range q.Only {
 		history[id] = map[int64]int64{}
 	}
-	q.Limit = fsm.MaxPage
-	err = d.source.Each(ctx, d.history, q, func(r *fsm.UsageRow) error {
+	q.Limit = ledger.MaxPage
+	err = d.source.Each(ctx, d.history, q, func(r *ledger.UsageRow) error {
 		history[r.Entity][r.Bucket] += fsm.CostOfCalls(r.Usage)
 		return nil
 	})

@@ -19,7 +19,9 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) auditRoutes() {
@@ -69,7 +71,7 @@ type accountAuditInput struct {
 }
 
 // pageOfAudit reads a page of entries, as fsm.Machine.ListAudit.
-type pageOfAudit func(f fsm.AuditFilter, after uint64, limit int) ([]fsm.AuditEntry, uint64, error)
+type pageOfAudit func(f fsm.AuditFilter, after uint64, limit int) ([]schema.AuditEntry, uint64, error)
 
 func (h *Handlers) listAudit(ctx context.Context, in *listAuditInput) (*api.Stream, error) {
 	account, err := h.AccountFilter(ctx, in.Account, "audit:read")
@@ -220,7 +222,7 @@ func (h *Handlers) verification(verify func() (entries, brokenAt uint64, err err
 	return &out, nil
 }
 
-func wireAudit(stored *fsm.AuditEntry) client.AuditEntry {
+func wireAudit(stored *schema.AuditEntry) client.AuditEntry {
 	x := stored.Current()
 	e := client.AuditEntry{
 		Seq: x.Seq, At: api.Moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
@@ -235,9 +237,9 @@ func wireAudit(stored *fsm.AuditEntry) client.AuditEntry {
 }
 
 // namedAudit returns wireAudit with the names of pseudonyms. It serves one page.
-func namedAudit(m *fsm.Machine) func(*fsm.AuditEntry) client.AuditEntry {
-	names := map[string]*fsm.Names{} // by account
-	return func(stored *fsm.AuditEntry) client.AuditEntry {
+func namedAudit(m *fsm.Machine) func(*schema.AuditEntry) client.AuditEntry {
+	names := map[string]*ledger.Names{} // by account
+	return func(stored *schema.AuditEntry) client.AuditEntry {
 		if names[stored.Account] == nil {
 			names[stored.Account] = m.Names(stored.Account)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a guess about an actor reads like a break-in. So an actor whose name is unknown is given by id.
@@ -29,9 +30,9 @@ func (s *auditSubject) actor(v *fsm.View) string {
 		}
 		return "Bursar"
 	case fsm.ActorToken:
-		token := cmp.Or(v.Token(who.ID), new(fsm.Token))
+		token := cmp.Or(v.Token(who.ID), new(schema.Token))
 		name := cmp.Or(stored, token.Name, who.ID)
-		if token.Role == fsm.RoleRoot && slices.Contains(firstTokenNames, name) {
+		if token.Role == schema.RoleRoot && slices.Contains(firstTokenNames, name) {
 			return "The root token"
 		}
 		return "The access token " + name

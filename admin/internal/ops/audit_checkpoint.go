@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
 )
 
@@ -108,7 +109,8 @@ func (h *Handlers) signer(ctx context.Context) (s *sealed.Signer, err error) {
 	// The node makes the key, whoever happens to ask first.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.WriteWait)
 	defer cancel()
-	if err := h.makeSigner(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
+	if err := h.makeSigner(api.AsActor(ctx, schema.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()})); err != nil &&
+		!errors.Is(err, schema.ErrConflict) { // another node was first
 		return nil, err
 	}
 	if err := h.Barrier(ctx); err != nil {

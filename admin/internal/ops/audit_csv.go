@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // streamAuditTable answers with the console's table of every matching entry, for a spreadsheet.
@@ -20,7 +21,7 @@ func (h *Handlers) streamAuditTable(ctx context.Context, filter fsm.AuditFilter,
 	}
 	var zone *time.Location
 	h.Machine().View(func(v *fsm.View) {
-		zone = change.Location(cmp.Or(v.Account(filter.Account), new(fsm.Account)).Timezone)
+		zone = change.Location(cmp.Or(v.Account(filter.Account), new(schema.Account)).Timezone)
 	})
 	return h.StreamPages("audit", api.TypeCSV, h.Applied(), func(w io.Writer) func() (bool, error) {
 		rows := [][]string{{"Time (" + zone.String() + ")", "What happened"}}

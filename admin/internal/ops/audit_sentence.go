@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A sentence is made when its entry is read, and never stored. So an erased name is gone from it too. Names are looked
@@ -33,7 +34,7 @@ var consequentSettings = []string{"default", "bindings", "revision", "effective 
 var entitySettings = []string{"bound", "entity", "parent", "under"}
 
 // enforcementWords say what a budget does at its limit.
-var enforcementWords = map[string]string{string(fsm.Hard): "refusing calls", string(fsm.Soft): "only warning"}
+var enforcementWords = map[string]string{string(schema.Hard): "refusing calls", string(schema.Soft): "only warning"}
 
 const erasedPerson = "an erased person"
 
@@ -241,9 +242,9 @@ func (s *auditSubject) roles(v *fsm.View, member change.Object) string {
 func (s *auditSubject) scope(v *fsm.View) change.Scope {
 	return change.Scope{
 		Account:  s.account,
-		Zone:     change.Location(cmp.Or(v.Account(s.account), new(fsm.Account)).Timezone),
+		Zone:     change.Location(cmp.Or(v.Account(s.account), new(schema.Account)).Timezone),
 		NameOf:   func(id string) string { return cmp.Or(s.name(v, id), "a former key") },
-		Decimals: func(id string) int { return int(cmp.Or(v.Capability(id), new(fsm.Capability)).Decimals) },
+		Decimals: func(id string) int { return int(cmp.Or(v.Capability(id), new(schema.Capability)).Decimals) },
 	}
 }
 
@@ -254,7 +255,7 @@ func (s *auditSubject) budgetWords(v *fsm.View) string {
 	budget := *s.budget
 	if kind, value, hasSubject := strings.Cut(budget.Subject, ":"); hasSubject {
 		value = cmp.Or(s.revealed(value), erasedPerson)
-		if m := people.Of(v).MemberByAnyAddress(s.account, value); m != nil && kind == fsm.SubjectMember {
+		if m := people.Of(v).MemberByAnyAddress(s.account, value); m != nil && kind == schema.SubjectMember {
 			value = s.name(v, m.ID)
 		}
 		budget.Subject = kind + ":" + value

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxAuditChanges bounds the changes that one entry words. Its documents have all.
@@ -57,7 +58,7 @@ func (h *Handlers) word(e *client.AuditEntry, readsAll, listsChanges bool) {
 	account := api.OrEmpty(e.Account)
 	scope := h.ScopeOf(account)
 	scope.NameOf = func(id string) (name string) {
-		h.Machine().View(func(v *fsm.View) { name = cmp.Or(v.Entity(account, id), new(fsm.Entity)).Name })
+		h.Machine().View(func(v *fsm.View) { name = cmp.Or(v.Entity(account, id), new(schema.Entity)).Name })
 		return name
 	}
 	from, to := auditedResource(e.From), auditedResource(e.To)

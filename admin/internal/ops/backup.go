@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -67,7 +68,7 @@ func (h *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 	}
 	files, f := h.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
-		return nil, fsm.Refusal(fsm.CodeConflict, "The ledger file %s cannot be backed up, because every copy is missing or damaged. Recover it from an earlier backup with `bursar restore --segments-only`. If you cannot, accept the loss permanently with `bursar ledger write-off`.", f.Name())
+		return nil, schema.Refusal(schema.CodeConflict, "The ledger file %s cannot be backed up, because every copy is missing or damaged. Recover it from an earlier backup with `bursar restore --segments-only`. If you cannot, accept the loss permanently with `bursar ledger write-off`.", f.Name())
 	} else if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/backup"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) backupStatusRoutes() {
@@ -21,7 +22,7 @@ func (h *Handlers) backupStatusRoutes() {
 
 // mayBackUp refuses all but root and backup tokens.
 func mayBackUp(ctx context.Context) error {
-	if t := api.Caller(ctx).Token(); t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
+	if t := api.Caller(ctx).Token(); t == nil || t.Role != schema.RoleRoot && t.Role != schema.RoleBackup {
 		return api.Forbidden("Backups need an access token with the role backup or root.")
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) clusterRoutes() {
@@ -111,7 +112,7 @@ func (h *Handlers) resumePeriods(ctx context.Context, _ *api.Nothing) (*api.Resp
 
 func (h *Handlers) mustHaveNode(name string) error {
 	_, err := h.View(func(v *fsm.View) error {
-		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
+		if !slices.ContainsFunc(v.Nodes(), func(n *schema.Node) bool { return n.Name == name }) {
 			return api.NotFound("There is no node %q.", name)
 		}
 		return nil
@@ -203,7 +204,7 @@ func (h *Handlers) nodeStates() []client.ClusterNode {
 }
 
 // nodeStatus goes by the replica, and without a leader by who answers this node.
-func nodeStatus(n *fsm.Node, s *cluster.Status) string {
+func nodeStatus(n *schema.Node, s *cluster.Status) string {
 	var seen cluster.NodeStatus
 	if i := slices.IndexFunc(s.Nodes, func(x cluster.NodeStatus) bool { return x.Num == n.Num }); i >= 0 {
 		seen = s.Nodes[i]

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Metrics registers a collector for the state of raft and of the nodes. It reads them on each
@@ -66,7 +67,7 @@ func (r *raftCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descCommit, float64(s.Commit))
 	gauge(descApplied, float64(applied))
 	gauge(descVersion, float64(r.machine.Version()), "cluster")
-	gauge(descVersion, float64(fsm.LatestVersion), "program")
+	gauge(descVersion, float64(schema.LatestVersion), "program")
 	counts := map[string]int{"live": 0, "dead": 0, "drained": 0, "removed": 0}
 	boots := map[string]uint64{}
 	var lostAt int64

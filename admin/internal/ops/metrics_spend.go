@@ -13,8 +13,10 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Bounds of the spend metrics.
@@ -105,7 +107,7 @@ func (c *spendCollector) Collect(to chan<- prometheus.Metric) {
 }
 
 func readSpend(m *fsm.Machine) (*spend, error) {
-	var edition fsm.PriceEdition
+	var edition schema.PriceEdition
 	m.View(func(v *fsm.View) { edition = v.PriceEditionAt(api.Now()) })
 	book, err := m.Book(edition)
 	if err != nil {
@@ -131,7 +133,10 @@ func readSpend(m *fsm.Machine) (*spend, error) {
 
 // add adds the monthly sums of an account.
 func (s *spend) add(m *fsm.Machine, account string, listed func(model string) bool) error {
-	q := fsm.UsageQuery{Bucket: fsm.BucketMonth, From: period.MinTime, To: period.MaxTime, GroupBy: []fsm.Dimension{fsm.ByModel}, Capability: fsm.CapUSD, Limit: fsm.MaxPage}
+	q := ledger.UsageQuery{
+		Bucket: schema.BucketMonth, From: period.MinTime, To: period.MaxTime, GroupBy: []schema.Dimension{ledger.ByModel}, Capability: schema.CapUSD,
+		Limit: ledger.MaxPage,
+	}
 	for {
 		rows, next, err := report.Stored(context.Background(), m, account)(q)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // RegisterHolder adds the routes below client.HolderPrefix, which only gateways reach. Register leaves them out.
@@ -70,7 +71,7 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 	limits := budgets.DomainBudgets(in.Body.Budgets)
 	fsm.DropZones(limits)
 	h.Machine().View(func(v *fsm.View) {
-		parent := fsm.EntityID{Account: who.Key().Account, ID: who.Key().ID}
+		parent := schema.EntityID{Account: who.Key().Account, ID: who.Key().ID}
 		budgets.Align(v, parent.Account, limits, in.Body.Budgets)
 		for i := range limits {
 			budgets.FollowBillingPeriod(ctx, v, parent, &limits[i], in.Body.Budgets[i].Cadence, nil)

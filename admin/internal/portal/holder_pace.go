@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Each child key leaves audit entries and two rows on disk, and a holder needs no budget to make one. So a
@@ -23,20 +23,20 @@ const (
 // a member can make more keys.
 type childPace struct {
 	mu     sync.Mutex
-	rested map[fsm.EntityID]time.Time // when a holder has the whole burst again
+	rested map[schema.EntityID]time.Time // when a holder has the whole burst again
 	pruned time.Time
 }
 
 // take counts one child of a key, or refuses it.
 func (c *childPace) take(parent *access.Key, now time.Time) error {
-	holder := fsm.EntityID{Account: parent.Account, ID: cmp.Or(parent.Member, parent.TopID())}
+	holder := schema.EntityID{Account: parent.Account, ID: cmp.Or(parent.Member, parent.TopID())}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.rested == nil {
-		c.rested = map[fsm.EntityID]time.Time{}
+		c.rested = map[schema.EntityID]time.Time{}
 	}
 	if now.Sub(c.pruned) > time.Minute {
-		maps.DeleteFunc(c.rested, func(_ fsm.EntityID, at time.Time) bool { return at.Before(now) })
+		maps.DeleteFunc(c.rested, func(_ schema.EntityID, at time.Time) bool { return at.Before(now) })
 		c.pruned = now
 	}
 	owed := max(0, c.rested[holder].Sub(now)) + childInterval

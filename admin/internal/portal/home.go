@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -112,7 +114,7 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 		return 0, nil, out, err
 	}
 	out.Member, out.Budgets = *found.owner, mergeAllowances(lists[len(found.keys):])
-	if out.Spend, err = h.spendOf(ctx, account, found.spentAt, fsm.UsageQuery{Member: api.BookedAs(found.owner)}); err != nil {
+	if out.Spend, err = h.spendOf(ctx, account, found.spentAt, fsmledger.UsageQuery{Member: api.BookedAs(found.owner)}); err != nil {
 		return 0, nil, out, err
 	}
 	for i, k := range found.keys {
@@ -120,7 +122,7 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 		if x.Key, err = h.keys.WireKey(ctx, k); err != nil {
 			return 0, nil, out, err
 		}
-		if x.Spend, err = h.spendOf(ctx, account, nil, fsm.UsageQuery{Entity: k.ID}); err != nil {
+		if x.Spend, err = h.spendOf(ctx, account, nil, fsmledger.UsageQuery{Entity: k.ID}); err != nil {
 			return 0, nil, out, err
 		}
 		out.Keys = append(out.Keys, x)
@@ -186,16 +188,16 @@ func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
 }
 
 // spendOf returns the sums of this day and this month that match a query.
-func (h *Handlers) spendOf(ctx context.Context, account string, places []string, q fsm.UsageQuery) (client.Spend, error) {
+func (h *Handlers) spendOf(ctx context.Context, account string, places []string, q fsmledger.UsageQuery) (client.Spend, error) {
 	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
 	var zone period.Zone
 	h.Machine().View(func(v *fsm.View) { zone = v.Zone(account) })
-	events := map[fsm.Every]*int64{fsm.EveryDay: &out.EventsToday, fsm.EveryMonth: &out.EventsMonth}
-	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
-		q.Bucket = fsm.Bucket(every)
+	events := map[schema.Every]*int64{schema.EveryDay: &out.EventsToday, schema.EveryMonth: &out.EventsMonth}
+	for every, into := range map[schema.Every]client.Usage{schema.EveryDay: out.Today, schema.EveryMonth: out.Month} {
+		q.Bucket = schema.Bucket(every)
 		q.From, q.To = zone.Period(every, api.Now())
 		span := []ledger.UsageSpan{{Bucket: q.Bucket, From: q.From, To: q.To}}
-		err := h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, span, q, func(row *fsm.UsageRow) error {
+		err := h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, span, q, func(row *fsmledger.UsageRow) error {
 			*events[every] += row.Events
 			for _, u := range row.Usage {
 				into[u.Capability] += u.Amount

@@ -14,8 +14,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/preset"
 )
@@ -79,10 +81,11 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	if err != nil {
 		return nil, err
 	}
-	today, _ := zone.Period(fsm.EveryDay, api.Now())
-	from, _ := zone.Period(fsm.EveryDay, today-(activityDays-1)*api.DayMS+api.DayMS/2)
+	today, _ := zone.Period(schema.EveryDay, api.Now())
+	from, _ := zone.Period(schema.EveryDay, today-(activityDays-1)*api.DayMS+api.DayMS/2)
 	top, err := h.ledger.TopUsageWithin(ctx, &ledger.TopUsageInput{
-		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: api.Moment(from), Member: member, Limit: activityModels,
+		Account: in.Account, GroupBy: string(fsmledger.ByModel), Capability: schema.CapUSD, Bucket: string(schema.BucketDay), From: api.Moment(from),
+		Member: member, Limit: activityModels,
 	}, places)
 	if err != nil {
 		return nil, err
@@ -158,7 +161,7 @@ func ledgerPlaces(ctx context.Context, v *fsm.View, account string) []string {
 func (h *Handlers) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
 	calls := []client.RecentCall{}
 	for after, reads := uint64(0), 0; len(calls) < activityItems && reads < activityReads && (reads == 0 || after != 0); reads++ {
-		lines, next, err := h.ListLines(ctx, account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
+		lines, next, err := h.ListLines(ctx, account, fsmledger.Filter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
 		if err != nil {
 			return nil, err
 		}
@@ -170,7 +173,7 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 			see := api.Sees(ctx, v, account, "ledger:read")
 			for i := range lines {
 				e := &lines[i].Event
-				isCall := lines[i].Kind == fsm.KindUsage
+				isCall := lines[i].Kind == schema.KindUsage
 				isShown := own || see == nil || slices.ContainsFunc(e.Chain, see)
 				if !isCall || !isShown {
 					continue
@@ -187,10 +190,10 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 }
 
 // applyCorrections gives the lines of calls the usage that they count as now.
-func (h *Handlers) applyCorrections(account string, lines []fsm.Line) error {
+func (h *Handlers) applyCorrections(account string, lines []schema.Line) error {
 	for i := range lines {
 		line := &lines[i]
-		if line.Kind != fsm.KindUsage {
+		if line.Kind != schema.KindUsage {
 			continue
 		}
 		_, counts, _, err := h.Machine().CorrectedLine(account, line.Event.ID, line.Seq)

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/fold"
 )
 
@@ -187,8 +188,8 @@ func (r *spendRow) addLimit(v *fsm.View) {
 	m := r.stored
 	rights := &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants} // as if they were active
 	for _, h := range slices.Concat(homeWith(v, rights, nil).lists...) {
-		limitsAllTheirCalls := h.Whose() == client.OfMember && h.Capability == fsm.CapUSD && len(h.Models) == 0
-		if !limitsAllTheirCalls || h.Unlimited || h.Enforcement == fsm.Soft {
+		limitsAllTheirCalls := h.Whose() == client.OfMember && h.Capability == schema.CapUSD && len(h.Models) == 0
+		if !limitsAllTheirCalls || h.Unlimited || h.Enforcement == schema.Soft {
 			continue
 		}
 		start, _ := v.Period(h.Cadence, api.Now())

@@ -9,9 +9,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/fsm"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -41,8 +43,8 @@ func (h *Handlers) addOwnSums(ctx context.Context, account string, zone period.Z
 // sumsOfMembers returns the sums by email, of one member or of all, over some places; see ledger.Handlers.SourceWithin.
 func (h *Handlers) sumsOfMembers(ctx context.Context, account string, zone period.Zone, places []string, member string) (map[string]memberSums, error) {
 	sums := map[string]memberSums{}
-	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Member: member, Limit: fsm.MaxPage}
-	for _, bucket := range []fsm.Bucket{fsm.BucketDay, fsm.BucketMonth} {
+	q := fsmledger.UsageQuery{GroupBy: []schema.Dimension{fsmledger.ByMember}, Member: member, Limit: fsmledger.MaxPage}
+	for _, bucket := range []schema.Bucket{schema.BucketDay, schema.BucketMonth} {
 		span := ledger.UsageSpan{Bucket: bucket}
 		span.From, span.To = bucket.Period(zone, api.Now())
 		rows, err := h.ledger.GroupsWithin(ctx, account, places, []ledger.UsageSpan{span}, q, report.Overall(q))
@@ -52,17 +54,17 @@ func (h *Handlers) sumsOfMembers(ctx context.Context, account string, zone perio
 		for _, row := range slices.Concat(rows...) {
 			s := sums[row.Member]
 			into := &s.month
-			if bucket == fsm.BucketDay {
+			if bucket == schema.BucketDay {
 				into = &s.today
 			}
-			if !ledger.AddExactly(into, api.AmountsOf(row.Usage)[fsm.CapUSD]) {
-				return nil, ledger.ErrSumTooLarge(fsm.CapUSD)
+			if !ledger.AddExactly(into, api.AmountsOf(row.Usage)[schema.CapUSD]) {
+				return nil, ledger.ErrSumTooLarge(schema.CapUSD)
 			}
 			sums[row.Member] = s
 		}
 	}
-	today, tomorrow := fsm.BucketDay.Period(zone, api.Now())
-	first, _ := fsm.BucketDay.Period(zone, today-(lastCallDays-1)*api.DayMS+api.DayMS/2)
+	today, tomorrow := schema.BucketDay.Period(zone, api.Now())
+	first, _ := schema.BucketDay.Period(zone, today-(lastCallDays-1)*api.DayMS+api.DayMS/2)
 	note := func(name string, at int64) {
 		if s := sums[name]; at > s.last && (member == "" || name == modelname.Fold(member)) {
 			s.last, s.isRecent = at, at >= first
@@ -74,8 +76,8 @@ func (h *Handlers) sumsOfMembers(ctx context.Context, account string, zone perio
 		return sums, err
 	}
 	// Until the lines from before an upgrade have been summed, a call is known by its day, or today by its hour.
-	spans := []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: today}, {Bucket: fsm.BucketHour, From: today, To: tomorrow}}
-	return sums, h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	spans := []ledger.UsageSpan{{Bucket: schema.BucketDay, From: first, To: today}, {Bucket: schema.BucketHour, From: today, To: tomorrow}}
+	return sums, h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, spans, q, func(row *fsmledger.UsageRow) error {
 		if row.Events > 0 {
 			note(row.Member, row.Bucket)
 		}
@@ -89,8 +91,8 @@ func (h *Handlers) eachLastCall(ctx context.Context, account string, places []st
 		places = []string{account}
 	}
 	names := h.Machine().Names(account)
-	named := func(stored string, at int64) { visit(modelname.Fold(names.Name(fsm.SubjectMember, stored)), at) }
-	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Reader) error {
+	named := func(stored string, at int64) { visit(modelname.Fold(names.Name(schema.SubjectMember, stored)), at) }
+	err = h.Machine().ReadLedger(ctx, account, func(l *fsmledger.Reader) error {
 		complete = l.KnowsAllLastCalls()
 		for _, place := range places {
 			if err := l.LastCallsOfMembers(place, named); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) nameRoutes() {
@@ -26,7 +27,7 @@ type listNamesInput struct {
 
 func (h *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Response[client.List[client.Name]], error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(in.Body.IDs)))
-	budgets := map[string]fsm.Assignment{} // they are read from the store, which no view may wait for
+	budgets := map[string]schema.Assignment{} // they are read from the store, which no view may wait for
 	for _, id := range ids {
 		if !strings.HasPrefix(id, "asg_") {
 			continue
@@ -38,7 +39,7 @@ func (h *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Resp
 		}
 		if err == nil && !isHidden {
 			budgets[id] = x
-		} else if err != nil && !errors.Is(err, fsm.ErrNotFound) {
+		} else if err != nil && !errors.Is(err, schema.ErrNotFound) {
 			return nil, err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) requestRoutes() {
@@ -78,7 +79,7 @@ func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*
 
 // withdrawFormer withdraws the request for a budget that a former customer's view has left pending. The views of one token
 // ask under its id, so that request would bar a new one, and the present view cannot see it.
-func (h *Handlers) withdrawFormer(ctx context.Context, budget *fsm.Assignment) error {
+func (h *Handlers) withdrawFormer(ctx context.Context, budget *schema.Assignment) error {
 	arrivals, err := api.Arrivals(ctx)
 	if _, hasArrived := arrivals[budget.Entity]; !hasArrived {
 		return err
@@ -97,7 +98,7 @@ func (h *Handlers) withdrawFormer(ctx context.Context, budget *fsm.Assignment) e
 
 // askedFor returns the budget that a request is about, if the caller may ask for more of it. He may if
 // it is where he may ask, or above that: what stops him usually lies above.
-func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Request) (*fsm.Assignment, error) {
+func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Request) (*schema.Assignment, error) {
 	id := x.Assignment
 	if of := x.Refusal; of != nil {
 		if id != "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // dueBudget returns the id of the caller's budget that an id with DuePrefix stands for. It makes the
@@ -36,7 +37,7 @@ func (h *Handlers) dueBudget(ctx context.Context, account, due string) (string, 
 	held := find()
 	if held.Assignment != nil && held.ID == "" {
 		who.MarkJudged()
-		if err := h.Propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{held.Spender()}, Called: true}); err != nil {
+		if err := h.Propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []schema.Spender{held.Spender()}, Called: true}); err != nil {
 			return "", err
 		}
 		held = find()
@@ -52,7 +53,7 @@ func (h *Handlers) dueBudget(ctx context.Context, account, due string) (string, 
 
 // anothersBudget reports whether a budget is that of a subject's value, and the caller has nothing to do
 // with that value. A key that is nobody's calls for any member and any subject.
-func anothersBudget(v *fsm.View, who *api.Identity, x *fsm.Assignment) bool {
+func anothersBudget(v *fsm.View, who *api.Identity, x *schema.Assignment) bool {
 	member := who.Actor().ID
 	if who.Key() != nil {
 		member = who.Key().Member
@@ -118,7 +119,8 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	if budget != nil && !budget.Unlimited && (out.Review.MayDecide || r.reads(budget)) {
 		start, _ := r.v.Period(budget.Cadence, api.Now())
 		b := r.v.Budget(budget, start)
-		out.Review.Remaining, out.Review.RemainingAfter = new(budgets.Remaining(b.Limit, b.Used)), new(budgets.Remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
+		out.Review.Remaining, out.Review.RemainingAfter = new(budgets.Remaining(b.Limit,
+			b.Used)), new(budgets.Remaining(min(b.Limit+x.Amount, schema.MaxAmount), b.Used))
 		if !r.arrivals.Predates(x.Entity, start) { // or it may be another customer's
 			out.Review.Overage = max(0, b.Used-b.Limit)
 		}
@@ -127,14 +129,14 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 }
 
 // isRaisedBy reports whether a budget, which may be nil, still has the raise that a request was granted.
-func isRaisedBy(budget *fsm.Assignment, x *request.Request) bool {
-	isInEffect := func(g fsm.Raise) bool { return g.ID == x.Raise && g.Until > api.Now() }
+func isRaisedBy(budget *schema.Assignment, x *request.Request) bool {
+	isInEffect := func(g schema.Raise) bool { return g.ID == x.Raise && g.Until > api.Now() }
 	return budget != nil && slices.ContainsFunc(budget.Raises, isInEffect)
 }
 
 // reads reports whether the caller may know what is left of a budget. A member may ask for more of a
 // colleague's, and must not learn by that what the colleague has spent.
-func (r *reviewer) reads(budget *fsm.Assignment) bool {
+func (r *reviewer) reads(budget *schema.Assignment) bool {
 	if r.who.Token() != nil || r.who.Key() != nil { // a key asks only for budgets that its calls meet
 		return true
 	}
@@ -150,7 +152,7 @@ func (r *reviewer) reads(budget *fsm.Assignment) bool {
 	return slices.ContainsFunc(r.met, func(h api.HeldBudget) bool { return h.ID == budget.ID })
 }
 
-func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string {
+func (r *reviewer) budgetName(x *request.Request, budget *schema.Assignment) string {
 	if budget != nil && budget.Subject != "" {
 		email, ok := strings.CutPrefix(budget.Subject, api.MemberPrefix)
 		if !ok {

@@ -8,9 +8,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // requestModels is how many models the spend of a request names.
@@ -20,7 +22,7 @@ const requestModels = 5
 // without ledger:read, but only while it is pending.
 func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.Response[client.RequestSpend], error) {
 	who := api.Caller(ctx)
-	q := ledger.TopUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
+	q := ledger.TopUsageInput{Account: in.Account, GroupBy: string(fsmledger.ByModel), Bucket: "none", Limit: requestModels}
 	var zone period.Zone
 	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
@@ -45,7 +47,7 @@ func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.
 		return nil, err
 	}
 	out := &api.Response[client.RequestSpend]{Index: index}
-	for every, into := range map[fsm.Every]*client.Top{fsm.EveryDay: &out.Body.Today, fsm.EveryMonth: &out.Body.Month} {
+	for every, into := range map[schema.Every]*client.Top{schema.EveryDay: &out.Body.Today, schema.EveryMonth: &out.Body.Month} {
 		from, to := zone.Period(every, api.Now())
 		q.From, q.To = api.Moment(from), api.Moment(to)
 		top, err := h.ledger.TopUsage(ctx, &q)

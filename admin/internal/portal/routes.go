@@ -8,7 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/keys"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // Handlers serve this package's routes on one node.
@@ -18,7 +18,7 @@ type Handlers struct {
 	keys    *keys.Handlers
 	ledger  *ledger.Handlers
 
-	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
 	children childPace
 }
 

@@ -12,8 +12,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -89,7 +91,7 @@ func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error
 func (r *teamReport) findTeams() {
 	r.teams = map[string]*client.TeamSpend{}
 	for _, archived := range []bool{false, true} {
-		r.m.EachEntity(fsm.EntityQuery{Account: r.account, Part: r.part, Type: r.entityType}, func(v *fsm.View, e *fsm.Entity) bool {
+		r.m.EachEntity(fsm.EntityQuery{Account: r.account, Part: r.part, Type: r.entityType}, func(v *fsm.View, e *schema.Entity) bool {
 			if e.Archived == archived {
 				r.add(v, e.ID)
 			}
@@ -110,7 +112,7 @@ func (r *teamReport) add(v *fsm.View, id string) {
 	}
 }
 
-func (r *teamReport) newTeam(v *fsm.View, e *fsm.Entity) *client.TeamSpend {
+func (r *teamReport) newTeam(v *fsm.View, e *schema.Entity) *client.TeamSpend {
 	t := &client.TeamSpend{ID: e.ID, Name: e.Name, Parent: e.Parent, Archived: e.Archived}
 	if r.may(v, "ledger:read", e.ID) {
 		t.Spend = &client.MonthSpend{}
@@ -129,14 +131,14 @@ func (r *teamReport) budgetOf(v *fsm.View, team string) *client.TeamBudget {
 	var all []*client.TeamBudget
 	for _, a := range v.Assignments(r.account, team) {
 		isForAllCalls := len(a.Models) == 0 && len(a.Scope) == 0 && a.Subject == ""
-		if a.Capability != fsm.CapUSD || a.Unlimited || !isForAllCalls {
+		if a.Capability != schema.CapUSD || a.Unlimited || !isForAllCalls {
 			continue
 		}
 		start, _ := v.Period(a.Cadence, r.now)
 		b := v.Budget(a, start)
-		all = append(all, &client.TeamBudget{Limit: b.Limit, Used: b.Used, Period: wire.Cadence(a.Cadence).Period(), Soft: a.Enforcement == fsm.Soft})
+		all = append(all, &client.TeamBudget{Limit: b.Limit, Used: b.Used, Period: wire.Cadence(a.Cadence).Period(), Soft: a.Enforcement == schema.Soft})
 	}
-	isMonthly := func(b *client.TeamBudget) bool { return b.Period == string(fsm.EveryMonth) }
+	isMonthly := func(b *client.TeamBudget) bool { return b.Period == string(schema.EveryMonth) }
 	if slices.ContainsFunc(all, isMonthly) {
 		all = slices.DeleteFunc(all, func(b *client.TeamBudget) bool { return !isMonthly(b) })
 	}
@@ -182,8 +184,8 @@ func (r *teamReport) addMember(v *fsm.View, m *people.Member) {
 
 // addSpend gives the teams their amounts, and the remainder what they leave of the total.
 func (r *teamReport) addSpend(ctx context.Context, remainder *client.MonthSpend) error {
-	thisMonth, _ := fsm.BucketMonth.Period(r.zone, r.now)
-	lastMonth, _ := fsm.BucketMonth.Period(r.zone, thisMonth-1)
+	thisMonth, _ := schema.BucketMonth.Period(r.zone, r.now)
+	lastMonth, _ := schema.BucketMonth.Period(r.zone, thisMonth-1)
 	return cmp.Or(
 		r.addMonth(ctx, thisMonth, remainder, func(s *client.MonthSpend) *int64 { return &s.Month }),
 		r.addMonth(ctx, lastMonth, remainder, func(s *client.MonthSpend) *int64 { return &s.LastMonth }),
@@ -192,9 +194,9 @@ func (r *teamReport) addSpend(ctx context.Context, remainder *client.MonthSpend)
 }
 
 func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *client.MonthSpend, field func(*client.MonthSpend) *int64) error {
-	total := fsm.UsageQuery{Capability: fsm.CapUSD}
-	byTeam := fsm.UsageQuery{Capability: fsm.CapUSD, GroupBy: []fsm.Dimension{fsm.ByEntity}, EntityType: r.entityType}
-	month := []ledger.UsageSpan{{Bucket: fsm.BucketMonth, From: start, To: start + 1}}
+	total := fsmledger.UsageQuery{Capability: schema.CapUSD}
+	byTeam := fsmledger.UsageQuery{Capability: schema.CapUSD, GroupBy: []schema.Dimension{fsmledger.ByEntity}, EntityType: r.entityType}
+	month := []ledger.UsageSpan{{Bucket: schema.BucketMonth, From: start, To: start + 1}}
 	rows, err := r.sums.GroupsWithin(ctx, r.account, r.places, month, byTeam, total)
 	if err != nil {
 		return err
@@ -224,7 +226,7 @@ func (r *teamReport) addForecasts(ctx context.Context, remainder *client.MonthSp
 		places = []string{r.account}
 	}
 	for _, place := range places {
-		trend, err := forecaster.Trend(ctx, fsm.UsageQuery{Entity: place, Capability: fsm.CapUSD})
+		trend, err := forecaster.Trend(ctx, fsmledger.UsageQuery{Entity: place, Capability: schema.CapUSD})
 		if err != nil {
 			return err
 		}
@@ -234,7 +236,7 @@ func (r *teamReport) addForecasts(ctx context.Context, remainder *client.MonthSp
 		if t.Spend == nil {
 			continue
 		}
-		trend, err := forecaster.Trend(ctx, fsm.UsageQuery{Entity: id, Capability: fsm.CapUSD})
+		trend, err := forecaster.Trend(ctx, fsmledger.UsageQuery{Entity: id, Capability: schema.CapUSD})
 		if err != nil {
 			return err
 		}

@@ -12,9 +12,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	fsmledger "github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -47,8 +49,8 @@ func (s Summaries) Run(ctx context.Context, propose func(context.Context, fsm.Bo
 
 // Raise proposes the summaries that are due at a time, and returns the last error.
 func (s Summaries) Raise(ctx context.Context, now int64, propose func(context.Context, fsm.Body) error) (last error) {
-	var places []fsm.EntityID
-	s.Machine.View(func(v *fsm.View) { places = notice.Of(v).Naming(fsm.EventWeeklySummary) })
+	var places []schema.EntityID
+	s.Machine.View(func(v *fsm.View) { places = notice.Of(v).Naming(schema.EventWeeklySummary) })
 	for _, place := range places {
 		w, due := s.dueWeek(place, now)
 		if !due {
@@ -70,22 +72,22 @@ func (s Summaries) Raise(ctx context.Context, now int64, propose func(context.Co
 // week is the latest whole week of a place, from Monday to Sunday in its account's time zone.
 type week struct {
 	m                *fsm.Machine
-	alert            fsm.Alert
+	alert            schema.Alert
 	zone             period.Zone
 	before, from, to int64 // the starts of the week before, of this one and of the next
 }
 
-func (s Summaries) dueWeek(place fsm.EntityID, now int64) (w week, due bool) {
+func (s Summaries) dueWeek(place schema.EntityID, now int64) (w week, due bool) {
 	s.Machine.View(func(v *fsm.View) {
 		account := v.Account(place.Account)
 		if account == nil {
 			return
 		}
 		w = week{m: s.Machine, zone: s.Machine.ZoneRules().Zone(account.Timezone)}
-		w.to, _ = w.zone.Period(fsm.EveryWeek, now-summaryDelay.Milliseconds())
-		w.from, _ = w.zone.Period(fsm.EveryWeek, w.to-1)
-		w.before, _ = w.zone.Period(fsm.EveryWeek, w.from-1)
-		w.alert = fsm.Alert{Event: fsm.EventWeeklySummary, Account: place.Account, Entity: place.ID, Target: w.day(w.from)}
+		w.to, _ = w.zone.Period(schema.EveryWeek, now-summaryDelay.Milliseconds())
+		w.from, _ = w.zone.Period(schema.EveryWeek, w.to-1)
+		w.before, _ = w.zone.Period(schema.EveryWeek, w.from-1)
+		w.alert = schema.Alert{Event: schema.EventWeeklySummary, Account: place.Account, Entity: place.ID, Target: w.day(w.from)}
 		due = !notice.Of(v).WasReported(&w.alert, v.Now())
 	})
 	return w, due
@@ -102,11 +104,11 @@ type weekSums struct {
 }
 
 func (w *week) sum(ctx context.Context, sums *ledger.Sums, from, to int64) (s weekSums, err error) {
-	total := fsm.UsageQuery{Entity: w.alert.Entity, Capability: fsm.CapUSD}
+	total := fsmledger.UsageQuery{Entity: w.alert.Entity, Capability: schema.CapUSD}
 	teams, spenders := total, total
-	teams.GroupBy, teams.EntityType = []fsm.Dimension{fsm.ByEntity}, people.TypeTeam
-	spenders.GroupBy = []fsm.Dimension{fsm.BySpender}
-	rows, err := sums.GroupsWithin(ctx, w.alert.Account, nil, []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: from, To: to}}, spenders, teams, total)
+	teams.GroupBy, teams.EntityType = []schema.Dimension{fsmledger.ByEntity}, people.TypeTeam
+	spenders.GroupBy = []schema.Dimension{fsmledger.BySpender}
+	rows, err := sums.GroupsWithin(ctx, w.alert.Account, nil, []ledger.UsageSpan{{Bucket: schema.BucketDay, From: from, To: to}}, spenders, teams, total)
 	if err != nil {
 		return s, err
 	}
@@ -160,7 +162,7 @@ func (w *week) read(ctx context.Context, now int64) (out client.WeeklySummary, e
 	w.m.View(func(v *fsm.View) { out.Bills = ledger.BookedBills(v, account) })
 	out.Changes = largestChanges(this.spenders, before.spenders)
 	change, err := sums.Explain(ctx, w.m, ledger.Comparison{
-		Account: account, Zone: w.zone, Query: fsm.UsageQuery{Entity: place}, From: w.from, To: w.to, BaseFrom: w.before, BaseTo: w.from,
+		Account: account, Zone: w.zone, Query: fsmledger.UsageQuery{Entity: place}, From: w.from, To: w.to, BaseFrom: w.before, BaseTo: w.from,
 	})
 	out.Drivers = change.Drivers
 	return out, err

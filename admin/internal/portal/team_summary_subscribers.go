@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Finance may not manage channels, but may read all that a weekly summary says. So it may put its own address on one
@@ -44,7 +45,7 @@ func (h *Handlers) readSubscription(ctx context.Context, account string) (s subs
 	index, err = h.View(func(v *fsm.View) error {
 		me := people.Of(v).Member(account, api.Caller(ctx).Actor().ID)
 		if me == nil || !api.Caller(ctx).Is(me.ID) {
-			return api.NotFound("Only signed-in members can subscribe to the weekly summary. Sign in as a member, or add an alert channel for the event %s to receive the summary there.", fsm.EventWeeklySummary)
+			return api.NotFound("Only signed-in members can subscribe to the weekly summary. Sign in as a member, or add an alert channel for the event %s to receive the summary there.", schema.EventWeeklySummary)
 		}
 		s.address = people.Of(v).Address(me)
 		s.channel = notice.Of(v).Channel(account, subscribersChannel)
@@ -80,7 +81,7 @@ func (h *Handlers) putSubscription(ctx context.Context, in *putSubscriptionInput
 			return nil, err
 		}
 	}
-	read := fsm.Revision{Index: h.Applied(), Account: in.Account, Targets: []string{subscribersChannel}}
+	read := schema.Revision{Index: h.Applied(), Account: in.Account, Targets: []string{subscribersChannel}}
 	s, _, err := h.readSubscription(ctx, in.Account)
 	if err != nil {
 		return nil, err
@@ -101,7 +102,7 @@ func (h *Handlers) putSubscription(ctx context.Context, in *putSubscriptionInput
 // carriesOnlySummary reports whether the channel is still as setSubscribers writes it. Otherwise it is an admin's.
 func carriesOnlySummary(c *notice.Channel) bool {
 	isPlainMail := c.Type == notice.Email && !c.Concerned && c.Entity == "" && c.Disabled == ""
-	return isPlainMail && slices.Equal(c.Events, []string{fsm.EventWeeklySummary})
+	return isPlainMail && slices.Equal(c.Events, []string{schema.EventWeeklySummary})
 }
 
 // setSubscribers returns the command that gives the channel some addresses, or deletes it if there are none.
@@ -109,7 +110,7 @@ func setSubscribers(account string, to []string) fsm.Body {
 	if len(to) == 0 {
 		return notice.Body(notice.Command{Delete: &notice.Name{Account: account, ID: subscribersChannel}})
 	}
-	channel := notice.Channel{Account: account, ID: subscribersChannel, Type: notice.Email, To: to, Events: []string{fsm.EventWeeklySummary}}
+	channel := notice.Channel{Account: account, ID: subscribersChannel, Type: notice.Email, To: to, Events: []string{schema.EventWeeklySummary}}
 	return notice.Body(notice.Command{Put: &channel})
 }
 

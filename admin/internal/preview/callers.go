@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A rule can end in many ways: by an edit, a deletion, a binding, a move, or another rule that displaces it. So who is
@@ -25,14 +26,14 @@ import (
 type rulesInEffect struct {
 	callers    map[string]*caller // by entity
 	budgets    []fsm.BudgetState
-	defaults   []*fsm.Default
+	defaults   []*schema.Default
 	guardrails map[string]*gateway.Guardrail
 	frozen     bool
 }
 
 // caller is an entity or a key.
 type caller struct {
-	fsm.Entity
+	schema.Entity
 	policies []boundPolicy // its own, and those from above
 	plan     string        // that renews, or is still to begin
 	observes bool          // by its own switch, or one above
@@ -60,7 +61,7 @@ func (p *run) readRules(ctx context.Context, now int64) (*rulesInEffect, error) 
 	entities := p.box.Entities(p.account)
 	p.box.View(func(v *fsm.View) {
 		r.defaults = v.Defaults(p.account)
-		r.frozen = cmp.Or(v.Account(p.account), new(fsm.Account)).Frozen
+		r.frozen = cmp.Or(v.Account(p.account), new(schema.Account)).Frozen
 		for _, g := range gateway.Of(v).Guardrails(p.account) {
 			r.guardrails[g.ID] = g
 		}
@@ -74,7 +75,7 @@ func (p *run) readRules(ctx context.Context, now int64) (*rulesInEffect, error) 
 	return r, ctx.Err()
 }
 
-func readCaller(v *fsm.View, e fsm.Entity, now int64) *caller {
+func readCaller(v *fsm.View, e schema.Entity, now int64) *caller {
 	s := access.Of(v)
 	c := &caller{Entity: e, key: s.Key(e.Account, e.ID), status: access.Active}
 	team := s.TeamOf(v, e.Account, e.ID)
@@ -156,7 +157,7 @@ func (a audience) String() string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", including ")
 }
 
-func (p *run) note(f finding, who fsm.Spender) {
+func (p *run) note(f finding, who schema.Spender) {
 	a := p.findings[f]
 	a.names = append(a.names, p.spenderName(who))
 	p.findings[f] = a
@@ -177,7 +178,7 @@ func (p *run) noteTopmost(r *rulesInEffect, byEntity map[string][]finding) {
 			case id == p.account:
 				p.noteGroup(f, "the whole account")
 			default:
-				p.note(f, fsm.Spender{Entity: id})
+				p.note(f, schema.Spender{Entity: id})
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // compareLimits notes the hard limits that callers lose.
@@ -22,7 +23,7 @@ func (p *run) compareLimits(ctx context.Context, before, after *rulesInEffect) {
 		if isOfMovedMember || !after.callers[spender.Entity].canCall() {
 			continue
 		}
-		var successors []*fsm.Assignment // also of a value that the write has forgotten
+		var successors []*schema.Assignment // also of a value that the write has forgotten
 		p.box.View(func(v *fsm.View) { successors = v.BudgetsOf(p.account, spender) })
 		for _, old := range states {
 			f, isLoosened := p.loosening(&old.Assignment, assignmentsOf(states), successors)
@@ -50,7 +51,7 @@ func (p *run) compareLimits(ctx context.Context, before, after *rulesInEffect) {
 	}
 }
 
-func assignmentsOf(states []*fsm.BudgetState) (all []*fsm.Assignment) {
+func assignmentsOf(states []*fsm.BudgetState) (all []*schema.Assignment) {
 	for _, b := range states {
 		all = append(all, &b.Assignment)
 	}
@@ -58,7 +59,7 @@ func assignmentsOf(states []*fsm.BudgetState) (all []*fsm.Assignment) {
 }
 
 // countsAllOf reports whether a budget counts every call that another does, in periods of the same length.
-func countsAllOf(a, b *fsm.Assignment) bool {
+func countsAllOf(a, b *schema.Assignment) bool {
 	hasModels := len(a.Models) == 0 || slices.Equal(a.Models, b.Models)
 	hasScope := len(a.Scope) == 0 || slices.Equal(a.Scope, b.Scope)
 	hasPeriods := a.Cadence.Every == b.Cadence.Every && a.Cadence.Count == b.Cadence.Count
@@ -66,7 +67,7 @@ func countsAllOf(a, b *fsm.Assignment) bool {
 }
 
 // tightest returns the lowest hard limit on the calls of a budget, or nil.
-func tightest(all []*fsm.Assignment, of *fsm.Assignment) (lowest *fsm.Assignment) {
+func tightest(all []*schema.Assignment, of *schema.Assignment) (lowest *schema.Assignment) {
 	for _, a := range all {
 		isLower := lowest == nil || a.Limit < lowest.Limit
 		if a.Leased() && countsAllOf(a, of) && isLower {
@@ -76,7 +77,7 @@ func tightest(all []*fsm.Assignment, of *fsm.Assignment) (lowest *fsm.Assignment
 	return lowest
 }
 
-func (p *run) loosenings(before, after []*fsm.Assignment) (all []finding) {
+func (p *run) loosenings(before, after []*schema.Assignment) (all []finding) {
 	for _, old := range before {
 		if f, isLoosened := p.loosening(old, before, after); isLoosened {
 			all = append(all, f)
@@ -86,12 +87,12 @@ func (p *run) loosenings(before, after []*fsm.Assignment) (all []finding) {
 }
 
 // loosening says how one of a spender's limits has gone, or has risen to a number that the write does not state.
-func (p *run) loosening(old *fsm.Assignment, before, after []*fsm.Assignment) (f finding, isLoosened bool) {
+func (p *run) loosening(old *schema.Assignment, before, after []*schema.Assignment) (f finding, isLoosened bool) {
 	if !old.Leased() || tightest(before, old).Limit < old.Limit {
 		return f, false
 	}
-	isOwn := func(a *fsm.Assignment) bool { return a.Default == "" && a.Policy == "" }
-	isStated := func(next *fsm.Assignment) bool {
+	isOwn := func(a *schema.Assignment) bool { return a.Default == "" && a.Policy == "" }
+	isStated := func(next *schema.Assignment) bool {
 		limit := strconv.FormatInt(next.Limit, 10)
 		if next.Unlimited {
 			limit = "null"
@@ -100,9 +101,9 @@ func (p *run) loosening(old *fsm.Assignment, before, after []*fsm.Assignment) (f
 		return p.statedLimits[limit] && !fallsBack
 	}
 	switch next := tightest(after, old); {
-	case slices.ContainsFunc(after, func(a *fsm.Assignment) bool { return p.isStricter(a, old) }):
+	case slices.ContainsFunc(after, func(a *schema.Assignment) bool { return p.isStricter(a, old) }):
 	case next == nil:
-		exempts := func(a *fsm.Assignment) bool { return a.Unlimited && countsAllOf(a, old) && isStated(a) }
+		exempts := func(a *schema.Assignment) bool { return a.Unlimited && countsAllOf(a, old) && isStated(a) }
 		isMadeUnlimited := slices.ContainsFunc(after, exempts)
 		return found("lifts_limit", "The "+p.withLimit(old)+" no longer limits "+whoMark+".").expectedIf(isMadeUnlimited || p.swapsPlan()), true
 	case next.Limit > old.Limit && !isStated(next):
@@ -113,20 +114,20 @@ func (p *run) loosening(old *fsm.Assignment, before, after []*fsm.Assignment) (f
 }
 
 // isStricter reports whether a budget allows no more in a longer period than another does in its own.
-func (p *run) isStricter(a, other *fsm.Assignment) bool {
-	length := func(c fsm.Cadence) int64 {
+func (p *run) isStricter(a, other *schema.Assignment) bool {
+	length := func(c schema.Cadence) int64 {
 		start, end := p.box.ZoneRules().Period(c, api.Now())
 		return end - start
 	}
 	alike := *a
 	alike.Cadence = other.Cadence
-	mayHaveCredits := a.Cadence.Every == fsm.EveryNever
+	mayHaveCredits := a.Cadence.Every == schema.EveryNever
 	allowsNoMore := a.Leased() && !mayHaveCredits && a.Limit <= other.Limit && countsAllOf(&alike, other)
 	return allowsNoMore && length(a.Cadence) > length(other.Cadence)
 }
 
 // withLimit names a budget without its spender: daily budget from the default ($20.00).
-func (p *run) withLimit(a *fsm.Assignment) string {
+func (p *run) withLimit(a *schema.Assignment) string {
 	name := p.shortName(&fsm.BudgetState{Assignment: *a})
 	if isPrepaid(a) {
 		return "prepaid " + name
@@ -134,7 +135,9 @@ func (p *run) withLimit(a *fsm.Assignment) string {
 	return name + " (" + p.scope.Amount(a.Capability, a.Limit) + ")"
 }
 
-func isPrepaid(a *fsm.Assignment) bool { return a.Cadence.Every == fsm.EveryNever && a.Limit == 0 }
+func isPrepaid(a *schema.Assignment) bool {
+	return a.Cadence.Every == schema.EveryNever && a.Limit == 0
+}
 
 // addLimits collects the values of all fields that are named limit.
 func addLimits(limits map[string]bool, value any) {
@@ -159,7 +162,7 @@ type defaultGroup struct {
 	isSubject   bool
 }
 
-type groupLimits map[defaultGroup][]*fsm.Assignment
+type groupLimits map[defaultGroup][]*schema.Assignment
 
 // defaultLimits returns the budgets of the defaults that the caller may read.
 func (p *run) defaultLimits(ctx context.Context, r *rulesInEffect) groupLimits {
@@ -201,7 +204,7 @@ func (p *run) compareDefaults(gave, gives groupLimits) {
 }
 
 // limitsOf returns a group's budgets, with those of the defaults further up.
-func (p *run) limitsOf(group defaultGroup, all groupLimits) (limits []*fsm.Assignment) {
+func (p *run) limitsOf(group defaultGroup, all groupLimits) (limits []*schema.Assignment) {
 	p.box.View(func(v *fsm.View) {
 		for e := v.Entity(p.account, group.under); e != nil; e = v.Entity(p.account, e.Parent) {
 			group.under = e.ID
@@ -213,13 +216,13 @@ func (p *run) limitsOf(group defaultGroup, all groupLimits) (limits []*fsm.Assig
 
 // compareLimitsAbove notes the limits that a moved entity or key leaves, and the spent ones that it comes under.
 func (p *run) compareLimitsAbove(id string, from, to []string, all budgets, defaults groupLimits) {
-	moved := fsm.Spender{Entity: id}
-	var joined []*fsm.Assignment
+	moved := schema.Spender{Entity: id}
+	var joined []*schema.Assignment
 	for _, place := range to {
 		if slices.Contains(from, place) {
 			continue
 		}
-		for _, b := range all[fsm.Spender{Entity: place}] {
+		for _, b := range all[schema.Spender{Entity: place}] {
 			joined = append(joined, &b.Assignment)
 			if exhausted(b) && !p.movesMember() {
 				p.note(found("stops_callers", "Calls of "+whoMark+" are refused at once: nothing remains of the "+p.fullName(b)+"."), moved)
@@ -230,7 +233,7 @@ func (p *run) compareLimitsAbove(id string, from, to []string, all budgets, defa
 		if slices.Contains(to, place) {
 			continue
 		}
-		left := assignmentsOf(all[fsm.Spender{Entity: place}])
+		left := assignmentsOf(all[schema.Spender{Entity: place}])
 		for group, limits := range defaults {
 			if group.under == place && group.isSubject && !p.movesMember() {
 				left = append(left, limits...)

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -38,7 +39,7 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 		}
 		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
 			detail := "The plan " + is.plan + " of " + whoMark + " will keep renewing after archiving, and each renewal is recorded as a sale. To stop the renewals, cancel the plan."
-			p.note(found("goes_on", detail), fsm.Spender{Entity: id})
+			p.note(found("goes_on", detail), schema.Spender{Entity: id})
 		}
 	}
 	p.noteTopmost(after, byEntity)
@@ -47,7 +48,7 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 // compareKeys notes the keys that stop, work again or lose their expiry.
 func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 	for _, id := range p.visible(ctx, after, "key:read") {
-		was, is, key := before.callers[id], after.callers[id], fsm.Spender{Entity: id}
+		was, is, key := before.callers[id], after.callers[id], schema.Spender{Entity: id}
 		if was == nil || was.key == nil || is.key == nil {
 			continue
 		}

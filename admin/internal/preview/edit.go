@@ -12,7 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxEditItems bounds the resources of an edit, because each is read by itself.
@@ -45,7 +45,7 @@ type editInput struct {
 
 // edit reads a resource, changes some of its fields, and writes it.
 //
-// Invariant: the write takes effect only if the resource is as it was read; see fsm.Revision.
+// Invariant: the write takes effect only if the resource is as it was read; see schema.Revision.
 func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.RawMessage], error) {
 	t, err := targetOf(h.API, in.Body, "")
 	if err != nil {
@@ -63,7 +63,7 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 	var response []byte
 	interrupted := h.RetryEdit(ctx, func() (again bool) {
 		var body json.RawMessage
-		var read fsm.Revision
+		var read schema.Revision
 		if body, read, err = t.complete(ctx, h.API); err == nil {
 			response, err = h.CallEdit(ctx, read, t.Path, body)
 		}
@@ -76,8 +76,8 @@ func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.
 func (t *target) isEdit() bool { return len(t.Only) > 0 || len(t.From) > 0 }
 
 // complete returns the whole body of an edit's PUT, and what it has read for that.
-func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage, read fsm.Revision, err error) {
-	read = fsm.Revision{Index: a.Applied(), Account: t.account}
+func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage, read schema.Revision, err error) {
+	read = schema.Revision{Index: a.Applied(), Account: t.account}
 	items, from := t.resourcesIn(t.Body), t.resourcesIn(t.From)
 	if err := t.checkEdit(items, from); err != nil {
 		return nil, read, err
@@ -132,7 +132,7 @@ func (t *target) checkEdit(items, from []object) error {
 }
 
 // noteRead adds a resource to a revision. id is empty for a budget that does not exist yet.
-func (t *target) noteRead(read *fsm.Revision, id string, item object) {
+func (t *target) noteRead(read *schema.Revision, id string, item object) {
 	if id == "" && t.kind == kindBudget {
 		read.Mentions = append(read.Mentions, change.Text(item["entity"]))
 		return

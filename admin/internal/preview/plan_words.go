@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // planWords rewords a change of a customer's plan: it names plans, and says if the pending change is a cancellation,
@@ -52,8 +53,8 @@ func (p *run) planName(id string) (name string) {
 
 // spenderName is Scope.Spender, but calls a customer by its name, because its id is often that of a payment service.
 // Where a preview can list several customers, the id follows a name that may not tell them apart.
-func (p *run) spenderName(who fsm.Spender) string {
-	var entity fsm.Entity
+func (p *run) spenderName(who schema.Spender) string {
+	var entity schema.Entity
 	p.box.View(func(v *fsm.View) { entity = *cmp.Or(v.Entity(p.account, who.Entity), &entity) })
 	isNamedCustomer := who.Subject == "" && entity.Type == "customer" && entity.Name != ""
 	isOnlyOne := p.kind == kindPlan

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // open copies what the writes concern.
@@ -110,7 +111,7 @@ func (t *target) switched(v *fsm.View) (ids []string) {
 		if stored == nil {
 			continue
 		}
-		if item["observe"] != nil || stored.Observe != fsm.SwitchUnset {
+		if item["observe"] != nil || stored.Observe != schema.SwitchUnset {
 			ids = append(ids, stored.ID)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // These warnings follow from the budgets before and after a write, whatever the write is of: a budget, a default, a key,
@@ -20,7 +22,7 @@ import (
 const smallestLikelyUSD = 100_000
 
 // budgets are the budgets of a sandbox that the caller may read.
-type budgets map[fsm.Spender][]*fsm.BudgetState
+type budgets map[schema.Spender][]*fsm.BudgetState
 
 func (p *run) readable(ctx context.Context, all []fsm.BudgetState) budgets {
 	out := budgets{}
@@ -93,7 +95,7 @@ func (p *run) compareBudgets(ctx context.Context, was, is *rulesInEffect) {
 // refusal says that a budget is used up.
 func (p *run) refusal(b *fsm.BudgetState) finding {
 	reason := "nothing remains of the " + p.shortName(b) + ", whose limit is " + p.limit(b)
-	if b.Spender().SubjectName() == fsm.SubjectProvider {
+	if b.Spender().SubjectName() == schema.SubjectProvider {
 		return found("stops_callers", "Calls skip "+whoMark+" from now on, and are refused unless another provider can serve them. This is because "+reason+".")
 	}
 	return found("stops_callers", "Calls of "+whoMark+" are refused at once: "+reason+".")
@@ -163,9 +165,9 @@ func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.Budg
 	var others []*fsm.BudgetState
 	p.box.View(func(v *fsm.View) {
 		for e := v.Entity(p.account, b.Entity); e != nil; e = v.Entity(p.account, e.Parent) {
-			others = append(others, all[fsm.Spender{Entity: e.ID}]...)
+			others = append(others, all[schema.Spender{Entity: e.ID}]...)
 			if b.Subject != "" {
-				others = append(others, all[fsm.Spender{Entity: e.ID, Subject: b.Subject}]...)
+				others = append(others, all[schema.Spender{Entity: e.ID, Subject: b.Subject}]...)
 			}
 		}
 	})
@@ -192,7 +194,7 @@ func (p *run) hasCallsSince(ctx context.Context, start int64, entity, capability
 		p.out.Sample = true
 		return false
 	}
-	filter := fsm.LedgerFilter{Entity: entity, Capability: capability, From: start, SkipWrittenOff: true}
+	filter := ledger.Filter{Entity: entity, Capability: capability, From: start, SkipWrittenOff: true}
 	lines, _, err := p.real.Machine().ListLedger(ctx, p.account, filter, 0, 1)
 	return err == nil && len(lines) > 0
 }
@@ -251,18 +253,19 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		b, isNew := change.BudgetOf(stored), declared.Meant(all(before), stored) < 0
 		periods := client.Cadence{Every: b.Cadence.Every, Count: b.Cadence.Count, Timezone: p.scope.Zone.String()}
 		name := p.scope.BudgetWords(change.Budget{Capability: b.Capability, Cadence: periods, Models: b.Models})
-		byCalendar := !slices.Contains([]fsm.Every{fsm.EveryMinute, fsm.EveryHour, fsm.EveryNever}, fsm.Every(b.Cadence.Every))
+		byCalendar := !slices.Contains([]schema.Every{schema.EveryMinute, schema.EveryHour, schema.EveryNever}, schema.Every(b.Cadence.Every))
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
 		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
 			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in the time zone %s, but the account's reports use %s, so the budget's periods will not match the reports. The budget inherited its time zone from a parent or default budget.", name, b.Cadence.Timezone, p.scope.Zone)
 		}
 		startsAtZeroUnasked := p.kind == kindDefault && after["backfill"] != true && given["backfill"] != false
-		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(fsm.EveryNever) {
+		if isNew && startsAtZeroUnasked && b.Cadence.Every != string(schema.EveryNever) {
 			p.warnOfDefaultsStart(ctx, name, b, after)
 		}
-		if n, err := strconv.ParseInt(string(change.Encode(sent["limit"])), 10, 64); err == nil && b.Capability == fsm.CapUSD && n > 0 && n < smallestLikelyUSD {
-			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is only %s, because the API takes amounts in billionths of a dollar. For $%d, send %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
+		if n, err := strconv.ParseInt(string(change.Encode(sent["limit"])), 10, 64); err == nil && b.Capability == schema.CapUSD && n > 0 &&
+			n < smallestLikelyUSD {
+			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is only %s, because the API takes amounts in billionths of a dollar. For $%d, send %d000000000.", name, p.scope.Amount(schema.CapUSD, n), n, n)
 		}
 	}
 }

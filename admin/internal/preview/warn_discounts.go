@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Bounds of the search for providers that a discount concerns.
@@ -57,7 +58,7 @@ func (p *run) cheaperProviders(ctx context.Context) (all []gateway.Provider) {
 	}
 	accounts, _, _ := p.real.Machine().ListAccounts("", maxAccountsOfDiscount) // without them, the cluster's are still found
 	p.real.Machine().View(func(v *fsm.View) {
-		for _, a := range append([]fsm.Account{{}}, accounts...) {
+		for _, a := range append([]schema.Account{{}}, accounts...) {
 			isOfAccount := a.ID != ""
 			if isOfAccount && api.Sees(ctx, v, a.ID, "provider:read") != nil {
 				continue

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -32,7 +33,7 @@ func (p *run) warnOfNames(ctx context.Context, resource object) {
 	case kindBudget:
 		p.checkModels(ctx, change.Texts(resource["models"]), true)
 		p.checkScope(ctx, change.Texts(resource["scope"]))
-		if name, value, ok := strings.Cut(change.Text(resource["subject"]), ":"); name == fsm.SubjectMember {
+		if name, value, ok := strings.Cut(change.Text(resource["subject"]), ":"); name == schema.SubjectMember {
 			p.checkMembers(ctx, []string{value})
 		} else if ok {
 			p.checkSubject(name)
@@ -86,7 +87,7 @@ func (p *run) checkModels(ctx context.Context, patterns []string, ofBudget bool)
 			return
 		}
 		p.patterns[pattern] = true
-		matches := fsm.NewModels([]string{pattern}).Has
+		matches := schema.NewModels([]string{pattern}).Has
 		if !ofBudget {
 			matches = new(policy.NewNames([]string{pattern})).Has
 		}
@@ -179,7 +180,7 @@ var mistakenSubjects = map[string]string{
 // checkSubject warns of a subject that no call has unless a client sends it. That is how tags work, so only a likely
 // mistake needs a confirmation.
 func (p *run) checkSubject(name string) {
-	if slices.Contains([]string{"", fsm.SubjectMember, "end_user", "session"}, name) {
+	if slices.Contains([]string{"", schema.SubjectMember, "end_user", "session"}, name) {
 		return
 	}
 	meant, inUse := mistakenSubjects[name], false
@@ -188,7 +189,7 @@ func (p *run) checkSubject(name string) {
 			meant = "the type " + name
 		}
 		d := v.Default(p.account, p.id)
-		inUse = p.kind == kindDefault && d != nil && v.Value(p.account, fsm.Spender{Entity: d.Under, Subject: name + ":"}).Values > 0
+		inUse = p.kind == kindDefault && d != nil && v.Value(p.account, schema.Spender{Entity: d.Under, Subject: name + ":"}).Values > 0
 	})
 	switch {
 	case inUse:

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Every policy and every default for a subject applies, so a more generous rule below a stricter one does nothing. Either
@@ -54,16 +55,16 @@ func (p *run) mayKnow(ctx context.Context, v *fsm.View, needs people.Permission,
 // limitConflict is a limit for the members of a place, and a lower one that they also have.
 type limitConflict struct {
 	place         string
-	higher, lower *fsm.Assignment
-	of            *fsm.Default // that has the lower limit
-	isTeamLimit   bool         // the higher one is
+	higher, lower *schema.Assignment
+	of            *schema.Default // that has the lower limit
+	isTeamLimit   bool            // the higher one is
 }
 
 func (p *run) overruledLimits(ctx context.Context) (sentences []string) {
 	var all []limitConflict
 	p.box.View(func(v *fsm.View) {
-		defaults := slices.DeleteFunc(v.Defaults(p.account), func(d *fsm.Default) bool {
-			return d.Subject != fsm.SubjectMember || !p.mayKnow(ctx, v, "assignment:read", d.Under)
+		defaults := slices.DeleteFunc(v.Defaults(p.account), func(d *schema.Default) bool {
+			return d.Subject != schema.SubjectMember || !p.mayKnow(ctx, v, "assignment:read", d.Under)
 		})
 		for _, d := range defaults {
 			for _, other := range defaults {
@@ -86,8 +87,8 @@ func (p *run) overruledLimits(ctx context.Context) (sentences []string) {
 }
 
 // limitConflicts returns the limits of one default that another keeps the members of a place from reaching.
-func limitConflicts(v *fsm.View, d, other *fsm.Default) (all []limitConflict) {
-	compare := func(place string, b *fsm.Assignment, isTeamLimit bool) {
+func limitConflicts(v *fsm.View, d, other *schema.Default) (all []limitConflict) {
+	compare := func(place string, b *schema.Assignment, isTeamLimit bool) {
 		for i := 0; i < len(other.Budgets) && v.Within(d.Account, place, other.Under); i++ {
 			lower := v.BudgetForTeam(other, i, place)
 			if b.Leased() && lower.Leased() && lower.HasPeriodsLike(b) && lower.Limit < b.Limit {

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -156,7 +157,7 @@ func withoutPrice(entries []price.Entry, book *price.Book) []string {
 }
 
 // importedAt returns the version that is in force at a time, or now if that is 0, with its entries.
-func (h *Handlers) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
+func (h *Handlers) importedAt(at int64) (version schema.PriceVersion, entries []price.Entry, err error) {
 	h.Machine().View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, api.PriceTime(v))) })
 	if version.Version != 0 {
 		entries, err = h.Machine().PriceMap(version.Version)
@@ -184,7 +185,7 @@ func (in *getPricesInput) time() int64 {
 
 func (h *Handlers) getPrices(ctx context.Context, in *getPricesInput) (*api.Response[client.PriceBook], error) {
 	out := &api.Response[client.PriceBook]{}
-	var version fsm.PriceVersion
+	var version schema.PriceVersion
 	var operates bool
 	var err error
 	out.Index, err = h.View(func(v *fsm.View) error {
@@ -228,7 +229,7 @@ func (h *Handlers) getPrices(ctx context.Context, in *getPricesInput) (*api.Resp
 }
 
 // pricesOfModel returns the entry that has a model's price.
-func (h *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
+func (h *Handlers) pricesOfModel(in *getPricesInput, version schema.PriceVersion) (*price.Model, error) {
 	if in.Version != 0 {
 		book, err := h.Machine().PriceBook(version)
 		if m := priceOf(book, in.Model); m != nil || err != nil {
@@ -243,14 +244,14 @@ func (h *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (
 	return nil, api.NotFound("The price book has no model %q. Check the spelling, or set a price for it.", in.Model)
 }
 
-func wirePriceVersion(v fsm.PriceVersion) client.PriceVersion {
+func wirePriceVersion(v schema.PriceVersion) client.PriceVersion {
 	return client.PriceVersion{
 		Version: v.Version, EffectiveAt: api.MomentOrNull(v.EffectiveAt), CreatedAt: api.Moment(v.CreatedAt),
 		Models: v.Models, Digest: hex.EncodeToString(v.Digest[:]),
 	}
 }
 
-func wirePrices(v fsm.PriceVersion, entries []price.Entry) client.Prices {
+func wirePrices(v schema.PriceVersion, entries []price.Entry) client.Prices {
 	if v.Version == 0 {
 		return client.Prices{Prices: price.AppendJSON(nil, entries)}
 	}

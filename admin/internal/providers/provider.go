@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelcall/setting"
 )
 
@@ -241,7 +242,7 @@ func fieldsOf(err error) error {
 	if !ok {
 		return err
 	}
-	var faults fsm.Faults
+	var faults schema.Faults
 	for _, f := range wrong.Fields {
 		faults.Add(f.Field, "%s", f.Text)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) providerHealthRoutes() {
@@ -62,7 +63,7 @@ func (h *Handlers) isDeleted(account string, s *enforcer.ProviderStats) bool {
 	}
 	since := fsm.AuditFilter{Action: "provider.delete", Target: s.Provider, From: s.At - lastCallsEnd.Milliseconds()}
 	deletions, _, _ := h.Machine().ListAudit(since, 0, api.PageMax) // without the trail, the provider stays listed
-	return slices.ContainsFunc(deletions, func(e fsm.AuditEntry) bool { return e.Account == owner })
+	return slices.ContainsFunc(deletions, func(e schema.AuditEntry) bool { return e.Account == owner })
 }
 
 // withStops marks the providers whose budgets are used up. It adds those that have had no request since.

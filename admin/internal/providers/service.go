@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // serviceKind describes the routes of MCP servers or of guardrails. S is the stored form, and W the API's.
@@ -170,7 +171,7 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 		Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS,
 		Prices: stored.ToolPrices(x.Prices), FreeErrors: x.FreeErrors, SessionKey: []byte(rand.Text()),
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	m.Check(&f)
 	checkPlainCredential(&f, x.Credential)
 	for name := range x.Headers {
@@ -208,7 +209,7 @@ func checkGuardrail(account, id string, x *client.Guardrail) (*stored.Guardrail,
 		params, _ := json.Marshal(x.Params) // it was JSON
 		g.Params = string(params)
 	}
-	var f fsm.Faults
+	var f schema.Faults
 	g.Check(&f)
 	if x.Type != gateway.KindBedrock || !credential.IsStructured(x.Credential) {
 		checkPlainCredential(&f, x.Credential)
@@ -218,7 +219,7 @@ func checkGuardrail(account, id string, x *client.Guardrail) (*stored.Guardrail,
 	return g, checkService(&f, &g.Service, x.Headers)
 }
 
-func checkPlainCredential(f *fsm.Faults, text string) {
+func checkPlainCredential(f *schema.Faults, text string) {
 	const maxBytes = 8 << 10
 	if len(text) > maxBytes || strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || unicode.IsControl(r) }) {
 		f.Add("credential", "The credential contains spaces or line breaks, or is longer than %d bytes. Enter only the key, without a prefix such as \"Bearer\".", maxBytes)
@@ -226,7 +227,7 @@ func checkPlainCredential(f *fsm.Faults, text string) {
 }
 
 // checkService returns the faults in f, with those of the URL and the headers.
-func checkService(f *fsm.Faults, s *stored.Service, headers map[string]string) error {
+func checkService(f *schema.Faults, s *stored.Service, headers map[string]string) error {
 	if u, err := url.Parse(s.URL); f.Err() == nil && (err != nil || s.URL != "" && u.Hostname() == "") {
 		f.Add("url", "The URL is not valid. Enter one such as https://example.com/path.")
 	}

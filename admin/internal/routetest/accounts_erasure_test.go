@@ -16,9 +16,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
@@ -29,22 +31,22 @@ const (
 
 // usedBy records an event of a member and an end user, which charges the budgets that they have at the root.
 func usedBy(p *admintest.Plane, account, id, member, endUser, model string, usd int64, at time.Time) {
-	e := fsm.Event{
+	e := schema.Event{
 		Account: account, ID: id, Hash: api.TokenDigest(id), Member: member, Model: model, Chain: []string{account},
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
+		Usage: []schema.Quantity{{Capability: "usd", Amount: usd}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
 	}
 	if endUser != "" {
-		e.Subjects = fsm.Subjects("end_user:" + endUser + "\n")
+		e.Subjects = schema.Subjects("end_user:" + endUser + "\n")
 	}
 	p.Machine.View(func(v *fsm.View) {
 		for _, subject := range []string{"member:" + member, "end_user:" + endUser} {
-			for _, a := range v.BudgetsOf(account, fsm.Spender{Entity: account, Subject: subject}) {
+			for _, a := range v.BudgetsOf(account, schema.Spender{Entity: account, Subject: subject}) {
 				start, _ := period.Newest().Period(a.Cadence, e.At)
-				e.Charges = append(e.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: usd})
+				e.Charges = append(e.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: usd})
 			}
 		}
 	})
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{e}}}})
 }
 
 // itemTexts returns the items of a list as texts.
@@ -290,7 +292,7 @@ func TestOnlyAnOwnerErasesAndNotWhileCallsRun(t *testing.T) {
 	}
 	f.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","subject":"end_user:u-17","capability":"usd","limit":10,"cadence":"month"}]}`)
 	f.Machine.View(func(v *fsm.View) {
-		f.Reserved[v.BudgetsOf("acme", fsm.Spender{Entity: "acme", Subject: "end_user:u-17"})[0].Num] = 1
+		f.Reserved[v.BudgetsOf("acme", schema.Spender{Entity: "acme", Subject: "end_user:u-17"})[0].Num] = 1
 	})
 	if r := owner.Do(0, "POST", erasures, body); r.Status != 409 {
 		t.Errorf("with a reservation on a node's lease: %d %s", r.Status, r.Body)

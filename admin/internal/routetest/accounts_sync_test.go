@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -38,13 +39,13 @@ func newSyncRig(t *testing.T) syncRig {
 }
 
 // state returns the account's entities, and the number of the last change on the audit trail.
-func (r syncRig) state() (tree map[string]fsm.Entity, audited uint64) {
-	tree = map[string]fsm.Entity{}
-	r.Machine.EachEntity(fsm.EntityQuery{Account: "acme"}, func(_ *fsm.View, e *fsm.Entity) bool {
+func (r syncRig) state() (tree map[string]schema.Entity, audited uint64) {
+	tree = map[string]schema.Entity{}
+	r.Machine.EachEntity(fsm.EntityQuery{Account: "acme"}, func(_ *fsm.View, e *schema.Entity) bool {
 		tree[e.ID] = *e
 		return true
 	})
-	last, _, err := r.Machine.ListAudit(fsm.AuditFilter{Outcome: fsm.OutcomeOK}, 0, 1)
+	last, _, err := r.Machine.ListAudit(fsm.AuditFilter{Outcome: schema.OutcomeOK}, 0, 1)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -82,7 +83,7 @@ func (r syncRig) sync(under, fields string) client.SyncChanges {
 	return admintest.Decoded[client.SyncChanges](r.t, r.Must("POST", acmeEntities+"/"+under+"/sync", "{"+fields+"}").Body)
 }
 
-func isBelow(tree map[string]fsm.Entity, id, top string) bool {
+func isBelow(tree map[string]schema.Entity, id, top string) bool {
 	for id != "" && tree[id].Parent != top {
 		id = tree[id].Parent
 	}
@@ -108,11 +109,11 @@ func randomList(dice *rand.Rand, under string) (rows []client.SyncEntity) {
 }
 
 // expectSync returns the tree that a sync must leave, and what it must report.
-func expectSync(before map[string]fsm.Entity, under string, s client.Sync) (map[string]fsm.Entity, client.SyncChanges) {
+func expectSync(before map[string]schema.Entity, under string, s client.Sync) (map[string]schema.Entity, client.SyncChanges) {
 	tree, listed := maps.Clone(before), map[string]bool{}
 	for _, row := range s.Entities {
 		old := before[row.ID]
-		e := fsm.Entity{ID: row.ID, Parent: row.Parent, Name: *cmp.Or(row.Name, &old.Name), Metadata: map[string]string{}}
+		e := schema.Entity{ID: row.ID, Parent: row.Parent, Name: *cmp.Or(row.Name, &old.Name), Metadata: map[string]string{}}
 		maps.Copy(e.Metadata, old.Metadata)
 		maps.Copy(e.Metadata, row.Metadata)
 		maps.DeleteFunc(e.Metadata, func(_, value string) bool { return value == "" })
@@ -184,8 +185,10 @@ func (r syncRig) randomSync(dice *rand.Rand) {
 		r.t.Fatalf("%s\ndry run: %s\nrun: %s\nwant: %+v", body, dry.Body, run.Body, want)
 	}
 	after, _ := r.state()
-	brief := func(e fsm.Entity) string { return fmt.Sprint(e.Parent, " ", e.Name, " ", e.Metadata, " ", e.Archived) }
-	if !maps.EqualFunc(after, wantTree, func(a, b fsm.Entity) bool { return brief(a) == brief(b) }) {
+	brief := func(e schema.Entity) string {
+		return fmt.Sprint(e.Parent, " ", e.Name, " ", e.Metadata, " ", e.Archived)
+	}
+	if !maps.EqualFunc(after, wantTree, func(a, b schema.Entity) bool { return brief(a) == brief(b) }) {
 		r.t.Fatalf("%s leaves\n%v\nwant\n%v", body, after, wantTree)
 	}
 	for id, e := range after { // or nothing could restore it
@@ -254,7 +257,7 @@ func TestASyncKeepsWhatARowDoesNotNameAndLeavesKeysToTheirEntities(t *testing.T)
 	r.sync("globex", `"entities":[{"id":"ops"},{"id":"ada","parent":"ops","metadata":{"desk":""}}],"archive_missing":true,"restore_archived":true`)
 	tree, _ := r.state()
 	ada := tree["ada"]
-	if ada.Name != "Ada" || fmt.Sprint(ada.Metadata) != "map[cost_center:7]" || ada.Observe != fsm.SwitchEnforce || tree[key].Archived {
+	if ada.Name != "Ada" || fmt.Sprint(ada.Metadata) != "map[cost_center:7]" || ada.Observe != schema.SwitchEnforce || tree[key].Archived {
 		t.Errorf("ada is %+v, and her key %+v", ada, tree[key])
 	}
 	actions := r.Must("GET", "/v1/audit?limit=3", "").Items("action")
@@ -341,7 +344,7 @@ func TestASyncComparesAgainAfterAnotherWrite(t *testing.T) {
 	r := newSyncRig(t)
 	r.Cluster.SetPropose(func() {
 		r.Cluster.SetPropose(nil)
-		r.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "eve", Type: "user", Parent: "sales"}}})
+		r.Apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "eve", Type: "user", Parent: "sales"}}})
 	})
 	got := r.sync("sales", `"entities":[{"id":"ada"}],"archive_missing":true`)
 	if want := []string{"bo", "eve"}; !slices.Equal(got.Archived, want) {
@@ -351,9 +354,9 @@ func TestASyncComparesAgainAfterAnotherWrite(t *testing.T) {
 
 func TestOneSyncTakesALargeCustomer(t *testing.T) {
 	t.Parallel()
-	r, users := newSyncRig(t), suite.Size(fsm.MaxBulk+1, 20_000)
+	r, users := newSyncRig(t), suite.Size(schema.MaxBulk+1, 20_000)
 	if testing.Short() { // the race detector would outlast a request's deadline
-		users = fsm.MaxBulk + 1
+		users = schema.MaxBulk + 1
 	}
 	for _, team := range []string{"sales", "ops"} {
 		var s client.Sync

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAccountLifecycle(t *testing.T) {
@@ -30,7 +30,7 @@ func TestAccountLifecycle(t *testing.T) {
 	if got := p.Must("GET", "/v1/accounts", "").Items("id"); !slices.Equal(got, []string{"acme", "globex"}) {
 		t.Errorf("accounts: %v", got)
 	}
-	bound := p.Token(fsm.RoleAuditor, "globex")
+	bound := p.Token(schema.RoleAuditor, "globex")
 	if got := p.Call(bound, "GET", "/v1/accounts", "").Items("id"); !slices.Equal(got, []string{"globex"}) {
 		t.Errorf("accounts for globex's auditor: %v", got)
 	}

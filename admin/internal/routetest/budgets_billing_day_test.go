@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 
 func TestLimitsFromBeforeTheUpgradeKeepTheirPeriodsUntilTheyAreAligned(t *testing.T) {
 	t.Parallel()
-	p := admintest.NewPlaneAt(t, fsm.Version10)
+	p := admintest.NewPlaneAt(t, schema.Version10)
 	p.Company()
 	p.Must("PUT", planAccount+"/entities", `{"entities":[{"id":"globex","type":"team"},{"id":"gil","type":"user","parent":"globex"}]}`)
 	write := func(limit int) {
@@ -39,7 +40,7 @@ func TestLimitsFromBeforeTheUpgradeKeepTheirPeriodsUntilTheyAreAligned(t *testin
 	for _, entity := range holders {
 		p.Settle(entity, p.Assignment(entity, "tokens"), 30)
 	}
-	p.Apply(fsm.Upgrade{To: fsm.Version11})
+	p.Apply(fsm.Upgrade{To: schema.Version11})
 	write(100)
 	write(200)
 	p.Must("PUT", planAccount+"/entities", `{"entities":[{"id":"gus","type":"user","parent":"globex"}]}`)

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestCreditsOverTheAPI(t *testing.T) {
@@ -164,7 +165,9 @@ func TestABudgetThatNeverResetsHasNoZone(t *testing.T) {
 	if first, again := put("alice", "Asia/Tokyo"), put("alice", "Europe/Berlin"); first.ID != again.ID || first.Cadence.Timezone != "UTC" {
 		t.Errorf("%+v, and with another zone %+v", first, again)
 	}
-	inBerlin := fsm.Assignment{ID: "asg_old", Entity: "bob", Capability: "output_tokens", Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "Europe/Berlin"}}
+	inBerlin := schema.Assignment{
+		ID: "asg_old", Entity: "bob", Capability: "output_tokens", Cadence: schema.Cadence{Every: schema.EveryNever, Timezone: "Europe/Berlin"},
+	}
 	p.Apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: inBerlin}}})
 	if got := put("bob", "UTC"); got.ID != "asg_old" {
 		t.Errorf("beside a budget that was stored with a zone: %+v", got)
@@ -175,7 +178,7 @@ func TestABudgetThatNeverResetsHasNoZone(t *testing.T) {
 		p.Must("PUT", path, fmt.Sprintf(`{"subject":"end_user","budgets":[{"capability":"output_tokens","limit":0,"cadence":{"every":"never","timezone":%q}}]}`, zone))
 		return admintest.Decoded[client.SubjectValue](t, p.Must("PUT", path+"/subjects?value=u-1", "").Body).Balances
 	}
-	p.Apply(fsm.PutDefault{Default: fsm.Default{Account: "acme", ID: "users", Subject: "end_user", Budgets: []fsm.Assignment{inBerlin}}})
+	p.Apply(fsm.PutDefault{Default: schema.Default{Account: "acme", ID: "users", Subject: "end_user", Budgets: []schema.Assignment{inBerlin}}})
 	paid := budgetsAfter("UTC")[0].Assignment
 	p.Must("PUT", "/v1/accounts/acme/assignments/"+paid+"/credit-grants/pack", `{"amount":9}`)
 	for _, step := range []string{"edited", "made anew"} {

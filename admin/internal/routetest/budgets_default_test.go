@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func requestsADay(each string, limit int) string {
@@ -23,7 +24,7 @@ func wantBalances(p *admintest.Plane, path string, want ...string) {
 	admintest.Decode(p.T.(*testing.T), p.Must("GET", "/v1/accounts/acme/"+path, ""), &list)
 	var got []string
 	for _, b := range list.Items {
-		if b.Capability == fsm.CapRequests {
+		if b.Capability == schema.CapRequests {
 			got = append(got, strings.Join(strings.Fields(fmt.Sprintf("%s %s %d/%d %s", b.Entity, b.Subject, b.Used, *b.Limit, b.Default)), " "))
 		}
 	}
@@ -66,7 +67,9 @@ func TestAValueIsFoundRaisedAndForgottenOverTheAPI(t *testing.T) {
 	p.Company()
 	const path = "/v1/accounts/acme/defaults/users"
 	p.Must("PUT", path, requestsADay(`"subject":"end_user","under":"team-a"`, 10))
-	spenders := []fsm.Spender{{Entity: "team-a", Subject: "end_user:u-1"}, {Entity: "team-a", Subject: "end_user:u-2"}, {Entity: "team-a", Subject: "end_user:v"}}
+	spenders := []schema.Spender{
+		{Entity: "team-a", Subject: "end_user:u-1"}, {Entity: "team-a", Subject: "end_user:u-2"}, {Entity: "team-a", Subject: "end_user:v"},
+	}
 	p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: spenders, Called: true})
 	if r := p.Must("GET", path, ""); r.JSON["values"] != 3.0 || r.JSON["max"] != 100_000.0 || r.JSON["idle_days"] != 35.0 {
 		t.Errorf("GET: %s", r.Body)
@@ -76,7 +79,7 @@ func TestAValueIsFoundRaisedAndForgottenOverTheAPI(t *testing.T) {
 	if got := slices.Concat(first.Items("value"), second.Items("value")); !slices.Equal(got, []string{"u-1", "u-2"}) {
 		t.Errorf("values: %q", got)
 	}
-	var budget fsm.Assignment
+	var budget schema.Assignment
 	p.Machine.View(func(v *fsm.View) { budget = *v.BudgetsOf("acme", spenders[0])[0] })
 	p.Settle("e1", budget, 6)
 	if r := p.Must("GET", "/v1/accounts/acme/alerts?event=budget.threshold_reached", ""); fmt.Sprint(r.Items("subject"), r.Items("default")) != "[end_user:u-1] [users]" {
@@ -148,7 +151,7 @@ func TestInventedMembersDoNotTakeARealOnesPlace(t *testing.T) {
 	f.Invite("ada@acme.test", "auditor", "acme")
 	f.Must("PUT", "/v1/accounts/acme/defaults/members", requestsADay(`"subject":"member","max":1`, 10))
 	for _, name := range []string{"invented", "another", "ada@acme.test"} {
-		f.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "member:" + name}}, Called: true})
+		f.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "acme", Subject: "member:" + name}}, Called: true})
 	}
 	wantBalances(f.Plane, "balances", "acme member:ada@acme.test 0/10 members", "acme member:invented 0/10 members")
 }

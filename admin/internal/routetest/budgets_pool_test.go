@@ -12,8 +12,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -40,7 +42,8 @@ func TestOnlyWhoMayDivideAPoolGivesOfIt(t *testing.T) {
 			w.Must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
 			id := w.Assignment("alice", "usd").ID
 			raises := allBudgets + "/" + id + "/raises"
-			asked := w.Call(w.Token(fsm.RoleAdmin, "acme"), "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, id)).JSON["id"].(string)
+			asked := w.Call(w.Token(schema.RoleAdmin, "acme"), "POST", admintest.RequestsPath,
+				fmt.Sprintf(`{"assignment":%q,"amount":1}`, id)).JSON["id"].(string)
 			admintest.WantStatus(t, "an approval", w.Call(who, "POST", admintest.RequestsPath+"/"+asked+"/approve", ""), 403)
 			admintest.WantStatus(t, "the same again", w.Call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 200)
 			admintest.WantStatus(t, "a higher limit", w.Call(who, "PUT", allBudgets, dollarsOf("alice", 11, "allocated")), 403)
@@ -104,9 +107,9 @@ func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
 		{"entity":"alice","capability":"usd","limit":40,"cadence":"never","mode":"allocated"}]}`)
 	alice := w.Assignment("alice", "usd")
 	start, _ := period.Newest().Period(alice.Cadence, api.Now())
-	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Holds: []fsm.Hold{{
+	w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Holds: []schema.Hold{{
 		Reservation: "batch", Account: "acme", Expires: api.Now() + time.Hour.Milliseconds(),
-		Amounts: []fsm.HoldAmount{{Budget: fsm.BudgetKey{Assignment: alice.Num, Start: start}, Total: 20}},
+		Amounts: []schema.HoldAmount{{Budget: lease.BudgetKey{Assignment: alice.Num, Start: start}, Total: 20}},
 	}}}}})
 	lowered := func(limit int) string {
 		return strings.Replace(dollarsOf("alice", limit, "allocated"), "month", "never", 1)

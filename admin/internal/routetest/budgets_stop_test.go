@@ -10,8 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // stopIn returns the reason of a response's stop, or "".
@@ -108,7 +108,7 @@ func TestAProviderIsDeletedWithTheBudgetsThatLimitNothingElse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := admintest.NewPlane(t)
-			author := p.Token(fsm.RoleAdmin, "acme")
+			author := p.Token(schema.RoleAdmin, "acme")
 			if c.byOperator {
 				author = p.Root
 			}

@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // everyPage follows a list to its end, and returns one field of each item.
@@ -35,7 +37,7 @@ func everyPage(p *admintest.Plane, token, path, field string) (all []string) {
 func customer(p *admintest.Plane, account, entity string, limit, used int64) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
-	var charges []fsm.Charge
+	var charges []lease.Charge
 	if limit > 0 {
 		p.Must("PUT", "/v1/accounts/"+account+"/assignments", fmt.Sprintf(`{"assignments":[
 			{"entity":%[1]q,"capability":"tokens","limit":1,"cadence":"year","enforcement":"soft"},
@@ -45,13 +47,13 @@ func customer(p *admintest.Plane, account, entity string, limit, used int64) {
 		p.Machine.View(func(v *fsm.View) {
 			a := v.Assignments(account, entity)[3]
 			start, _ := period.Newest().Period(a.Cadence, at)
-			charges = []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: used / 2}}
+			charges = []lease.Charge{{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: used / 2}}
 		})
 	}
 	for _, model := range []string{"a", "b"} {
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 			Account: account, ID: entity + model, Hash: api.TokenDigest(entity + model), Entities: []string{entity}, Chain: slices.Compact([]string{entity, account}),
-			Model: model, Usage: []fsm.Quantity{{Capability: "tokens", Amount: used / 2}}, At: at, ReceivedAt: at, Node: 1, Charges: charges,
+			Model: model, Usage: []schema.Quantity{{Capability: "tokens", Amount: used / 2}}, At: at, ReceivedAt: at, Node: 1, Charges: charges,
 		}}}}})
 	}
 }
@@ -106,7 +108,7 @@ func TestSummariesShowOnlyWhatTheCallerMayRead(t *testing.T) {
 	customer(w.Plane, "acme", "acme", 1000, 100)
 	customer(w.Plane, "other", "other", 1000, 200)
 	const accounts = "/v1/account-summaries?capability=tokens&sort_by=spend&limit=1"
-	if token := w.Token(fsm.RoleAuditor, "other"); !slices.Equal(everyPage(w.Plane, token, accounts, "spend"), []string{"200"}) {
+	if token := w.Token(schema.RoleAuditor, "other"); !slices.Equal(everyPage(w.Plane, token, accounts, "spend"), []string{"200"}) {
 		t.Errorf("a token of one account sees %v", everyPage(w.Plane, token, accounts, "id"))
 	}
 	admin := w.Holding(people.ProjectAdmin, "search")

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -27,17 +28,17 @@ const (
 func newVendorOf(b *testing.B, customers, users int, weight func(user int) int64) *admintest.Plane {
 	p := admintest.NewPlane(b)
 	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"},{"id":"team"},{"id":"user"}]}`)
-	entities := []fsm.Entity{{ID: "globex", Type: "customer"}}
+	entities := []schema.Entity{{ID: "globex", Type: "customer"}}
 	for i := range 10 {
-		entities = append(entities, fsm.Entity{ID: fmt.Sprint("globex-t", i), Type: "team", Parent: "globex"})
+		entities = append(entities, schema.Entity{ID: fmt.Sprint("globex-t", i), Type: "team", Parent: "globex"})
 	}
 	for i := range users {
-		entities = append(entities, fsm.Entity{ID: fmt.Sprint("globex-u", i), Type: "user", Parent: fmt.Sprint("globex-t", i%10)})
+		entities = append(entities, schema.Entity{ID: fmt.Sprint("globex-u", i), Type: "user", Parent: fmt.Sprint("globex-t", i%10)})
 	}
 	for i := range customers - 1 {
-		entities = append(entities, fsm.Entity{ID: fmt.Sprint("c", i), Type: "customer"})
+		entities = append(entities, schema.Entity{ID: fmt.Sprint("c", i), Type: "customer"})
 	}
-	for some := range slices.Chunk(entities, fsm.MaxBulk) {
+	for some := range slices.Chunk(entities, schema.MaxBulk) {
 		p.Apply(fsm.PutEntities{Account: "acme", Items: some})
 	}
 	anchor := time.Now().AddDate(0, 0, -benchDays)
@@ -45,12 +46,12 @@ func newVendorOf(b *testing.B, customers, users int, weight func(user int) int64
 	p.Must("PUT", "/v1/accounts/acme/entities/globex/plan", fmt.Sprintf(`{"plan":"pro","anchor":%q}`, anchor.Format(time.RFC3339)))
 
 	dice := rand.New(rand.NewPCG(1, 2))
-	var events []fsm.Event
+	var events []schema.Event
 	record := func(at time.Time, amount int64, chain ...string) {
 		id := fmt.Sprint("e", len(events))
-		events = append(events, fsm.Event{
+		events = append(events, schema.Event{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: chain[:1], Chain: chain, Model: "m", Node: 1,
-			Usage: []fsm.Quantity{{Capability: "tokens", Amount: amount}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(),
+			Usage: []schema.Quantity{{Capability: "tokens", Amount: amount}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(),
 		})
 	}
 	for day := -benchDays; day+3 <= benchDays; day += 3 {
@@ -62,9 +63,9 @@ func newVendorOf(b *testing.B, customers, users int, weight func(user int) int64
 	for i := range customers - 1 {
 		record(time.Now(), 1, fmt.Sprint("c", i), "acme")
 	}
-	slices.SortFunc(events, func(a, b fsm.Event) int { return int(a.At - b.At) })
+	slices.SortFunc(events, func(a, b schema.Event) int { return int(a.At - b.At) })
 	for some := range slices.Chunk(events, longBatch) {
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: some}}})
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: some}}})
 	}
 	return p
 }

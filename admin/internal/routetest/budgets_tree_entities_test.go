@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The generated test of these rows is in internal/test/producttest, where checks judge them.
@@ -35,11 +36,11 @@ func describeRows(p *admintest.Plane, query string) string {
 // putUsers makes the team crew with the users u0, u1 and so on, and returns their ids.
 func putUsers(p *admintest.Plane, n int) (ids []string) {
 	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"},{"id":"user"}]}`)
-	p.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "crew", Type: "team"}}})
+	p.Apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "crew", Type: "team"}}})
 	for len(ids) < n {
-		var users []fsm.Entity
-		for ; len(ids) < n && len(users) < fsm.MaxBulk; ids = append(ids, users[len(users)-1].ID) {
-			users = append(users, fsm.Entity{ID: fmt.Sprint("u", len(ids)), Type: "user", Parent: "crew"})
+		var users []schema.Entity
+		for ; len(ids) < n && len(users) < schema.MaxBulk; ids = append(ids, users[len(users)-1].ID) {
+			users = append(users, schema.Entity{ID: fmt.Sprint("u", len(ids)), Type: "user", Parent: "crew"})
 		}
 		p.Apply(fsm.PutEntities{Account: "acme", Items: users})
 	}
@@ -49,27 +50,29 @@ func putUsers(p *admintest.Plane, n int) (ids []string) {
 func TestARowHasTheBudgetsThatTheNextCallWouldMeet(t *testing.T) {
 	t.Parallel()
 	// Each write of a policy changes too many budgets for one entry.
-	putPolicy := func(p *admintest.Plane, users []string, budget fsm.Assignment) {
-		policy := access.Policy{Account: "acme", ID: "seat", Budgets: []fsm.Assignment{budget}}
-		for i := range access.MaxSpread / fsm.MaxBulk {
+	putPolicy := func(p *admintest.Plane, users []string, budget schema.Assignment) {
+		policy := access.Policy{Account: "acme", ID: "seat", Budgets: []schema.Assignment{budget}}
+		for i := range access.MaxSpread / schema.MaxBulk {
 			ofModel := budget
-			ofModel.Limit, ofModel.Models = budget.Limit-1, fsm.NewModels([]string{fmt.Sprint("m", i)})
+			ofModel.Limit, ofModel.Models = budget.Limit-1, schema.NewModels([]string{fmt.Sprint("m", i)})
 			policy.Budgets = append(policy.Budgets, ofModel)
 		}
 		p.Apply(access.Body(access.PutPolicy{Policy: policy, Seed: access.Seed{byte(budget.Limit)}}))
 		p.Apply(access.Body(access.BindPolicy{Account: "acme", ID: "seat", Entities: users, Seed: access.Seed{byte(budget.Limit), 1}}))
 	}
-	putDefault := func(p *admintest.Plane, _ []string, budget fsm.Assignment) {
-		p.Apply(fsm.PutDefault{Default: fsm.Default{Account: "acme", ID: "seat", Type: "user", Budgets: []fsm.Assignment{budget}}})
+	putDefault := func(p *admintest.Plane, _ []string, budget schema.Assignment) {
+		p.Apply(fsm.PutDefault{Default: schema.Default{Account: "acme", ID: "seat", Type: "user", Budgets: []schema.Assignment{budget}}})
 	}
-	for kind, put := range map[string]func(*admintest.Plane, []string, fsm.Assignment){"a policy": putPolicy, "a default": putDefault} {
+	for kind, put := range map[string]func(*admintest.Plane, []string, schema.Assignment){"a policy": putPolicy, "a default": putDefault} {
 		p := admintest.NewPlane(t)
-		users := putUsers(p, fsm.MaxBulk)
-		for i, cadence := range []fsm.Every{fsm.EveryMonth, fsm.EveryMonth, fsm.EveryDay} { // made, changed, replaced
+		users := putUsers(p, schema.MaxBulk)
+		for i, cadence := range []schema.Every{schema.EveryMonth, schema.EveryMonth, schema.EveryDay} { // made, changed, replaced
 			limit := int64(100 * (i + 1))
-			put(p, users, fsm.Assignment{Capability: "tokens", Limit: limit, Cadence: fsm.Cadence{Every: cadence}, Enforcement: fsm.Hard, Mode: fsm.Cap})
+			put(p, users, schema.Assignment{
+				Capability: "tokens", Limit: limit, Cadence: schema.Cadence{Every: cadence}, Enforcement: schema.Hard, Mode: schema.Cap,
+			})
 			p.Machine.View(func(v *fsm.View) {
-				if !v.Behind("acme", fsm.Spender{Entity: "u7"}) {
+				if !v.Behind("acme", schema.Spender{Entity: "u7"}) {
 					t.Fatalf("after write %d of %s, the user is not behind", i, kind)
 				}
 			})
@@ -77,7 +80,7 @@ func TestARowHasTheBudgetsThatTheNextCallWouldMeet(t *testing.T) {
 			if got := describeRows(p, "&sort_by=limit&order=desc&limit=1"); got != want {
 				t.Errorf("after write %d of %s: %s, want %s", i, kind, got, want)
 			}
-			p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "u0"}}})
+			p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "u0"}}})
 		}
 	}
 }
@@ -108,7 +111,7 @@ func TestASubjectsRowSaysWhatItCanSpend(t *testing.T) {
 	putUsers(p, 0)
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"tokens","limit":50,"cadence":"day"}]}`)
 	p.Must("PUT", "/v1/accounts/acme/defaults/each", `{"under":"crew","subject":"end_user","budgets":[{"capability":"tokens","limit":80,"cadence":"day"}]}`)
-	p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "crew", Subject: "end_user:ada"}}, Called: true})
+	p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "crew", Subject: "end_user:ada"}}, Called: true})
 	if got, want := describeRows(p, "&subjects=true&search=ada"), "crew tokens 0/80 50"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
@@ -151,7 +154,7 @@ func TestTheLevelsOfALargeTreeAreListed(t *testing.T) {
 	p := admintest.NewPlane(t)
 	const users = 9000 // more than are collected under one lock
 	putUsers(p, users)
-	p.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "u1-bot", Type: "user", Parent: "u1"}}})
+	p.Apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "u1-bot", Type: "user", Parent: "u1"}}})
 	for query, want := range map[string]string{
 		"&depth=1":                         "acme crew",
 		"&depth=2&limit=5":                 "acme crew u0 u1 u10",

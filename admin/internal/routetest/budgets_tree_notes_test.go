@@ -7,7 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestTheRowOfAMovedEntitySaysSo(t *testing.T) {
@@ -89,7 +89,7 @@ func TestOnlyTheRowsOfEntitiesRefuseAnUnknownType(t *testing.T) {
 	p := admintest.NewPlane(t)
 	putUsers(p, 1)
 	p.Must("GET", "/v1/accounts/acme/tree?entity_types=usr", "")
-	p.Must("GET", entityRows+"&entity_types=user,"+fsm.TypeKey+","+fsm.TypeAccount, "")
+	p.Must("GET", entityRows+"&entity_types=user,"+schema.TypeKey+","+schema.TypeAccount, "")
 	if r := p.Call(p.Root, "GET", entityRows+"&entity_types=usr", ""); r.Status != 400 || r.Field() != "entity_types" {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}

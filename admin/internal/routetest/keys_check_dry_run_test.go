@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAQuestionIsAnsweredAsACheck(t *testing.T) {
@@ -17,10 +18,11 @@ func TestAQuestionIsAnsweredAsACheck(t *testing.T) {
 	a := p.Assignment("team-a", "tokens")
 	p.Ask = func(c *enforcer.Call) (*enforcer.Decision, error) {
 		asked = c
-		row := enforcer.Row{Assignment: &a, EntityType: "team", Parent: "acme", Limit: 5, Used: 4, Remaining: 1, End: fsm.Forever}
+		row := enforcer.Row{Assignment: &a, EntityType: "team", Parent: "acme", Limit: 5, Used: 4, Remaining: 1, End: schema.Forever}
 		return &enforcer.Decision{Code: enforcer.CodeBudgetExhausted, Denied: row, Requested: 2, Chain: []enforcer.Row{row}}, nil
 	}
-	r := p.Call(p.Token(fsm.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/check", `{"entities":["alice"],"usage":{"tokens":2,"requests":1},"model":"m","ip":"203.0.113.7"}`)
+	r := p.Call(p.Token(schema.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/check",
+		`{"entities":["alice"],"usage":{"tokens":2,"requests":1},"model":"m","ip":"203.0.113.7"}`)
 	if r.Status != 200 || r.JSON["allowed"] != false || r.JSON["denied_by"].(map[string]any)["requested"] != 2.0 || r.JSON["chain"].([]any)[0].(map[string]any)["remaining"] != 1.0 {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
@@ -38,7 +40,7 @@ func TestAQuestionIsAnsweredAsACheck(t *testing.T) {
 		}
 	}
 	p.Apply(fsm.PutAccount{ID: "other", Name: "Other"})
-	if r := p.Call(p.Token(fsm.RoleAuditor, "other"), "POST", "/v1/accounts/acme/check", `{"entities":["alice"]}`); r.Status != 404 {
+	if r := p.Call(p.Token(schema.RoleAuditor, "other"), "POST", "/v1/accounts/acme/check", `{"entities":["alice"]}`); r.Status != 404 {
 		t.Errorf("another account's token: %d %s", r.Status, r.Body)
 	}
 }

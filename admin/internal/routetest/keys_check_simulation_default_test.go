@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const defaultSimulationsPath = "/v1/accounts/acme/default-simulations"
@@ -24,7 +25,7 @@ const defaultSimulationsPath = "/v1/accounts/acme/default-simulations"
 var replayFrom, replayTo = time.Date(2026, 3, 20, 0, 0, 0, 0, time.UTC), time.Date(2026, 4, 19, 0, 0, 0, 0, time.UTC)
 
 // companyWithHistory has members in twelve teams in Sydney, who call at any hour between replayFrom and replayTo.
-func companyWithHistory(t testing.TB, members, calls int) (*admintest.Plane, []fsm.Event) {
+func companyWithHistory(t testing.TB, members, calls int) (*admintest.Plane, []schema.Event) {
 	p := admintest.NewPlane(t)
 	p.Apply(fsm.PutAccount{ID: "acme", Timezone: "Australia/Sydney"})
 	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
@@ -32,7 +33,7 @@ func companyWithHistory(t testing.TB, members, calls int) (*admintest.Plane, []f
 		p.Must("PUT", "/v1/accounts/acme/entities", fmt.Sprintf(`{"entities":[{"id":"team-%d","type":"team"}]}`, i))
 	}
 	random := rand.New(rand.NewPCG(1, 2))
-	events := make([]fsm.Event, calls)
+	events := make([]schema.Event, calls)
 	for i := range events {
 		member := random.IntN(members)
 		team := fmt.Sprint("team-", member%12)
@@ -40,21 +41,21 @@ func companyWithHistory(t testing.TB, members, calls int) (*admintest.Plane, []f
 			team = "team-0"
 		}
 		at := replayFrom.UnixMilli() + replayTo.Sub(replayFrom).Milliseconds()*int64(i)/int64(calls)
-		events[i] = fsm.Event{
+		events[i] = schema.Event{
 			Account: "acme", ID: fmt.Sprint(i), Hash: api.TokenDigest(fmt.Sprint(i)), Chain: []string{team, "acme"}, Node: 1,
 			Member: fmt.Sprintf("m%d@acme.test", member), Model: []string{"large-1", "large-2", "small"}[random.IntN(3)],
-			Subjects: fsm.Subjects(fmt.Sprintf("job:%d\n", random.IntN(20))), At: at, ReceivedAt: time.Now().UnixMilli(),
-			Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 9}, {Capability: fsm.CapUSD, Amount: 1 + int64(random.ExpFloat64()*3e9)}},
+			Subjects: schema.Subjects(fmt.Sprintf("job:%d\n", random.IntN(20))), At: at, ReceivedAt: time.Now().UnixMilli(),
+			Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 9}, {Capability: schema.CapUSD, Amount: 1 + int64(random.ExpFloat64()*3e9)}},
 		}
 	}
 	for some := range slices.Chunk(events, 1000) {
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: slices.Clone(some)}}})
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: slices.Clone(some)}}})
 	}
 	return p, events
 }
 
 // replayed adds up events one by one. An event without a spender does not count.
-func replayed(events []fsm.Event, spenderOf func(*fsm.Event) string, periodOf func(time.Time) string, limit int64) (want client.SimulatedDefault) {
+func replayed(events []schema.Event, spenderOf func(*schema.Event) string, periodOf func(time.Time) string, limit int64) (want client.SimulatedDefault) {
 	used := map[string]map[string]int64{}
 	for i := range events {
 		if spender := spenderOf(&events[i]); spender != "" {
@@ -99,15 +100,15 @@ func TestADefaultsReplayEqualsTheCallsOf300People(t *testing.T) {
 	}
 	day := in(sydney, time.DateOnly)
 	week := func(at time.Time) string { return fmt.Sprint(at.In(sydney).ISOWeek()) }
-	member := func(e *fsm.Event) string { return e.Member }
-	only := func(counts func(*fsm.Event) bool) func(*fsm.Event) string {
-		return func(e *fsm.Event) string { return map[bool]string{true: e.Member}[counts(e)] }
+	member := func(e *schema.Event) string { return e.Member }
+	only := func(counts func(*schema.Event) bool) func(*schema.Event) string {
+		return func(e *schema.Event) string { return map[bool]string{true: e.Member}[counts(e)] }
 	}
 	const members, daily = `"subject":"member"`, `"cadence":"day"`
 	for name, c := range map[string]struct {
 		token, who, budget string
 		limit              int64
-		spender            func(*fsm.Event) string
+		spender            func(*schema.Event) string
 		period             func(time.Time) string
 	}{
 		"a day":        {p.Root, members, daily, 15e9, member, day},
@@ -115,11 +116,11 @@ func TestADefaultsReplayEqualsTheCallsOf300People(t *testing.T) {
 		"a week":       {p.Root, members, `"cadence":"week"`, 40e9, member, week},
 		"a month":      {p.Root, members, `"cadence":"month"`, 70e9, member, in(sydney, "2006-01")},
 		"a lifetime":   {p.Root, members, `"cadence":"never"`, 99e9, member, in(sydney, "2006")},
-		"some models":  {p.Root, members, daily + `,"models":["Large-*"]`, 9e9, only(func(e *fsm.Event) bool { return e.Model != "small" }), day},
-		"each team":    {p.Root, `"type":"team"`, daily, 90e9, func(e *fsm.Event) string { return e.Chain[0] }, day},
-		"each job":     {p.Root, `"subject":"job"`, daily, 60e9, func(e *fsm.Event) string { return string(e.Subjects.Get("job")) }, day},
+		"some models":  {p.Root, members, daily + `,"models":["Large-*"]`, 9e9, only(func(e *schema.Event) bool { return e.Model != "small" }), day},
+		"each team":    {p.Root, `"type":"team"`, daily, 90e9, func(e *schema.Event) string { return e.Chain[0] }, day},
+		"each job":     {p.Root, `"subject":"job"`, daily, 60e9, func(e *schema.Event) string { return string(e.Subjects.Get("job")) }, day},
 		"a lead's team": {p.Holding("team_lead", "team-3"), members + `,"under":"team-3"`, daily, 9e9,
-			only(func(e *fsm.Event) bool { return e.Chain[0] == "team-3" }), day},
+			only(func(e *schema.Event) bool { return e.Chain[0] == "team-3" }), day},
 	} {
 		var got client.SimulatedDefault
 		r := p.Call(c.token, "POST", defaultSimulationsPath, defaultSimulation(c.who, c.budget, c.limit))

@@ -10,8 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAPolicyIsAnsweredAsStoredAndCanBeSentBack(t *testing.T) {
@@ -103,8 +103,12 @@ func TestRefusalsShowWhyAndWhere(t *testing.T) {
 	p.Company()
 	p.Refusals = []enforcer.NodeRefusal{
 		{Node: 2, At: 1795341600000, Code: enforcer.CodeModelBlocked, Key: "key_1", Entities: []string{"alice"}, Model: "m",
-			Requested: []fsm.Quantity{{Capability: "tokens", Amount: 7}}, Policy: "strict", BoundTo: "team-a", Detail: "because"},
-		{Node: 1, Code: enforcer.CodeBudgetExhausted, DeniedBy: &enforcer.Denied{Assignment: p.Assignment("team-a", "tokens"), EntityType: "team", Limit: 5, Used: 4, Requested: 2, ResetsAt: fsm.Forever}},
+			Requested: []schema.Quantity{{Capability: "tokens", Amount: 7}}, Policy: "strict", BoundTo: "team-a", Detail: "because"},
+		{
+			Node: 1, Code: enforcer.CodeBudgetExhausted, DeniedBy: &enforcer.Denied{
+				Assignment: p.Assignment("team-a", "tokens"), EntityType: "team", Limit: 5, Used: 4, Requested: 2, ResetsAt: schema.Forever,
+			},
+		},
 	}
 	r := p.Must("GET", "/v1/accounts/acme/refusals", "")
 	first := r.JSON["items"].([]any)[0].(map[string]any)
@@ -229,7 +233,7 @@ func TestARefusalShowsNoBudgetOfAnotherProjectThatACallHasNamed(t *testing.T) {
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).JSON["id"].(string)
 	w.Refusals = nil
 	for _, holder := range []string{"search", "eng", "zebra"} {
-		by := &enforcer.Denied{Assignment: w.Assignment("zebra", "tokens"), Limit: 321, ResetsAt: fsm.Forever}
+		by := &enforcer.Denied{Assignment: w.Assignment("zebra", "tokens"), Limit: 321, ResetsAt: schema.Forever}
 		by.Assignment.Entity = holder
 		x := enforcer.Refusal{Code: enforcer.CodeBudgetExhausted, Key: key, Entities: []string{"zebra"}, DeniedBy: by}
 		w.Refusals = append(w.Refusals, enforcer.NodeRefusal{Node: 1, Refusal: x})

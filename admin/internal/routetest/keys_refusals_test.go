@@ -10,8 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestPagesOfRefusalsHaveEachOnce(t *testing.T) {
@@ -50,7 +50,7 @@ func TestANameThatACallDoesNotChargeShowsNobodyItsRefusal(t *testing.T) {
 func TestAnErasureCountsRefusals(t *testing.T) {
 	t.Parallel()
 	w := admintest.NewWalk(t)
-	w.Refusals = append(w.Refusals, enforcer.NodeRefusal{Subjects: fsm.Subjects("end_user:ghost\n")})
+	w.Refusals = append(w.Refusals, enforcer.NodeRefusal{Subjects: schema.Subjects("end_user:ghost\n")})
 	r := w.Must("POST", "/v1/accounts/acme/erasures", `{"subject":"end_user:ghost","dry_run":true}`)
 	if got := admintest.Decoded[client.Erasure](t, r.Body).Removed; got["refusals"] != 1 {
 		t.Errorf("it would remove %v", got)

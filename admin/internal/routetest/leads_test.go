@@ -9,9 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ledTeams is an account with the teams web and ops in the project search. Members get 20 a day, and leads may add 10.
@@ -175,7 +175,9 @@ func TestASpikeConcernsThoseWhoCanStopItAndMayReadIt(t *testing.T) {
 	} {
 		channel := fmt.Sprint("people", i)
 		w.wants(200, w.Root, "PUT", "/channels/"+channel, `{"type":"email","to_concerned":true,"events":["spend.spike"]}`)
-		w.Apply(notice.Body(notice.Command{Report: &notice.Report{Alert: fsm.Alert{Event: fsm.EventSpike, Account: "acme", Entity: c.entity, Target: c.target}}}))
+		w.Apply(notice.Body(notice.Command{Report: &notice.Report{Alert: schema.Alert{
+			Event: schema.EventSpike, Account: "acme", Entity: c.entity, Target: c.target,
+		}}}))
 		sent, _, err := notice.List(w.Machine, "acme", channel, "", 10)
 		if err != nil || len(sent) != 1 || fmt.Sprint(sent[0].Left) != fmt.Sprint(c.want) {
 			t.Errorf("a spike of %s: %+v, %v; want it sent to %v", c.target, sent, err, c.want)

@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const testAdminKey = "sk-admin-invented"
@@ -89,14 +90,14 @@ func openAICost(item, dollars string) string {
 func (r *costRig) spend(account string, daysAgo int, via, model string, dollars int64) {
 	r.events++
 	id := fmt.Sprint("e", r.events)
-	e := fsm.Event{
+	e := schema.Event{
 		Account: account, ID: id, Hash: api.TokenDigest(id), Entities: []string{account}, Chain: []string{account}, Model: model, Node: 1,
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: dollars * 1e9}}, At: r.today.AddDate(0, 0, -daysAgo).UnixMilli(), ReceivedAt: api.Now(),
+		Usage: []schema.Quantity{{Capability: "usd", Amount: dollars * 1e9}}, At: r.today.AddDate(0, 0, -daysAgo).UnixMilli(), ReceivedAt: api.Now(),
 	}
 	if scope, provider, ok := strings.Cut(via, "/"); ok {
 		e.Metadata = map[string]string{"provider": provider, "provider_scope": scope}
 	}
-	r.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	r.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{e}}}})
 }
 
 func (r *costRig) put(account string, report client.CostReport) {
@@ -107,7 +108,7 @@ func (r *costRig) put(account string, report client.CostReport) {
 }
 
 func (r *costRig) propose(ctx context.Context, body fsm.Body) error {
-	_, err := r.Cluster.Propose(ctx, fsm.Actor{}, body)
+	_, err := r.Cluster.Propose(ctx, schema.Actor{}, body)
 	return err
 }
 
@@ -262,7 +263,7 @@ func TestARunIsRecordedOnce(t *testing.T) {
 		}
 		return r.propose(ctx, body)
 	})
-	if rejected, ok := errors.AsType[*fsm.Error](err); !ok || rejected.Code != fsm.CodeConflict {
+	if rejected, ok := errors.AsType[*schema.Error](err); !ok || rejected.Code != schema.CodeConflict {
 		t.Errorf("the same result again: %v, want a conflict", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An earlier release has stored one address in several spellings, in lines and in a budget.
@@ -21,14 +22,15 @@ func TestEverySpellingOfAnAddressIsFoundAndErased(t *testing.T) {
 		p := admintest.NewPlane(t)
 		p.Company()
 		p.Must("PUT", account, `{"pseudonymize":`+pseudonymize+`}`)
-		p.Apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
-			ID: "asg_ann", Entity: "acme", Subject: "end_user:Änn@x.test", Capability: fsm.CapUSD, Limit: 1, Cadence: fsm.Cadence{Every: fsm.EveryNever},
+		p.Apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
+			ID: "asg_ann", Entity: "acme", Subject: "end_user:Änn@x.test", Capability: schema.CapUSD, Limit: 1,
+			Cadence: schema.Cadence{Every: schema.EveryNever},
 		}}}})
 		for i, user := range append([]string{"Änne@x.test", "uAb", "uab"}, spellings...) {
 			id := fmt.Sprint("e", i)
-			p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{{
+			p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{{
 				Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"},
-				Subjects: fsm.Subjects("end_user:" + user + "\n"), Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 1001}},
+				Subjects: schema.Subjects("end_user:" + user + "\n"), Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 1001}},
 				At: time.Now().UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 			}}}}})
 		}

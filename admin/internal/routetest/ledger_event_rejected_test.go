@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
@@ -69,7 +70,7 @@ func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
 		t.Errorf("an account that is not there: %d %s", r.Status, r.Body)
 	}
 	// A tenant sees its own alone.
-	auditor := p.Token(fsm.RoleAuditor, "other")
+	auditor := p.Token(schema.RoleAuditor, "other")
 	for path, want := range map[string]int{
 		"/v1/accounts/acme/rejected": http.StatusNotFound, "/v1/accounts/other/rejected": http.StatusOK, "/v1/rejected": http.StatusForbidden,
 	} {

@@ -13,21 +13,24 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // unattributed settles n events that name entities which are not provisioned, and one line for each of the account's.
 func unattributed(p *admintest.Plane, prefix string, n int, at time.Time, entities ...string) {
 	p.T.Helper()
-	var events []fsm.Event
+	var events []schema.Event
 	for i := range n {
-		e := fsm.Event{
+		e := schema.Event{
 			Account: "acme", ID: fmt.Sprintf("%s-%d", prefix, i), Entities: entities, Chain: append(append([]string{}, entities...), "acme"), Unattributed: true,
-			Usage: []fsm.Quantity{{Capability: "requests", Amount: 1}, {Capability: "tokens", Amount: int64(i)}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
+			Usage: []schema.Quantity{
+				{Capability: "requests", Amount: 1}, {Capability: "tokens", Amount: int64(i)},
+			}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
 		}
 		e.Hash = api.TokenDigest(e.ID)
 		events = append(events, e)
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: events}}})
 }
 
 func TestUnattributedEventsAreAddedUp(t *testing.T) {
@@ -68,7 +71,7 @@ func TestUnattributedEventsAreAddedUp(t *testing.T) {
 		t.Errorf("of all times: %+v, %v", got, err)
 	}
 	p.Apply(fsm.PutAccount{ID: "globex", Name: "Globex"})
-	auditor := p.Token(fsm.RoleAuditor, "globex")
+	auditor := p.Token(schema.RoleAuditor, "globex")
 	for _, c := range []struct {
 		token, path string
 		want        int

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // maxStreams is how many long lists a node sends at once.
@@ -22,15 +23,15 @@ const maxStreams = 16
 func record(p *admintest.Plane, n int) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
-	part := fsm.Part{Node: 1, Boot: 1}
+	part := schema.Part{Node: 1, Boot: 1}
 	for i := range n {
 		id := fmt.Sprint("evt-", n, "-", i)
-		part.Events = append(part.Events, fsm.Event{
+		part.Events = append(part.Events, schema.Event{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"acme"}, Chain: []string{"acme"}, At: at, ReceivedAt: at, Node: 1,
-			Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}}, Metadata: map[string]string{"note": strings.Repeat("x", 300)},
+			Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 1}}, Metadata: map[string]string{"note": strings.Repeat("x", 300)},
 		})
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{part}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{part}})
 }
 
 // stalled is the answer of a caller who reads one piece and then nothing more: a write then lasts

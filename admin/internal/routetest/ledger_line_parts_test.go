@@ -16,38 +16,39 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const partPrices = `{"small":{"input_cost_per_token":%[1]de-9},"large":{"input_cost_per_token":%[1]de-8}}`
 
 // recordBilling records a call of bob with 10 tokens of a model, priced as a node prices it.
-func recordBilling(p *admintest.Plane, id, model string, b fsm.Billing) {
+func recordBilling(p *admintest.Plane, id, model string, b schema.Billing) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
-	e := fsm.Event{
+	e := schema.Event{
 		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"bob"}, Chain: []string{"bob", "acme"}, At: at, ReceivedAt: at, Node: 1,
-		Model: model, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 10}, {Capability: fsm.CapRequests, Amount: 1}}, Billing: &b,
+		Model: model, Usage: []schema.Quantity{{Capability: schema.CapInputTokens, Amount: 10}, {Capability: schema.CapRequests, Amount: 1}}, Billing: &b,
 	}
-	var edition fsm.PriceEdition
+	var edition schema.PriceEdition
 	p.Machine.View(func(v *fsm.View) { edition = v.PriceEditionAt(at) })
 	book, err := p.Machine.Book(edition)
-	pricer := fsm.Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: func(string) uint8 { return 0 }}
+	pricer := schema.Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: func(string) uint8 { return 0 }}
 	if err != nil || e.JoinParts() != nil || pricer.Price(&e) != nil {
 		p.T.Fatalf("%+v cannot be priced: %v", e, err)
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{e}}}})
 }
 
 func planeWithParts(t *testing.T) *admintest.Plane {
 	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 1))
-	recordBilling(p, "plain", "small", fsm.Billing{})
-	recordBilling(p, "named", "own", fsm.Billing{Conditions: fsm.Conditions{PriceAs: []string{"large"}}})
-	recordBilling(p, "advised", "small", fsm.Billing{Parts: []fsm.CallPart{{
-		Model: "large", Conditions: fsm.Conditions{Region: "global"}, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 3}},
+	recordBilling(p, "plain", "small", schema.Billing{})
+	recordBilling(p, "named", "own", schema.Billing{Conditions: schema.Conditions{PriceAs: []string{"large"}}})
+	recordBilling(p, "advised", "small", schema.Billing{Parts: []schema.CallPart{{
+		Model: "large", Conditions: schema.Conditions{Region: "global"}, Usage: []schema.Quantity{{Capability: schema.CapInputTokens, Amount: 3}},
 	}}})
-	recordBilling(p, "odd", "new", fsm.Billing{Uncertain: []string{"usage.foo"}, Reported: []fsm.ReportedNumber{{Name: "foo", Value: "1.50"}}})
+	recordBilling(p, "odd", "new", schema.Billing{Uncertain: []string{"usage.foo"}, Reported: []schema.ReportedNumber{{Name: "foo", Value: "1.50"}}})
 	return p
 }
 

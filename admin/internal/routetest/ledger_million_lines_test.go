@@ -19,8 +19,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // longLedger is a ledger of many lines with the sizes of a real trace and the prices of real models, over forty
@@ -36,8 +38,8 @@ type longLedger struct {
 	book  *price.Book
 	price uint64 // version
 
-	budgets map[string][]fsm.Assignment // by entity
-	first   time.Time                   // of the first line, which begins a month of the account's
+	budgets map[string][]schema.Assignment // by entity
+	first   time.Time                      // of the first line, which begins a month of the account's
 	random  *rand.Rand
 	popular *rand.Zipf // which model
 	lines   int
@@ -78,11 +80,11 @@ func newLongLedger(t testing.TB, n int) *longLedger {
 	now := time.Now().In(zone)
 	l.first = time.Date(now.Year(), now.Month()-2, 1, 0, 0, 0, 0, zone)
 	for done := 0; done < n; done += longBatch {
-		batch := make([]fsm.Event, 0, longBatch)
+		batch := make([]schema.Event, 0, longBatch)
 		for i := done; i < min(n, done+longBatch); i++ {
 			batch = append(batch, l.event(i, l.first.Add(longSpan/time.Duration(n)*time.Duration(i))))
 		}
-		l.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: batch}}})
+		l.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: batch}}})
 	}
 	l.lines = n
 	return l
@@ -126,7 +128,7 @@ func (l *longLedger) readPrices() {
 		l.T.Fatal(err)
 	}
 	l.price = *stored.Version
-	if l.book, err = l.Machine.PriceBook(fsm.PriceVersion{Version: l.price}); err != nil {
+	if l.book, err = l.Machine.PriceBook(schema.PriceVersion{Version: l.price}); err != nil {
 		l.T.Fatal(err)
 	}
 }
@@ -163,10 +165,10 @@ func (l *longLedger) makeTree() {
 		l.T.Fatal(err)
 	}
 	l.Must("PUT", "/v1/accounts/"+longAccount+"/assignments", string(data))
-	l.budgets = map[string][]fsm.Assignment{}
+	l.budgets = map[string][]schema.Assignment{}
 	var next string
 	for first := true; first || next != ""; first = false {
-		var items []fsm.Assignment
+		var items []schema.Assignment
 		if items, next, err = l.Machine.ListAssignments(longAccount, fsm.AssignmentFilter{}, next, 1000); err != nil {
 			l.T.Fatal(err)
 		}
@@ -180,13 +182,13 @@ func team(i int) string { return fmt.Sprint("team-", i%longTeams) }
 func user(i int) string { return fmt.Sprintf("user-%03d", i) }
 
 // event makes the i-th event, priced and resolved as a node does when it accepts one.
-func (l *longLedger) event(i int, at time.Time) fsm.Event {
+func (l *longLedger) event(i int, at time.Time) schema.Event {
 	call := l.calls[i%len(l.calls)]
 	if i%100 == 99 {
 		call[0] *= 50
 	}
 	who := l.random.IntN(longUsers)
-	e := fsm.Event{
+	e := schema.Event{
 		Account: longAccount, ID: fmt.Sprintf("trace-%07d", i), Entities: []string{user(who)}, Chain: []string{user(who), team(who), longAccount},
 		Model: l.names[l.popular.Uint64()], At: at.UnixMilli(), ReceivedAt: at.UnixMilli() + 40, Node: 1,
 		Metadata: map[string]string{"trace": strconv.FormatUint(l.random.Uint64(), 16)},
@@ -202,29 +204,29 @@ func (l *longLedger) event(i int, at time.Time) fsm.Event {
 	var q price.Quantities
 	if l.random.IntN(4) == 0 {
 		cached := call[0] * int64(l.random.IntN(4)) / 4
-		e.Usage = append(e.Usage, fsm.Quantity{Capability: fsm.CapCachedTokens, Amount: cached})
+		e.Usage = append(e.Usage, schema.Quantity{Capability: schema.CapCachedTokens, Amount: cached})
 		q.Set(price.CachedTokens, cached, 0)
 	}
 	q.Set(price.InputTokens, call[0], 0)
 	q.Set(price.OutputTokens, call[1], 0)
 	e.Usage = append(e.Usage,
-		fsm.Quantity{Capability: fsm.CapInputTokens, Amount: call[0]}, fsm.Quantity{Capability: fsm.CapOutputTokens, Amount: call[1]},
-		fsm.Quantity{Capability: fsm.CapRequests, Amount: 1}, fsm.Quantity{Capability: fsm.CapTokens, Amount: call[0] + call[1]})
+		schema.Quantity{Capability: schema.CapInputTokens, Amount: call[0]}, schema.Quantity{Capability: schema.CapOutputTokens, Amount: call[1]},
+		schema.Quantity{Capability: schema.CapRequests, Amount: 1}, schema.Quantity{Capability: schema.CapTokens, Amount: call[0] + call[1]})
 	model := l.book.Find([]byte(e.Model))
-	p := &fsm.Pricing{Version: l.price, Model: model.Name}
+	p := &schema.Pricing{Version: l.price, Model: model.Name}
 	nano, complete, err := model.Cost(q, e.Tier, &p.Terms)
 	if err != nil {
 		l.T.Fatal(err)
 	}
 	if p.Unpriced = !complete; complete || nano > 0 {
-		e.Usage = append(e.Usage, fsm.Quantity{Capability: fsm.CapUSD, Amount: nano})
+		e.Usage = append(e.Usage, schema.Quantity{Capability: schema.CapUSD, Amount: nano})
 	}
 	e.Pricing = p
 	for _, a := range slices.Concat(l.budgets[e.Chain[0]], l.budgets[e.Chain[1]], l.budgets[e.Chain[2]]) {
 		for _, u := range e.Usage {
 			if u.Capability == a.Capability {
 				start, _ := period.Newest().Period(a.Cadence, e.At)
-				e.Charges = append(e.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: u.Amount})
+				e.Charges = append(e.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: u.Amount})
 			}
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // sums are what lines add up to, in numbers without a bound: by group, then by capability; "events" counts.
@@ -150,7 +151,7 @@ func (l *longLedger) recompute() *recomputed {
 		if seq++; line.Seq != seq {
 			l.T.Fatalf("line %d comes after line %d", line.Seq, seq-1)
 		}
-		if line.Kind == fsm.KindUsage {
+		if line.Kind == schema.KindUsage {
 			l.checkPrice(&line)
 			input += line.Usage["input_tokens"]
 			if line.Usage["input_tokens"] > 200_000 {
@@ -167,7 +168,7 @@ func (l *longLedger) recompute() *recomputed {
 
 // sum adds a line to all that it belongs to.
 func (l *longLedger) sum(got *recomputed, line *client.LedgerLine) {
-	events := map[string]int64{fsm.KindUsage: 1, "void": -1}[line.Kind]
+	events := map[string]int64{schema.KindUsage: 1, "void": -1}[line.Kind]
 	at := line.At.In(l.first.Location())
 	month, model := at.Format("2006-01"), *line.Model
 	add := func(name, group string) {
@@ -255,7 +256,7 @@ func (l *longLedger) checkBalances(got *recomputed) {
 		}
 	}
 	for _, a := range slices.Concat(slices.Collect(maps.Values(l.budgets))...) {
-		if a.Cadence.Every == fsm.EveryNever {
+		if a.Cadence.Every == schema.EveryNever {
 			continue
 		}
 		for _, at := range []time.Time{l.first, l.first.AddDate(0, 1, 0)} {

@@ -9,7 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // planeWithJob has a customer with 1,000 credits, and a job of $1 that takes 100 from it and from any other budgets.
@@ -21,18 +23,18 @@ func planeWithJob(t *testing.T, limited ...string) (p *admintest.Plane, grants s
 		{"id":"globex","type":"customer","parent":"shop","metadata":{"stripe_id":"cus_Q7"}}]}`)
 	const budget = `{"assignments":[{"entity":%q,"capability":"credits","cadence":"never","limit":%d}]}`
 	at := time.Now().UnixMilli()
-	job := fsm.Event{
+	job := schema.Event{
 		Account: "acme", ID: "job", Entities: []string{"globex"}, Chain: []string{"globex", "shop", "acme"}, At: at, ReceivedAt: at, Node: 1,
-		Usage:    []fsm.Quantity{{Capability: "credits", Amount: 100}, {Capability: "usd", Amount: 1e9}},
-		Metadata: map[string]string{fsm.MetadataRate + "credits": "100"},
+		Usage:    []schema.Quantity{{Capability: "credits", Amount: 100}, {Capability: "usd", Amount: 1e9}},
+		Metadata: map[string]string{schema.MetadataRate + "credits": "100"},
 	}
 	for i, entity := range append([]string{"globex"}, limited...) {
 		p.Must("PUT", planAccount+"/assignments", fmt.Sprintf(budget, entity, i*5000))
-		job.Charges = append(job.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: p.Assignment(entity, "credits").Num}, Amount: 100})
+		job.Charges = append(job.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: p.Assignment(entity, "credits").Num}, Amount: 100})
 	}
 	grants = "/assignments/" + p.Assignment("globex", "credits").ID + "/credit-grants/"
 	p.Must("PUT", planAccount+grants+"pack", `{"amount":1000}`)
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{job}}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{job}}}})
 	return p, grants
 }
 
@@ -138,12 +140,12 @@ func TestCreditGrantGivesAndRefundsNothingToItsHolder(t *testing.T) {
 	}
 	at := time.Now().UnixMilli()
 	for member, chain := range map[string][]string{"tester1@acme.test": {"other", "acme"}, "": {key, "other", "acme"}} {
-		call := fsm.Event{
+		call := schema.Event{
 			Account: "acme", ID: chain[0], Member: member, Entities: chain[:1], Chain: chain, At: at, ReceivedAt: at, Node: 1,
-			Usage:   []fsm.Quantity{{Capability: "credits", Amount: 100}},
-			Charges: []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: p.Assignment("other", "credits").Num}, Amount: 100}},
+			Usage:   []schema.Quantity{{Capability: "credits", Amount: 100}},
+			Charges: []lease.Charge{{Budget: lease.BudgetKey{Assignment: p.Assignment("other", "credits").Num}, Amount: 100}},
 		}
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{call}}}})
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{call}}}})
 		onlyByColleague("POST", "/refunds", fmt.Sprintf(`{"event_id":%q}`, call.ID))
 	}
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // billedOrgs has two orgs that have spent $100 and $40 in January, at a markup of 15%.
@@ -29,9 +31,10 @@ func billedOrgs(t *testing.T) *admintest.Walk {
 
 // charge records a call in a month of 2026.
 func charge(w *admintest.Walk, id string, month time.Month, usd int64, chain ...string) {
-	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: chain[:1], Chain: chain, Model: "gpt", Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: usd}},
-		At: time.Date(2026, month, 15, 12, 0, 0, 0, time.UTC).UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
+	w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: chain[:1], Chain: chain, Model: "gpt",
+		Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: usd}},
+		At:    time.Date(2026, month, 15, 12, 0, 0, 0, time.UTC).UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
 }
 
@@ -108,7 +111,7 @@ func TestAStatementKeepsTheOrgsPartsAndVerifiesThem(t *testing.T) {
 	if sum != whole.Payable.Due || sum != 161e9 {
 		t.Errorf("the parts come to %d, and the whole to %d", sum, whole.Payable.Due)
 	}
-	lines, _, err := w.Machine.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, 100)
+	lines, _, err := w.Machine.ListLedger(context.Background(), "acme", ledger.Filter{OldestFirst: true}, 0, 100)
 	if err != nil {
 		t.Fatal(err)
 	}

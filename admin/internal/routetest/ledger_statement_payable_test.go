@@ -17,7 +17,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // chargedBack has a January of $16.014, and settings that group it by cost center.
@@ -37,15 +39,16 @@ func chargedBack(t *testing.T) *admintest.Plane {
 		{"carol team-b acme bob team-a", "gpt", "", 2_000_000_000}, // names two entities, and counts once
 	} {
 		chain := strings.Fields(x.chain)
-		e := fsm.Event{
-			Account: "acme", ID: fmt.Sprint("evt-", i), Entities: chain[:1], Chain: chain, Model: x.model, Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: x.usd}},
-			At: time.Date(2026, 1, 5+i, 12, 0, 0, 0, time.UTC).UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
+		e := schema.Event{
+			Account: "acme", ID: fmt.Sprint("evt-", i), Entities: chain[:1], Chain: chain, Model: x.model,
+			Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: x.usd}},
+			At:    time.Date(2026, 1, 5+i, 12, 0, 0, 0, time.UTC).UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 		}
 		if x.subjects != "" {
-			e.Subjects = fsm.Subjects(x.subjects)
+			e.Subjects = schema.Subjects(x.subjects)
 		}
 		copy(e.Hash[:], e.ID)
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{e}}}})
 	}
 	p.Must("PUT", "/v1/accounts/acme/invoice", `{"show_cost":true,"layout":{"group_by":"metadata:cc"},"tax":{"name":"VAT","percent":"19"},
 		"markups":[{"percent":"10"},{"model":"@cf/*","percent":"0"},{"entity":"bob","percent":"-50"}]}`)
@@ -82,7 +85,7 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines, _, err := p.Machine.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
+	lines, _, err := p.Machine.ListLedger(context.Background(), "acme", ledger.Filter{OldestFirst: true}, 0, ledger.MaxPage)
 	sum := report.RecomputeStatement(stored)
 	for i := 0; err == nil && i < len(lines); i++ {
 		err = sum.Add(&lines[i])

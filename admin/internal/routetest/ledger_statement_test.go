@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const statementsPath = "/v1/accounts/acme/statements"
@@ -211,15 +212,15 @@ func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
 func usedOften(p *admintest.Plane, n int) {
 	p.T.Helper()
 	at := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC).UnixMilli()
-	part := fsm.Part{Node: 1, Boot: 1}
+	part := schema.Part{Node: 1, Boot: 1}
 	for i := range n {
 		id := fmt.Sprint("often-", i)
-		part.Events = append(part.Events, fsm.Event{
+		part.Events = append(part.Events, schema.Event{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"acme"}, Chain: []string{"acme"}, At: at, ReceivedAt: at, Node: 1,
-			Model: strings.Repeat("m", 200) + id, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}},
+			Model: strings.Repeat("m", 200) + id, Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 1}},
 		})
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{part}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{part}})
 }
 
 // A statement whose caller has stopped reading ends with the deadline of one piece, and its places are free.

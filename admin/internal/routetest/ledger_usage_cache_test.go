@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // missExcess is that of 100,000 tokens at judgingNode's prices.
@@ -55,20 +56,20 @@ func newJudgingNode(p *admintest.Plane, dir string) *judgingNode {
 	return &judgingNode{p.Through(p.T, server), config.Cache, dir, stop}
 }
 
-func agentCall(id any, member, session string, at, input, cached int64) fsm.Event {
-	return fsm.Event{
+func agentCall(id any, member, session string, at, input, cached int64) schema.Event {
+	return schema.Event{
 		Account: "acme", ID: fmt.Sprint(session, "-", id), Hash: api.TokenDigest(fmt.Sprint(session, id)), Node: 1, At: at, ReceivedAt: at,
 		Chain: []string{"acme"}, Member: member, Model: "m", Subjects: []byte("session:" + session + "\n"),
-		Metadata: map[string]string{insight.MetadataThread: "main", fsm.MetadataProvider: "p"},
-		Usage: []fsm.Quantity{
-			{Capability: fsm.CapCachedTokens, Amount: cached}, {Capability: fsm.CapInputTokens, Amount: input},
-			{Capability: fsm.CapUSD, Amount: (input-cached)*3000 + cached*300},
+		Metadata: map[string]string{insight.MetadataThread: "main", schema.MetadataProvider: "p"},
+		Usage: []schema.Quantity{
+			{Capability: schema.CapCachedTokens, Amount: cached}, {Capability: schema.CapInputTokens, Amount: input},
+			{Capability: schema.CapUSD, Amount: (input-cached)*3000 + cached*300},
 		},
 	}
 }
 
-func (n *judgingNode) record(events ...fsm.Event) {
-	n.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+func (n *judgingNode) record(events ...schema.Event) {
+	n.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: events}}})
 }
 
 // breaks records a conversation of ten calls, nine of which miss.
@@ -112,7 +113,7 @@ func TestCacheMissesDoNotDependOnHowLinesArrive(t *testing.T) {
 		p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme","timezone":"`+companyZone+`"}`)
 		n, start := newJudgingNode(p, t.TempDir()), api.Now()-2*api.DayMS
 		for round := range int64(16) {
-			var events []fsm.Event
+			var events []schema.Event
 			for i := range 50 {
 				minute := 20*round + dice.Int64N(20)
 				if isLate := dice.IntN(12) == 0; isLate {
@@ -167,7 +168,7 @@ func TestCacheMissesAreShownAndAlertedToThoseConcerned(t *testing.T) {
 		w.wants(403, w.bo.token, "GET", report+"?member="+w.lead.email, "")
 		w.wants(403, w.lead.token, "GET", report+"?entity=ops", "")
 	}
-	_, midnight := fsm.BucketDay.Period(period.Newest().Zone("UTC"), api.Now())
+	_, midnight := schema.BucketDay.Period(period.Newest().Zone("UTC"), api.Now())
 	proposed := 0
 	for _, now := range []int64{api.Now(), midnight - 1, midnight} {
 		err := ops.BrokenCaches{Machine: w.Machine, Cache: n.cache}.Raise(t.Context(), now, func(_ context.Context, b fsm.Body) error {
@@ -216,7 +217,7 @@ func TestCacheMissesFollowErasureRetentionAndPurge(t *testing.T) {
 	}
 
 	p.Must("POST", statementsPath, `{"month":"`+old.Format("2006-01")+`"}`)
-	p.Apply(fsm.SetRetention{Account: "acme", Retention: fsm.Retention{Days: 90}})
+	p.Apply(fsm.SetRetention{Account: "acme", Retention: schema.Retention{Days: 90}})
 	p.Cluster.NotBefore = api.Now() + 91*api.DayMS
 	p.Apply(fsm.DropLines{Account: "acme", Through: 10})
 	n.record(agentCall(0, "", "next", api.Now(), 5, 0))
@@ -239,7 +240,7 @@ func TestCacheMissesAreJudgedAsTheirLinesAreCorrected(t *testing.T) {
 	n := newJudgingNode(admintest.NewPlane(t), t.TempDir())
 	for i := range int64(4) {
 		e := agentCall(i, "", "s", api.Now()-(4-i)*180_000, 100_000, 0)
-		e.Pricing = &fsm.Pricing{Version: 1, Model: "m"}
+		e.Pricing = &schema.Pricing{Version: 1, Model: "m"}
 		n.record(e)
 	}
 	n.Must("PUT", "/v1/prices", `{"m":{"input_cost_per_token":2e-6,"cache_read_input_token_cost":1e-6,"output_cost_per_token":1e-5}}`)
@@ -262,7 +263,7 @@ func TestCacheMissesAreJudgedAsTheirLinesAreCorrected(t *testing.T) {
 func BenchmarkCacheUsage(b *testing.B) {
 	const calls = 1_000_000
 	n, start := newJudgingNode(admintest.NewPlane(b), b.TempDir()), api.Now()-30*api.DayMS
-	var events []fsm.Event
+	var events []schema.Event
 	for i := range int64(calls) {
 		member, session := fmt.Sprint(i/20%2000, "@acme.test"), fmt.Sprint("s", i/20)
 		events = append(events, agentCall(i, member, session, start+i*(30*api.DayMS/calls), 100_000, 99_000*min(1, i%33)))

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // While all calls are team-a's, its sums by member are the account's, which are stored. A call of
@@ -37,9 +38,9 @@ func TestSumsByMemberWithinAnEntityEqualTheStoredOnes(t *testing.T) {
 	for _, q := range queries {
 		want[q] = string(p.Must("GET", "/v1/accounts/acme/"+q, "").Body)
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 		Account: "acme", ID: "other", Hash: api.TokenDigest("other"), Entities: []string{"team-b"}, Chain: []string{"team-b", "acme"}, Model: "a", Member: "a",
-		Usage: []fsm.Quantity{{Capability: "tokens", Amount: 1000}}, At: start.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
+		Usage: []schema.Quantity{{Capability: "tokens", Amount: 1000}}, At: start.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
 	for _, q := range queries {
 		r := p.Must("GET", "/v1/accounts/acme/"+q+"&entity=team-a", "")

@@ -11,14 +11,15 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // usedAt records a call of team-a. The model's name is also that of the member.
 func usedAt(p *admintest.Plane, at time.Time, model string, tokens int64) {
 	id := fmt.Sprint(model, at.UnixMilli())
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model, Member: model,
-		Usage: []fsm.Quantity{{Capability: "tokens", Amount: tokens}}, At: at.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
+		Usage: []schema.Quantity{{Capability: "tokens", Amount: tokens}}, At: at.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
 }
 

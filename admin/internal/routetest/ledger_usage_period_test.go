@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // billedCustomer has a plan, a user, and events around the boundaries of its periods.
@@ -31,7 +32,7 @@ func newBilledCustomer(p *admintest.Plane, r *rand.Rand, id string) billedCustom
 	c := billedCustomer{id, map[string]time.Time{"current": start, "previous": start.Add(-week)}, map[string]int64{}}
 	p.Must("PUT", "/v1/accounts/acme/entities", fmt.Sprintf(`{"entities":[{"id":%q,"type":"customer"},{"id":"%[1]s-seat","type":"seat","parent":%[1]q}]}`, id))
 	p.Must("PUT", "/v1/accounts/acme/entities/"+id+"/plan", fmt.Sprintf(`{"plan":"pro","anchor":%q}`, start.Format(time.RFC3339)))
-	var events []fsm.Event
+	var events []schema.Event
 	for i := range 40 {
 		offsets := []time.Duration{0, -time.Millisecond, time.Duration(r.IntN(7200)-3600) * time.Second, -time.Duration(r.IntN(168)) * time.Hour}
 		at, amount := start.Add(offsets[r.IntN(4)]-time.Duration(r.IntN(2))*week), 1+r.Int64N(1000)
@@ -41,12 +42,12 @@ func newBilledCustomer(p *admintest.Plane, r *rand.Rand, id string) billedCustom
 			}
 		}
 		chain, event := []string{id + "-seat", id, "acme"}[r.IntN(2):], fmt.Sprint(id, "-", i)
-		events = append(events, fsm.Event{
+		events = append(events, schema.Event{
 			Account: "acme", ID: event, Hash: api.TokenDigest(event), Entities: chain[:1], Chain: chain, Model: fmt.Sprint("m", i%3),
-			Usage: []fsm.Quantity{{Capability: "tokens", Amount: amount}}, At: at.UnixMilli(), ReceivedAt: api.Now(), Node: 1,
+			Usage: []schema.Quantity{{Capability: "tokens", Amount: amount}}, At: at.UnixMilli(), ReceivedAt: api.Now(), Node: 1,
 		})
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: events}}})
 	return c
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -51,7 +52,7 @@ func (x *changingTree) wait(d time.Duration) {
 
 func (x *changingTree) add(id, parent string) {
 	x.parent[id] = parent
-	x.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: id, Type: typesByLetter[id[0]], Parent: parent, Name: "Name of " + id}}})
+	x.Apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: id, Type: typesByLetter[id[0]], Parent: parent, Name: "Name of " + id}}})
 }
 
 func (x *changingTree) move(id, parent string) {
@@ -67,10 +68,10 @@ func (x *changingTree) path(id string) (ids []string) {
 }
 
 // call returns an event with the chain of this moment.
-func (x *changingTree) call(tokens int64, names ...string) fsm.Event {
+func (x *changingTree) call(tokens int64, names ...string) schema.Event {
 	id := fmt.Sprint("e", len(x.above))
-	e := fsm.Event{Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: names, Model: fmt.Sprint("m", tokens%2), Node: 1}
-	e.Usage = []fsm.Quantity{{Capability: "tokens", Amount: tokens}}
+	e := schema.Event{Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: names, Model: fmt.Sprint("m", tokens%2), Node: 1}
+	e.Usage = []schema.Quantity{{Capability: "tokens", Amount: tokens}}
 	x.above[id] = map[string][]string{}
 	for _, name := range names {
 		for _, entity := range x.path(name) {
@@ -87,9 +88,9 @@ func (x *changingTree) call(tokens int64, names ...string) fsm.Event {
 	return e
 }
 
-func (x *changingTree) record(e fsm.Event) {
+func (x *changingTree) record(e schema.Event) {
 	e.At, e.ReceivedAt = x.now, x.now
-	x.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+	x.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: []schema.Event{e}}}})
 }
 
 func (x *changingTree) seal() {
@@ -290,7 +291,7 @@ func TestAReportSaysThatRetentionHasDroppedWhatAMoveNeeds(t *testing.T) {
 	x.now = api.Now()
 	x.move("u0", "t2")
 	x.seal()
-	x.Apply(fsm.SetRetention{Account: "acme", Retention: fsm.Retention{Days: 90}})
+	x.Apply(fsm.SetRetention{Account: "acme", Retention: schema.Retention{Days: 90}})
 	x.Must("POST", statementsPath, `{"month":"`+month+`"}`)
 	x.wait(91 * 24 * time.Hour)
 	x.Apply(fsm.DropLines{Account: "acme", Through: 64})

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestSubjectsInLedgerAndUsage(t *testing.T) {
@@ -23,9 +24,9 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 	at := time.Now().UnixMilli()
 	for i, subjects := range []string{"end_user:u-1\nsession:s\n", "end_user:=u,2\n", "end_user:u-1\n", "", "end_user:u-3\n"} {
 		id := fmt.Sprint("e", i)
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-			Account: "acme", ID: id, Hash: api.TokenDigest(id), Chain: []string{"team-a", "acme"}, Subjects: fsm.Subjects(subjects),
-			Usage: []fsm.Quantity{{Capability: "tokens", Amount: 100 - int64(i)}}, At: at, ReceivedAt: at, Node: 1,
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
+			Account: "acme", ID: id, Hash: api.TokenDigest(id), Chain: []string{"team-a", "acme"}, Subjects: schema.Subjects(subjects),
+			Usage: []schema.Quantity{{Capability: "tokens", Amount: 100 - int64(i)}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	var lines client.List[client.LedgerLine]

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestARankingOfToolsLeavesModelsOut(t *testing.T) {
@@ -18,9 +19,9 @@ func TestARankingOfToolsLeavesModelsOut(t *testing.T) {
 	p.Company()
 	for model, amount := range map[string]int64{"gpt-4o": 900, "mcp/exa/search": 50, "mcp/exa/fetch": 7} {
 		at, id := time.Now().UnixMilli(), model[len(model)-3:]
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model,
-			Usage: []fsm.Quantity{{Capability: "usd", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
+			Usage: []schema.Quantity{{Capability: "usd", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	for _, filter := range []string{"", "&entity=team-a"} {
@@ -40,9 +41,9 @@ func TestTopAndRestAddUpToTheTotal(t *testing.T) {
 	for i, amount := range []int64{500, 300, 200, 70} {
 		at := time.Now().UnixMilli()
 		id := string(rune('a' + i))
-		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: "model-" + id,
-			Usage: []fsm.Quantity{{Capability: "tokens", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
+			Usage: []schema.Quantity{{Capability: "tokens", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	var top client.Top

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const companyZone = "Asia/Kolkata"
@@ -25,7 +26,7 @@ const companyZone = "Asia/Kolkata"
 type randomCompany struct {
 	*admintest.Plane
 	t      *testing.T
-	events []fsm.Event
+	events []schema.Event
 }
 
 func newRandomCompany(t *testing.T, seed uint64) *randomCompany {
@@ -50,17 +51,17 @@ func newRandomCompany(t *testing.T, seed uint64) *randomCompany {
 	for i := range 150 {
 		pick := func(from ...string) string { return from[dice.IntN(len(from))] }
 		id, at := fmt.Sprint("e", i), api.Now()-dice.Int64N(70*api.DayMS)
-		e := fsm.Event{
+		e := schema.Event{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Node: 1, At: at, ReceivedAt: at, Chain: chains[dice.IntN(len(chains))],
 			Member: pick(members...), Model: pick("", "small", "large"), Subjects: []byte(pick("", "project:a\n", "project:b\n")),
-			Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 1 + dice.Int64N(5e9)}},
+			Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 1 + dice.Int64N(5e9)}},
 		}
 		if provider := pick("", "openai", "groq"); provider != "" {
-			e.Metadata = map[string]string{fsm.MetadataProvider: provider}
+			e.Metadata = map[string]string{schema.MetadataProvider: provider}
 		}
 		c.events = append(c.events, e)
 	}
-	c.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: c.events}}})
+	c.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: c.events}}})
 	return c
 }
 
@@ -88,19 +89,19 @@ func (c *randomCompany) ranked(token, query string) (usd, before int64) {
 		top.Items = append(top.Items, *top.Remainder)
 	}
 	for _, item := range top.Items {
-		usd += item.Usage[fsm.CapUSD]
+		usd += item.Usage[schema.CapUSD]
 	}
 	if top.Overall != nil {
 		top.Total = *top.Overall
 	}
-	return usd, top.Total.Before.Usage[fsm.CapUSD]
+	return usd, top.Total.Before.Usage[schema.CapUSD]
 }
 
 func (c *randomCompany) listed(token, query string) (usd int64) {
 	for after := ""; ; {
 		page := admintest.Decoded[client.ListUsageSum](c.t, c.get(token, "usage?limit=11&"+query+after))
 		for _, sum := range append(page.Items, page.Remainder...) {
-			usd += sum.Usage[fsm.CapUSD]
+			usd += sum.Usage[schema.CapUSD]
 		}
 		if page.Next == nil {
 			return usd
@@ -114,7 +115,7 @@ func (c *randomCompany) exported(token, query string) int64 {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	sum, column := new(big.Rat), slices.Index(rows[0], fsm.CapUSD)
+	sum, column := new(big.Rat), slices.Index(rows[0], schema.CapUSD)
 	for _, row := range rows[1:] {
 		usd, isNumber := new(big.Rat).SetString(row[column])
 		if !isNumber || slices.Contains(row, "=1+1") {
@@ -129,11 +130,14 @@ func TestEveryGroupingTableAndExportHasTheLedgersTotal(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		c := newRandomCompany(t, seed)
-		tomorrow := func() int64 { _, end := fsm.BucketDay.Period(period.Newest().Zone(companyZone), api.Now()); return end }()
+		tomorrow := func() int64 {
+			_, end := schema.BucketDay.Period(period.Newest().Zone(companyZone), api.Now())
+			return end
+		}()
 		from, earlier := tomorrow-40*api.DayMS, tomorrow-60*api.DayMS
 		stamp := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 		span := "from=" + stamp(from)
-		thisMonth, _ := fsm.BucketMonth.Period(period.Newest().Zone(companyZone), api.Now())
+		thisMonth, _ := schema.BucketMonth.Period(period.Newest().Zone(companyZone), api.Now())
 		for place, token := range map[string]string{"acme": c.Root, "o0": c.Holding(people.OrgAdmin, "o0"), "t0": c.Holding(people.TeamLead, "t0")} {
 			want := c.total(place, from, tomorrow)
 			check := func(what string, got, want int64) {
@@ -222,13 +226,13 @@ func TestAMemberReadsTheirOwnCallsAndNobodyElses(t *testing.T) {
 	t.Parallel()
 	c := newRandomCompany(t, 2)
 	ada := c.Ada(people.Ordinary, "t0")
-	var own []fsm.Event
+	var own []schema.Event
 	for i, e := range c.events[:20] {
 		e.ID, e.Member, e.Subjects = "own-"+e.ID, "Ada@acme.test", fmt.Appendf(nil, "session:s%d\n", i%3)
-		e.Usage = []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 7}}
+		e.Usage = []schema.Quantity{{Capability: schema.CapUSD, Amount: 7}}
 		own = append(own, e)
 	}
-	c.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: own}}})
+	c.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: own}}})
 	const mine, before = "member=ada@acme.test", "&before_from=2020-01-01T00:00:00Z&before_to=2020-01-02T00:00:00Z"
 	for _, by := range []string{"model", "provider", "member", "spender", "key", "entity&entity_type=team", "subject:session", "subject:project"} {
 		query := mine + "&group_by=" + by
@@ -239,7 +243,7 @@ func TestAMemberReadsTheirOwnCallsAndNobodyElses(t *testing.T) {
 	}
 	for _, more := range []string{"group_by=entity", "group_by=entity_type", "group_by=entity&entity=o0", "entity_type=team", "group_by=subject:project&subject=project:a"} {
 		for _, sum := range admintest.Decoded[client.ListUsageSum](t, c.Call(ada, "GET", "/v1/accounts/acme/usage?bucket=month&"+mine+"&"+more, "").Body).Items {
-			if sum.Usage[fsm.CapUSD] > 140 {
+			if sum.Usage[schema.CapUSD] > 140 {
 				t.Errorf("%s: she reads %+v", more, sum)
 			}
 		}
@@ -263,7 +267,7 @@ func TestAnArchivedTeamKeepsItsRow(t *testing.T) {
 	c.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"spent","type":"team"},{"id":"idle","type":"team"}]}`)
 	e := c.events[0]
 	e.ID, e.At, e.Chain = "last", api.Now(), []string{"spent", "acme"}
-	c.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	c.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{e}}}})
 	if kin := admintest.Decoded[client.List[client.Kin]](t, c.get(c.Root, "entities/spent/chain")).Items; kin[1].EventsThisMonth != 1 {
 		t.Errorf("an event without requests counts as %d", kin[1].EventsThisMonth)
 	}
@@ -294,10 +298,10 @@ func TestTheReportOnTeamsSaysWhenItLeavesSomeOut(t *testing.T) {
 		return admintest.Decoded[client.TeamReport](t, p.Must("GET", "/v1/accounts/acme/team-spend", "").Body)
 	}
 	for made := len(report().Items); made <= 2000; {
-		var teams []fsm.Entity
+		var teams []schema.Entity
 		for range max(1, min(500, 2000-made)) {
 			made++
-			teams = append(teams, fsm.Entity{ID: fmt.Sprint("team-", made), Type: people.TypeTeam, Parent: "acme"})
+			teams = append(teams, schema.Entity{ID: fmt.Sprint("team-", made), Type: people.TypeTeam, Parent: "acme"})
 		}
 		p.Apply(fsm.PutEntities{Account: "acme", Items: teams})
 		if got := report(); len(got.Items) != min(made, 2000) || got.Truncated != (made > 2000) {

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // numbered returns n items with commas between them. Each has its number, counted from first, in place of #.
@@ -59,7 +60,7 @@ func TestTheBudgetsThatAreWrittenForOneEntityAreBounded(t *testing.T) {
 		return `{"assignments":[` + numbered(item, first, n) + `]}`
 	}
 	p := admintest.NewPlane(t)
-	p.Must("PUT", path, budgets(0, fsm.MaxWrittenBudgets, `"limit":1`))
+	p.Must("PUT", path, budgets(0, schema.MaxWrittenBudgets, `"limit":1`))
 	r := p.Call(p.Root, "PUT", path, budgets(999, 2, `"limit":1`))
 	if r.Status != http.StatusConflict || !strings.Contains(string(r.Body), "would have 1001 budgets, and can have at most 1000") {
 		t.Errorf("one more: %d %s", r.Status, r.Body)

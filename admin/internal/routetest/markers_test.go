@@ -12,8 +12,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // These tests plant markers in every setting that has a sample, and look for them in every response.
@@ -54,7 +54,7 @@ func (p plane) everyRole() map[string]string {
 	p.Must("PUT", planAccount+"/entities", `{"entities":[{"id":"eng","type":"org"},{"id":"search","type":"project","parent":"eng"}]}`)
 	p.Must("POST", planAccount+"/entities/team-a/move", `{"parent":"search"}`)
 	places := map[string]string{"account": "acme", "org": "eng", "project": "search", "team": "team-a"}
-	tokens := map[string]string{"root": p.Root, "auditor token": p.Token(fsm.RoleAuditor, "")}
+	tokens := map[string]string{"root": p.Root, "auditor token": p.Token(schema.RoleAuditor, "")}
 	for _, role := range people.Builtin {
 		tokens[role.ID] = p.Holding(role.ID, places[role.Tier])
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const acmePath = "/v1/accounts/acme"
@@ -33,7 +34,7 @@ func TestAlertsStopWithTheAccessOfTheirReader(t *testing.T) {
 	t.Parallel()
 	const others = "tester2@acme.test books@outside.test"
 	const channel = `{"type":"email","entity":"shop","to":["Tester1@acme.test","tester2@acme.test","books@outside.test"]}`
-	for _, version := range []fsm.Version{fsm.Version12, fsm.LatestVersion} {
+	for _, version := range []schema.Version{schema.Version12, schema.LatestVersion} {
 		for _, end := range [][3]string{
 			{"DELETE", "", ""},
 			{"POST", "/suspend", ""},
@@ -43,9 +44,11 @@ func TestAlertsStopWithTheAccessOfTheirReader(t *testing.T) {
 			admin := withShop(p)
 			p.NewMember("acme", people.Grant{Role: "member", Entity: "lab"}) // who is listed without being able to read alerts
 			p.Must("PUT", acmePath+"/channels/mail", channel)
-			p.Apply(fsm.Upgrade{To: fsm.LatestVersion})
+			p.Apply(fsm.Upgrade{To: schema.LatestVersion})
 			alert := func(target string) {
-				p.Apply(notice.Body(notice.Command{Report: &notice.Report{Alert: fsm.Alert{Event: fsm.EventKeyCreated, Account: "acme", Entity: "shop", Target: target}}}))
+				p.Apply(notice.Body(notice.Command{Report: &notice.Report{Alert: schema.Alert{
+					Event: schema.EventKeyCreated, Account: "acme", Entity: "shop", Target: target,
+				}}}))
 			}
 			alert("before")
 			if got := latestMail(p); got != "Tester1@acme.test "+others {
@@ -114,7 +117,7 @@ func TestNoProjectUsesUpTheAccountsChannels(t *testing.T) {
 	if got := fill(lab, "lab", "lab"); got != 1 {
 		t.Errorf("with one channel left before the reserve, another project adds %d", got)
 	}
-	if got := fill(p.Token(fsm.RoleAdmin, "acme"), "more", "shop"); got != notice.ReservedChannels {
+	if got := fill(p.Token(schema.RoleAdmin, "acme"), "more", "shop"); got != notice.ReservedChannels {
 		t.Errorf("the account's admin adds %d channels", got)
 	}
 }
@@ -125,10 +128,10 @@ func TestInvitationsToOneAddressArePaced(t *testing.T) {
 	admin := people.By{ID: withShop(p)}
 	invite := func(by people.By) error { // as a node with a mail server does
 		_, digest := api.NewSecret("")
-		_, err := p.Cluster.Apply(fsm.Actor{}, people.Body(people.Invite{
+		_, err := p.Cluster.Apply(schema.Actor{}, people.Body(people.Invite{
 			By: by, Account: "acme", Member: "mem_out", Person: people.Person{ID: "per_out", Email: "out@side.test"},
 			Grants:     []people.Grant{{Role: "member", Entity: "shop"}},
-			Invitation: people.Invitation{Digest: digest, ExpiresAt: fsm.Forever},
+			Invitation: people.Invitation{Digest: digest, ExpiresAt: schema.Forever},
 		}))
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func addTeams(p *admintest.Plane) {
@@ -102,14 +103,14 @@ func TestAMoveBetweenTeamsWithTheirOwnDefaultsGivesNoFreshAllowance(t *testing.T
 	for _, team := range []string{"web", "app"} {
 		p.Must("PUT", "/v1/accounts/acme/defaults/"+team, `{"under":"`+team+`","subject":"member","budgets":[{"capability":"tokens","limit":20,"cadence":"never"}]}`)
 	}
-	p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "web", Subject: "member:ada@acme.test"}}, Called: true})
+	p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "web", Subject: "member:ada@acme.test"}}, Called: true})
 	for i, step := range []struct {
 		from, to   string
 		uses, left int64
 	}{{"web", "app", 15, 5}, {"app", "web", 3, 2}, {"web", "app", 1, 1}} {
-		var budget fsm.Assignment
+		var budget schema.Assignment
 		p.Machine.View(func(v *fsm.View) {
-			budget = *v.BudgetsOf("acme", fsm.Spender{Entity: step.from, Subject: "member:ada@acme.test"})[0]
+			budget = *v.BudgetsOf("acme", schema.Spender{Entity: step.from, Subject: "member:ada@acme.test"})[0]
 		})
 		p.Settle(fmt.Sprint("call-", i), budget, step.uses)
 		p.Must("POST", movePath, move(step.from, step.to))
@@ -131,12 +132,12 @@ func TestNoMoveLiftsAMembersOwnLimitOrForgetsTheirUsage(t *testing.T) {
 		for _, team := range []string{"web", "app"} {
 			p.Must("PUT", "/v1/accounts/acme/defaults/"+team, `{"under":"`+team+`","subject":"member","budgets":[{"capability":"tokens","limit":20,"cadence":"never"}]}`)
 		}
-		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "web", Subject: ada}}, Called: true})
+		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "web", Subject: ada}}, Called: true})
 		if own > 0 {
 			p.Must("PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[{"entity":"web","subject":%q,"capability":"tokens","limit":%d,"cadence":"never"}]}`, ada, own))
 		}
-		var budget fsm.Assignment
-		p.Machine.View(func(v *fsm.View) { budget = *v.BudgetsOf("acme", fsm.Spender{Entity: "web", Subject: ada})[0] })
+		var budget schema.Assignment
+		p.Machine.View(func(v *fsm.View) { budget = *v.BudgetsOf("acme", schema.Spender{Entity: "web", Subject: ada})[0] })
 		p.Settle("call", budget, 5)
 		p.Must("POST", movePath, move("web", "dev")) // which has no default
 		p.Must("POST", movePath, move("dev", "app"))

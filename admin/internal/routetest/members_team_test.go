@@ -11,8 +11,10 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
@@ -38,11 +40,11 @@ func newTeams(t *testing.T) teams {
 }
 
 // budgetsAt returns the budgets that a member's next call at a place meets.
-func (p teams) budgetsAt(email, place string) (chain []string, all []*fsm.Assignment) {
+func (p teams) budgetsAt(email, place string) (chain []string, all []*schema.Assignment) {
 	p.Machine.View(func(v *fsm.View) { chain = access.Chain(v, "acme", place) })
 	for _, id := range chain {
-		sp := fsm.Spender{Entity: id, Subject: "member:" + email}
-		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
+		sp := schema.Spender{Entity: id, Subject: "member:" + email}
+		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{sp}, Called: true})
 		p.Machine.View(func(v *fsm.View) { all = append(all, v.BudgetsOf("acme", sp)...) })
 	}
 	return chain, all
@@ -52,18 +54,21 @@ func (p teams) budgetsAt(email, place string) (chain []string, all []*fsm.Assign
 func (p teams) use(place string, tokens int64) {
 	chain, all := p.budgetsAt(adaEmail, place)
 	id, now := fmt.Sprint(place, tokens), api.Now()
-	e := fsm.Event{Account: "acme", ID: id, Hash: api.TokenDigest(id), Member: adaEmail, Chain: chain, Usage: []fsm.Quantity{{Capability: "tokens", Amount: tokens}}, At: now, ReceivedAt: now, Node: 1}
+	e := schema.Event{
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Member: adaEmail, Chain: chain, Usage: []schema.Quantity{{Capability: "tokens", Amount: tokens}},
+		At: now, ReceivedAt: now, Node: 1,
+	}
 	for _, a := range all {
 		start, _ := period.Newest().Period(a.Cadence, now)
-		e.Charges = append(e.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens})
+		e.Charges = append(e.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens})
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{e}}}})
 }
 
 func (p teams) wantLeft(when, email, place string, want int64) {
 	p.t.Helper()
 	_, all := p.budgetsAt(email, place)
-	left := int64(fsm.MaxAmount)
+	left := int64(schema.MaxAmount)
 	p.Machine.View(func(v *fsm.View) {
 		for _, a := range all {
 			start, _ := period.Newest().Period(a.Cadence, api.Now())

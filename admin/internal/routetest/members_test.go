@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Somebody who may read a part of an account sees that part in every list, without saying which.
@@ -167,7 +168,7 @@ func TestNothingTakesEffectAfterTheRightToItIsGone(t *testing.T) {
 	f.Must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
 	f.Must("POST", "/v1/accounts/acme/members", `{"email":"other@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
 	secret, digest := api.NewToken()
-	f.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_brief", Name: "brief", Role: fsm.RoleAdmin, Digest: digest}})
+	f.Apply(fsm.PutToken{Token: schema.Token{ID: "tok_brief", Name: "brief", Role: schema.RoleAdmin, Digest: digest}})
 	rename := func() admintest.Reply { return ada.Do(0, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`) }
 	if r := rename(); r.Status != 200 {
 		t.Fatalf("%d %s", r.Status, r.Body)
@@ -243,7 +244,7 @@ func TestTakingTheLastVisibleRoleSucceeds(t *testing.T) {
 func TestMeIsTheTokenThatAsks(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
-	me := p.Call(p.Token(fsm.RoleAuditor, "acme"), "GET", "/v1/me", "").JSON["token"].(map[string]any)
+	me := p.Call(p.Token(schema.RoleAuditor, "acme"), "GET", "/v1/me", "").JSON["token"].(map[string]any)
 	if me["role"] != "auditor" || me["account"] != "acme" || me["token"] != nil {
 		t.Errorf("an auditor of acme is told %v", me)
 	}
@@ -277,7 +278,7 @@ func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
 	p := admintest.NewPlane(t)
 	p.Company()
 	p.Apply(fsm.PutAccount{ID: "globex"})
-	for _, tok := range []fsm.Token{{ID: "tok_admin", Role: fsm.RoleAdmin}, {ID: "tok_auditor", Role: fsm.RoleAuditor, Account: "acme"}, {ID: "tok_globex", Role: fsm.RoleAdmin, Account: "globex"}} {
+	for _, tok := range []schema.Token{{ID: "tok_admin", Role: schema.RoleAdmin}, {ID: "tok_auditor", Role: schema.RoleAuditor, Account: "acme"}, {ID: "tok_globex", Role: schema.RoleAdmin, Account: "globex"}} {
 		_, tok.Digest = api.NewToken()
 		p.Apply(fsm.PutToken{Token: tok})
 	}
@@ -309,7 +310,7 @@ func TestTokensAreListedWithoutSecrets(t *testing.T) {
 		t.Errorf("acme's tokens: %v", got)
 	}
 	admintest.SameJSON(t, list, `{"items":[{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}],"next":null}`)
-	bound := p.Token(fsm.RoleAuditor, "acme")
+	bound := p.Token(schema.RoleAuditor, "acme")
 	for _, x := range p.Call(bound, "GET", "/v1/tokens", "").Items("account") {
 		if x != "acme" {
 			t.Errorf("acme's auditor sees a token of %s", x)

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/ops"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestASmallSpikeHidesNeitherANewSpenderNorTheAccount(t *testing.T) {
@@ -64,9 +65,9 @@ func TestANewKeyHasASpikeAlthoughTheAccountHasNone(t *testing.T) {
 		}
 	}
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"crawler","entity":"search"}`).JSON["id"].(string)
-	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 		Account: "acme", ID: "crawl", Hash: api.TokenDigest("crawl"), Key: key, Chain: []string{key, "search", "eng", "acme"},
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: 900 * dollar}}, At: api.Now(), ReceivedAt: api.Now(), Node: 1,
+		Usage: []schema.Quantity{{Capability: "usd", Amount: 900 * dollar}}, At: api.Now(), ReceivedAt: api.Now(), Node: 1,
 	}}}}})
 	err := ops.Spikes{Machine: w.Machine}.CheckAccounts(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
 		w.Apply(b)
@@ -89,9 +90,9 @@ func TestEveryCustomersSpikeIsToldOnceAndOnlyToTheVendor(t *testing.T) {
 			if day == 0 {
 				usd = today
 			}
-			w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+			w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 				Account: "acme", ID: event, Hash: api.TokenDigest(event), Entities: []string{id}, Chain: []string{id, "acme"},
-				Usage: []fsm.Quantity{{Capability: "usd", Amount: usd * dollar}}, At: at, ReceivedAt: at, Node: 1,
+				Usage: []schema.Quantity{{Capability: "usd", Amount: usd * dollar}}, At: at, ReceivedAt: at, Node: 1,
 			}}}}})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestEveryAuditActionNamesEveryKindOfActor(t *testing.T) {
@@ -29,18 +30,18 @@ func TestEveryAuditActionNamesEveryKindOfActor(t *testing.T) {
 			p.Ada(people.Owner, "acme")
 			key := p.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"acme"}`).JSON["id"].(string)
 			for _, c := range []struct {
-				actor fsm.Actor
+				actor schema.Actor
 				want  string // a pattern for the start of the sentence
 			}{
-				{fsm.Actor{Type: fsm.ActorMember, ID: "mem_test", Name: "Ada"}, "Ada"},
-				{fsm.Actor{Type: fsm.ActorMember, ID: "per_ada", Name: "Ada"}, "Ada"},
-				{fsm.Actor{Type: fsm.ActorMember, ID: "per_01ARZ3NDEKTSV4RRFFQ69G5FAV"}, "The member per_01ARZ3NDEKTSV4RRFFQ69G5FAV"},
-				{fsm.Actor{Type: fsm.ActorToken, ID: "tok_gone", Name: "deploy"}, "The access token deploy"},
-				{fsm.Actor{Type: fsm.ActorKey, ID: key, Name: "ci"}, "The key ci"},
-				{fsm.Actor{Type: fsm.ActorEmbed, ID: "mem_test", Name: "emb_1"}, "A user of an embedded view"},
-				{fsm.Actor{Type: fsm.ActorNode, ID: "n1"}, "(Bursar|Somebody tried|Ada signed)"},
-				{fsm.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}, `(The directory \(SCIM\)|Ada signed)`},
-				{fsm.Actor{Type: fsm.ActorProvider, ID: "okta", Name: "Ada via okta"}, "(The identity provider okta|Ada signed)"},
+				{schema.Actor{Type: fsm.ActorMember, ID: "mem_test", Name: "Ada"}, "Ada"},
+				{schema.Actor{Type: fsm.ActorMember, ID: "per_ada", Name: "Ada"}, "Ada"},
+				{schema.Actor{Type: fsm.ActorMember, ID: "per_01ARZ3NDEKTSV4RRFFQ69G5FAV"}, "The member per_01ARZ3NDEKTSV4RRFFQ69G5FAV"},
+				{schema.Actor{Type: fsm.ActorToken, ID: "tok_gone", Name: "deploy"}, "The access token deploy"},
+				{schema.Actor{Type: fsm.ActorKey, ID: key, Name: "ci"}, "The key ci"},
+				{schema.Actor{Type: fsm.ActorEmbed, ID: "mem_test", Name: "emb_1"}, "A user of an embedded view"},
+				{schema.Actor{Type: fsm.ActorNode, ID: "n1"}, "(Bursar|Somebody tried|Ada signed)"},
+				{schema.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}, `(The directory \(SCIM\)|Ada signed)`},
+				{schema.Actor{Type: fsm.ActorProvider, ID: "okta", Name: "Ada via okta"}, "(The identity provider okta|Ada signed)"},
 			} {
 				for _, action := range actions {
 					for _, reason := range []string{"", "forbidden: no"} {
@@ -57,7 +58,9 @@ func TestEveryAuditActionNamesEveryKindOfActor(t *testing.T) {
 					}
 				}
 			}
-			p.Cluster.Apply(fsm.Actor{Type: fsm.ActorProvider, ID: "okta", Name: "Ada via okta"}, fsm.Note{Account: "acme", Action: "session.create", Target: "mem_test"})
+			p.Cluster.Apply(schema.Actor{
+				Type: fsm.ActorProvider, ID: "okta", Name: "Ada via okta",
+			}, fsm.Note{Account: "acme", Action: "session.create", Target: "mem_test"})
 			if got, want := p.latestEntry(t).Sentence, "Ada signed in through okta."; got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
@@ -79,10 +82,10 @@ func TestOnlyTheOperatorsLearnWhichOperatorHasActed(t *testing.T) {
 			return admintest.Decoded[client.List[client.AuditEntry]](t, body).Items[0].Sentence, string(body)
 		}
 		zoe.Must(0, "PUT", "/v1/providers/shared", `{"kind":"demo"}`)
-		if got, _ := latest(f.Token(fsm.RoleAuditor, "initech"), "action=provider.put"); got != "Zoe created the provider shared." {
+		if got, _ := latest(f.Token(schema.RoleAuditor, "initech"), "action=provider.put"); got != "Zoe created the provider shared." {
 			t.Errorf("with pseudonyms %s, the operators read: %s", pseudonyms, got)
 		}
-		tenant := f.Token(fsm.RoleAuditor, "acme")
+		tenant := f.Token(schema.RoleAuditor, "acme")
 		zoe.Must(0, "POST", "/v1/keys/import", `{"account":"acme","entity":"acme","name":"old","sha256":"`+strings.Repeat("ab", 32)+`"}`)
 		if _, whole := latest(tenant, "action=key."); strings.Contains(strings.ToLower(whole), `"zoe`) {
 			t.Errorf("with pseudonyms %s, the tenant reads: %s", pseudonyms, whole)
@@ -111,7 +114,7 @@ func TestTheAuditTableHasBothValuesAndNoFormulaOrErasedName(t *testing.T) {
 	p.Must("PUT", base+"/policies/p", `{}`)
 	p.Must("PUT", base+"/policies/p", `{"members":{"deny":["eve@acme.test"]}}`)
 	p.Must("PUT", base+"/policies/p", `{}`)
-	p.Cluster.Apply(fsm.Actor{Type: fsm.ActorMember, ID: member}, fsm.Note{Account: "acme", Action: "ledger.export"})
+	p.Cluster.Apply(schema.Actor{Type: fsm.ActorMember, ID: member}, fsm.Note{Account: "acme", Action: "ledger.export"})
 	table := func() string {
 		return string(p.CallWith(p.Root, "GET", base+"/audit", "", map[string]string{"Accept": api.TypeCSV}).Body)
 	}

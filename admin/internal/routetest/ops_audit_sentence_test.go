@@ -12,7 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ops"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestEveryAuditActionHasASentence(t *testing.T) {
@@ -67,7 +67,7 @@ func actionsInSource(t *testing.T) (actions []string) {
 			t.Fatal(err)
 		}
 	}
-	text := strings.ReplaceAll(source.String(), `actionLedgerPrefix+"`, `action, "ledger.`)
+	text := strings.ReplaceAll(source.String(), `ActionLedgerPrefix+"`, `action, "ledger.`)
 	markers := []string{"action", "Action"}
 	takesAction := regexp.MustCompile(`^func (?:\([^)]*\) )?(\w+)\(.*\baction\b`)
 	for line := range strings.Lines(text) {
@@ -110,7 +110,7 @@ func TestAnAuditEntrySaysWhoDidWhatToWhom(t *testing.T) {
 	p.Must("PUT", base+"/assignments", budget+`50000000000}]}`)
 	says("changed the daily budget of Ada: limit from $20.00 to $50.00.")
 
-	auditor, member := p.Token(fsm.RoleAuditor, "acme"), base+"/members/"+invited.JSON["id"].(string)
+	auditor, member := p.Token(schema.RoleAuditor, "acme"), base+"/members/"+invited.JSON["id"].(string)
 	p.Call(auditor, "DELETE", member, "")
 	says("tried to remove Ada from the account, and was refused.")
 	p.Call(auditor, "PUT", base+"/entities", `{"entities":[]}`)
@@ -118,7 +118,7 @@ func TestAnAuditEntrySaysWhoDidWhatToWhom(t *testing.T) {
 	p.Must("PUT", "/v1/accounts/other", `{"name":"Secret Ltd"}`)
 	p.Call(auditor, "PUT", "/v1/accounts/other/policies/p", `{}`)
 	says("tried to change a policy (other), and was refused.")
-	p.Call(p.Token(fsm.RoleAdmin, "acme"), "PUT", "/v1/accounts/other/policies/p", `{}`)
+	p.Call(p.Token(schema.RoleAdmin, "acme"), "PUT", "/v1/accounts/other/policies/p", `{}`)
 	says("tried to change a policy outside this account, and was refused.")
 	p.Must("DELETE", member, "")
 	says("removed Ada from the account.")

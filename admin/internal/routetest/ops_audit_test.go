@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -91,7 +92,7 @@ func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
 	}
 	p.Must("POST", "/v1/accounts/acme/freeze", "")
 
-	auditor := p.Token(fsm.RoleAuditor, "acme")
+	auditor := p.Token(schema.RoleAuditor, "acme")
 	r := p.CallWith(auditor, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": "application/x-ndjson"})
 	trail := entriesOf(t, r.Body)
 	last, err := client.VerifyTrail(inOrder(trail), point)
@@ -200,7 +201,7 @@ func TestTheTrailIsExportedAsOCSF(t *testing.T) {
 	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("POST", "/v1/accounts/acme/freeze", "")
-	p.Call(p.Token(fsm.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/unfreeze", "")
+	p.Call(p.Token(schema.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/unfreeze", "")
 	r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": "application/x-ndjson; profile=ocsf"})
 	if got := r.Header.Get("Content-Type"); got != "application/x-ndjson; profile=ocsf" {
 		t.Fatalf("content type %q: %s", got, r.Body)
@@ -272,7 +273,7 @@ func TestAuditNamesWhoDidWhat(t *testing.T) {
 	if len(e["hash"].(string)) != 64 {
 		t.Errorf("hash = %v", e["hash"])
 	}
-	bound := p.Token(fsm.RoleAuditor, "acme")
+	bound := p.Token(schema.RoleAuditor, "acme")
 	for _, x := range p.Call(bound, "GET", "/v1/audit", "").Items("account") {
 		if x != "acme" {
 			t.Errorf("acme's auditor sees an entry of %s", x)

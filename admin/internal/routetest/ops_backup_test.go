@@ -10,6 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
@@ -26,7 +28,7 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	info, err := fsm.CheckBackup(bytes.NewReader(out.Bytes()))
+	info, err := store.CheckBackup(bytes.NewReader(out.Bytes()))
 	if applied, _ := p.Machine.Applied(); err != nil || info.Index != applied || info.Index != index {
 		t.Fatalf("%+v, %v; want index %d, which the header says is %d", info, err, applied, index)
 	}
@@ -47,7 +49,7 @@ func TestBackupsAreSentOneAtATime(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	for range 3000 { // more than the kernel buffers for a caller who does not read
-		p.Apply(fsm.PutAccount{ID: "a" + strconv.Itoa(int(p.Cluster.Index)), Name: strings.Repeat("x", fsm.MaxNameBytes)})
+		p.Apply(fsm.PutAccount{ID: "a" + strconv.Itoa(int(p.Cluster.Index)), Name: strings.Repeat("x", schema.MaxNameBytes)})
 	}
 	start := func() *http.Response {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, p.Server.URL+"/v1/cluster/backup", nil)
@@ -70,7 +72,7 @@ func TestBackupsAreSentOneAtATime(t *testing.T) {
 	if second.StatusCode != http.StatusTooManyRequests || second.Header.Get("Retry-After") == "" {
 		t.Errorf("while it is sent, another is answered %d, want 429", second.StatusCode)
 	}
-	if _, err := fsm.CheckBackup(first.Body); err != nil {
+	if _, err := store.CheckBackup(first.Body); err != nil {
 		t.Errorf("the first: %v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/ops"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // spendSeries scrapes a fresh collector, as a node has after a restart.
@@ -80,8 +80,8 @@ func TestMetricsHaveMoneyOnlyForATokenThatReadsAllAccounts(t *testing.T) {
 	config.Gatherer = reg
 	handler := admintest.NewHandler(config)
 	for token, sees := range map[string]bool{
-		"": false, "bt_unknown": false, p.Token(fsm.RoleAdmin, "acme"): false, p.Token(fsm.RoleService, ""): false, p.Token(fsm.RoleBackup, ""): false,
-		p.Token(fsm.RoleAuditor, ""): true,
+		"": false, "bt_unknown": false, p.Token(schema.RoleAdmin, "acme"): false, p.Token(schema.RoleService, ""): false, p.Token(schema.RoleBackup, ""): false,
+		p.Token(schema.RoleAuditor, ""): true,
 	} {
 		r, w := httptest.NewRequest("GET", "/metrics", nil), httptest.NewRecorder()
 		r.Header.Set("Authorization", "Bearer "+token)

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestOnlyTheOperatorsAccountHearsAboutTheCluster(t *testing.T) {
@@ -27,10 +28,10 @@ func TestOnlyTheOperatorsAccountHearsAboutTheCluster(t *testing.T) {
 	f.Must("PUT", "/v1/providers/shared", `{"kind":"demo"}`)
 	for _, event := range notice.ClusterEvents() {
 		account := "initech"
-		if event == fsm.EventProvider || event == fsm.EventPriceMissing { // a tenant's call raises these
+		if event == schema.EventProvider || event == schema.EventPriceMissing { // a tenant's call raises these
 			account = "acme"
 		}
-		f.Apply(notice.Body(notice.Command{Report: &notice.Report{Alert: fsm.Alert{Event: event, Account: account, Target: "shared"}}}))
+		f.Apply(notice.Body(notice.Command{Report: &notice.Report{Alert: schema.Alert{Event: event, Account: account, Target: "shared"}}}))
 		latest, _, err := notice.List(f.Machine, "initech", "cluster", "", 1)
 		if err != nil || len(latest) == 0 || latest[0].Alert.Event != event || fmt.Sprint(latest[0].Left) != "[ada@initech.test]" {
 			t.Errorf("after %s, the latest mail is %+v, %v", event, latest, err)
@@ -40,7 +41,7 @@ func TestOnlyTheOperatorsAccountHearsAboutTheCluster(t *testing.T) {
 		t.Errorf("the tenant has the alerts %q", got)
 	}
 	for account, want := range map[string]bool{"initech": true, "acme": false} {
-		actions := f.Call(f.Token(fsm.RoleAuditor, account), "GET", "/v1/audit", "").Items("action")
+		actions := f.Call(f.Token(schema.RoleAuditor, account), "GET", "/v1/audit", "").Items("action")
 		if slices.Contains(actions, "provider.put") != want {
 			t.Errorf("the auditor of %s reads %q", account, actions)
 		}
@@ -76,7 +77,7 @@ func TestOnlyAnOperatorMakesAnOperator(t *testing.T) {
 		{"DELETE", "/scim", ""},
 		{"PUT", "", `{"sign_in":{"require":"oidc"}}`},
 	}
-	for _, token := range []string{f.Token(fsm.RoleAdmin, "initech"), f.TokenOf("initech", present)} {
+	for _, token := range []string{f.Token(schema.RoleAdmin, "initech"), f.TokenOf("initech", present)} {
 		for _, c := range changes {
 			if r := f.Call(token, c[0], account+c[1], c[2]); r.Status < http.StatusBadRequest {
 				t.Errorf("%v passes: %s", c, r.Body)
@@ -90,7 +91,8 @@ func TestOnlyAnOperatorMakesAnOperator(t *testing.T) {
 	for _, c := range changes {
 		f.Must(c[0], account+c[1], c[2])
 	}
-	tenants := f.Call(f.Token(fsm.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/members", `{"email":"o@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
+	tenants := f.Call(f.Token(schema.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/members",
+		`{"email":"o@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
 	admintest.WantStatus(t, "an owner of another account", tenants, http.StatusOK)
 }
 
@@ -99,7 +101,7 @@ func TestAnAccountsTokenDoesNotProlongAnOperator(t *testing.T) {
 	f := admintest.NewFront(t)
 	f.NewBrowser().Must(0, "POST", "/v1/setup", admintest.SetupOf(setupLink(f, "n1"), "ada@initech.test"))
 	const members = "/v1/accounts/initech/members"
-	token := f.Token(fsm.RoleAdmin, "initech")
+	token := f.Token(schema.RoleAdmin, "initech")
 	until := func(year int) string { return fmt.Sprintf(`"ends_at":"%d-01-01T00:00:00Z"`, year) }
 
 	endDate := members + "/" + f.NewMember("initech", people.Grant{Role: people.Owner, Entity: "initech"}) + "/end-date"
@@ -123,7 +125,7 @@ func TestWhoeverTookAnAddressWithATokensLinkBecomesNoOperator(t *testing.T) {
 	f := admintest.NewFront(t)
 	f.NewBrowser().Must(0, "POST", "/v1/setup", admintest.SetupOf(setupLink(f, "n1"), "ada@initech.test"))
 	const members, owner = "/v1/accounts/initech/members", `"roles":[{"role":"owner","entity":"initech"}]`
-	invited := f.Call(f.Token(fsm.RoleAdmin, "initech"), "POST", members, `{"email":"cto@initech.test","roles":[{"role":"auditor","entity":"initech"}]}`)
+	invited := f.Call(f.Token(schema.RoleAdmin, "initech"), "POST", members, `{"email":"cto@initech.test","roles":[{"role":"auditor","entity":"initech"}]}`)
 	holder := f.NewBrowser()
 	holder.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, linkOf(invited.JSON), admintest.GoodPassword))
 

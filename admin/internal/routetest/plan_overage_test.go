@@ -8,6 +8,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const customersPlan = "/v1/accounts/acme/entities/alice/plan"
@@ -99,7 +101,7 @@ func TestAPackThatRunsOutDuringAPauseIsReported(t *testing.T) {
 	w.Must("PUT", "/v1/accounts/acme/assignments/"+balance.ID+"/credit-grants/pack", `{"amount":300}`)
 	w.Must("PUT", customersPlan, `{"plan":"metered","paused":true}`)
 	w.Settle("all", balance, 300)
-	if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+fsm.EventExhausted, "").Items("event"); len(got) != 1 {
+	if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+schema.EventExhausted, "").Items("event"); len(got) != 1 {
 		t.Errorf("the alerts are %q", got)
 	}
 }
@@ -110,8 +112,8 @@ func TestAPausedPlanIsNotReportedAsUsedUp(t *testing.T) {
 	balance := w.Assignment("alice", "tokens")
 	w.Settle("some", balance, 200)
 	w.Must("PUT", customersPlan, `{"plan":"metered","paused":true}`)
-	w.Apply(fsm.NoteRefusal{Budget: fsm.BudgetKey{Assignment: balance.Num}, Limit: 200})
-	if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+fsm.EventExhausted, "").Items("event"); len(got) > 0 {
+	w.Apply(fsm.NoteRefusal{Budget: lease.BudgetKey{Assignment: balance.Num}, Limit: 200})
+	if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+schema.EventExhausted, "").Items("event"); len(got) > 0 {
 		t.Errorf("the alerts are %q", got)
 	}
 }
@@ -137,7 +139,7 @@ func TestAPlansPaceIsToldOnceWithOrWithoutOverage(t *testing.T) {
 			alerts int
 		}{{200, 0}, {7000, 1}, {1000, 1}} {
 			w.Settle(fmt.Sprint("e", i), w.Assignment("alice", "tokens"), step.used)
-			if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+fsm.EventPace, "").Items("event"); len(got) != step.alerts {
+			if got := w.Must("GET", "/v1/accounts/acme/alerts?entity=alice&event="+schema.EventPace, "").Items("event"); len(got) != step.alerts {
 				t.Errorf("%q, step %d: %d alerts, want %d", overage, i, len(got), step.alerts)
 			}
 		}

@@ -13,6 +13,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -43,7 +45,7 @@ func TestAViewCountsOnlyWhatWasChargedWithinItsCustomer(t *testing.T) {
 			for i := range 20 * int(seed%2) { // enough to be read together
 				x.add(fmt.Sprint("u", 4+i), "t0")
 			}
-			var events []fsm.Event
+			var events []schema.Event
 			for step := range 30 {
 				e := x.call(1+r.Int64N(1e6), pick("u", 6-2*int(1-seed%2)))
 				switch r.IntN(6) { // the call was reserved before
@@ -134,7 +136,7 @@ func TestABudgetThatAUserBringsAlongCountsOnlyAtTheNewCustomer(t *testing.T) {
 	spend := func(tokens int64) {
 		e, a := x.call(tokens, "u0"), x.Assignment("u0", "tokens")
 		start, _ := x.Machine.ZoneRules().Period(a.Cadence, x.now)
-		e.Charges = []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens}}
+		e.Charges = []lease.Charge{{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens}}
 		x.record(e)
 	}
 	spend(444)
@@ -176,7 +178,7 @@ func TestNoStoredSumStandsInForTheDroppedLinesOfAnArrival(t *testing.T) {
 	x.now = api.Now()
 	x.move("u0", "t1")
 	x.seal()
-	x.Apply(fsm.SetRetention{Account: "acme", Retention: fsm.Retention{Days: 90}})
+	x.Apply(fsm.SetRetention{Account: "acme", Retention: schema.Retention{Days: 90}})
 	x.Must("POST", statementsPath, `{"month":"`+month+`"}`)
 	x.wait(91 * 24 * time.Hour)
 	x.Apply(fsm.DropLines{Account: "acme", Through: 64})

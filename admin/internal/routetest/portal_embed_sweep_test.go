@@ -13,8 +13,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // What happens at the customer c0 is marked: its texts have the word okapi, and its amounts begin with 76543.
@@ -42,18 +43,18 @@ func (x *changingTree) limit(entity, fields string) string {
 }
 
 // charge records a call that counts in a budget of tokens.
-func (x *changingTree) charge(e fsm.Event, entity string) {
+func (x *changingTree) charge(e schema.Event, entity string) {
 	a := x.Assignment(entity, "tokens")
 	start, _ := x.Machine.ZoneRules().Period(a.Cadence, x.now)
-	e.Charges = []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: e.Usage[0].Amount}}
+	e.Charges = []lease.Charge{{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: e.Usage[0].Amount}}
 	x.record(e)
 }
 
 // markedCall returns a call at c0, and notes a refusal of another.
-func (x *twoCustomers) markedCall(names ...string) fsm.Event {
+func (x *twoCustomers) markedCall(names ...string) schema.Event {
 	e := x.call(markedAmount, names...)
-	e.Model, e.Metadata, e.Pricing = "okapi", map[string]string{"note": "okapi"}, &fsm.Pricing{Unpriced: true}
-	e.Subjects, _ = fsm.NewSubjects(map[string]string{"end_user": "okapi"})
+	e.Model, e.Metadata, e.Pricing = "okapi", map[string]string{"note": "okapi"}, &schema.Pricing{Unpriced: true}
+	e.Subjects, _ = schema.NewSubjects(map[string]string{"end_user": "okapi"})
 	refusal := enforcer.Refusal{At: x.now, Code: "frozen", Entities: names, Model: "okapi"}
 	x.Refusals = append(x.Refusals, enforcer.NodeRefusal{Node: 1, Refusal: refusal})
 	return e
@@ -273,8 +274,8 @@ func TestNoRouteShowsAViewTheEndUsersThatAnEntityHadElsewhere(t *testing.T) {
 			a, _ := x.Machine.Assignment("acme", budget)
 			start, _ := x.Machine.ZoneRules().Period(a.Cadence, x.now)
 			e := x.call(tokens, "u0")
-			e.Subjects, _ = fsm.NewSubjects(map[string]string{"end_user": user})
-			e.Charges = []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens}}
+			e.Subjects, _ = schema.NewSubjects(map[string]string{"end_user": user})
+			e.Charges = []lease.Charge{{Budget: lease.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens}}
 			x.record(e)
 			return budget
 		}
@@ -347,7 +348,7 @@ func TestAViewsRefusalsNameNoBudgetOrPolicyAboveItsCustomer(t *testing.T) {
 	x := newTwoCustomers(t, "u0")
 	x.tick()
 	for holder, isNamed := range map[string]bool{"u9": true, "c1": true, "acme": false} {
-		budget := &enforcer.Denied{Assignment: x.Assignment("u9", "tokens"), Limit: markedAmount, ResetsAt: fsm.Forever}
+		budget := &enforcer.Denied{Assignment: x.Assignment("u9", "tokens"), Limit: markedAmount, ResetsAt: schema.Forever}
 		budget.Assignment.Entity = holder
 		for _, r := range []enforcer.Refusal{{Code: enforcer.CodeBudgetExhausted, DeniedBy: budget}, {Code: "ip_not_allowed", Policy: "okapi", BoundTo: holder}} {
 			r.At, r.Entities = x.now, []string{"u9"}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // summary writes budgets as "of name remaining/limit", and without a limit if none is shown.
@@ -35,8 +36,9 @@ func TestAMembersHomeHasWhatIsTheirsAndNoMore(t *testing.T) {
 		{"entity":"eng","capability":"usd","limit":999,"cadence":"month"},{"entity":"alice","capability":"usd","limit":1,"cadence":"month"}]}`)
 	w.Must("POST", "/v1/accounts/acme/keys", `{"name":"shared","entity":"search"}`)
 	key := w.Call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`).JSON["id"].(string)
-	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: "e", Key: key, Member: "ada@acme.test", Chain: []string{key, "search", "eng", "acme"}, Usage: []fsm.Quantity{{Capability: "usd", Amount: 3}}, At: api.Now(), Node: 1,
+	w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
+		Account: "acme", ID: "e", Key: key, Member: "ada@acme.test", Chain: []string{key, "search", "eng", "acme"},
+		Usage: []schema.Quantity{{Capability: "usd", Amount: 3}}, At: api.Now(), Node: 1,
 	}}}}})
 	home := admintest.Decoded[client.Home](t, w.Call(ada, "GET", "/v1/accounts/acme/me", "").Body)
 	if got, want := summary(home.Budgets), "member Ada 20/20, shared search 12"; got != want {

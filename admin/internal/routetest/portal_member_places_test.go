@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAMembersSpendIsSummedOverThePlacesThatTheReaderMayRead(t *testing.T) {
@@ -18,9 +19,10 @@ func TestAMembersSpendIsSummedOverThePlacesThatTheReaderMayRead(t *testing.T) {
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"chat","type":"project","parent":"eng"}]}`)
 	at := time.Now().UnixMilli()
 	for project, usd := range map[string]int64{"search": 1_100_000, "chat": 22_000, "zebra": 7_000_000} {
-		w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
 			Account: "acme", ID: project, Hash: api.TokenDigest(project), Entities: []string{project}, Chain: []string{project, "eng", "acme"},
-			Member: "cfo@acme.test", Model: "of-" + project, Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
+			Member: "cfo@acme.test", Model: "of-" + project, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: usd}}, At: at,
+			ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	id := w.Must("POST", "/v1/accounts/acme/members", `{"email":"cfo@acme.test","roles":[{"role":"member","entity":"search"}]}`).JSON["id"].(string)

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // newProjectCompany has the org eng with the projects bot and its team web, and the setup's project.
@@ -25,14 +26,14 @@ func TestProjectsAreReportedAsTeamsAre(t *testing.T) {
 	t.Parallel()
 	p := newProjectCompany(t)
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bot","capability":"usd","limit":900,"cadence":"month"}]}`)
-	var events []fsm.Event
+	var events []schema.Event
 	for id, chain := range map[string][]string{"a": {"web", "bot", "eng", "acme"}, "b": {"bot", "eng", "acme"}, "c": {"eng", "acme"}} {
-		events = append(events, fsm.Event{
+		events = append(events, schema.Event{
 			Account: "acme", ID: id, Hash: api.TokenDigest(id), Node: 1, At: api.Now(), ReceivedAt: api.Now(), Chain: chain,
-			Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 10}},
+			Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 10}},
 		})
 	}
-	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+	p.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: events}}})
 	p.Ada(people.ProjectAdmin, "bot")
 	orgAdmin := p.Holding(people.OrgAdmin, "eng")
 	for query, want := range map[string]string{"": "web [] spent 10; outside 20", "?type=project": "bot [Ada] spent 20 of 900; outside 10"} {
@@ -72,8 +73,8 @@ func TestTheTrailFindsAFormerMemberUnderBothOfTheirIDs(t *testing.T) {
 	p := newProjectCompany(t)
 	p.Ada(people.ProjectAdmin, "bot")
 	for _, id := range []string{"mem_test", "per_ada", "per_other"} {
-		rename := fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "eng", Type: "org", Name: id}}}
-		if _, err := p.Cluster.Apply(fsm.Actor{Type: fsm.ActorMember, ID: id}, rename); err != nil {
+		rename := fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "eng", Type: "org", Name: id}}}
+		if _, err := p.Cluster.Apply(schema.Actor{Type: fsm.ActorMember, ID: id}, rename); err != nil {
 			t.Fatal(err)
 		}
 	}

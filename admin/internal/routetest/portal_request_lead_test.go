@@ -12,12 +12,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 	t.Parallel()
 	w := admintest.NewWalk(t)
-	lead, asker := w.Ada(people.ProjectAdmin, "search"), w.Token(fsm.RoleAdmin, "acme")
+	lead, asker := w.Ada(people.ProjectAdmin, "search"), w.Token(schema.RoleAdmin, "acme")
 	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	_, bob := w.Colleague("bob", "search")
 	zedID, zed := w.Colleague("zed", "zebra")

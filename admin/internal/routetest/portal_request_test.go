@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestARequestIsApprovedBySomebodyElseAndMakesARaise(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
-	lead, boss := p.Token(fsm.RoleAdmin, "acme"), p.Token(fsm.RoleAdmin, "acme")
+	lead, boss := p.Token(schema.RoleAdmin, "acme"), p.Token(schema.RoleAdmin, "acme")
 	budget := p.Assignment("team-a", "tokens").ID
 	made := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":5000,"reason":"launch week"}`, budget))
 	id, _ := made.JSON["id"].(string)
@@ -67,7 +67,7 @@ func TestARequestIsNotApprovedOnceTheBudgetHasChanged(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
-	lead := p.Token(fsm.RoleAdmin, "acme")
+	lead := p.Token(schema.RoleAdmin, "acme")
 	budget := p.Assignment("team-a", "tokens").ID
 	id := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":5000}`, budget)).JSON["id"].(string)
 	p.Must("POST", "/v1/accounts/acme/assignments/"+budget+"/raises", `{"amount":5000}`)
@@ -120,7 +120,7 @@ func TestAnEmbeddedViewReadsItsEntityAndWritesBelowIt(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	p.Company()
-	maker := p.Token(fsm.RoleAdmin, "acme")
+	maker := p.Token(schema.RoleAdmin, "acme")
 	asked := time.Now().Truncate(time.Second)
 	made := p.Call(maker, "POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["assignment:read","assignment:write","request:approve"],"ttl_ms":60000}`)
 	secret, _ := made.JSON["token"].(string)
@@ -144,7 +144,8 @@ func TestAnEmbeddedViewReadsItsEntityAndWritesBelowIt(t *testing.T) {
 	if r := p.Call(secret, "POST", "/v1/accounts/acme/embeds", `{"entity":"alice","permissions":["assignment:read"]}`); r.Status != 403 {
 		t.Errorf("a view that makes a view: %d %s", r.Status, r.Body)
 	}
-	if r := p.Call(p.Token(fsm.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["assignment:write"]}`); r.Status != 403 {
+	if r := p.Call(p.Token(schema.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/embeds",
+		`{"entity":"team-a","permissions":["assignment:write"]}`); r.Status != 403 {
 		t.Errorf("more than its maker may: %d %s", r.Status, r.Body)
 	}
 	tokens := p.Must("GET", "/v1/tokens?account=acme", "")

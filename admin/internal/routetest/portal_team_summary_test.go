@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAWeeklySummaryGoesOnceToEachChannelThatNamesIt(t *testing.T) {
@@ -48,7 +49,7 @@ func TestAWeeklySummaryGoesOnceToEachChannelThatNamesIt(t *testing.T) {
 			t.Errorf("channel %s has %d deliveries, want %d", id, len(got), want)
 		}
 	}
-	weeks := fsm.Cadence{Every: fsm.EveryWeek, Timezone: companyZone}.Normal()
+	weeks := schema.Cadence{Every: schema.EveryWeek, Timezone: companyZone}.Normal()
 	to, _ := period.Newest().Period(weeks, now-8*3_600_000)
 	for _, a := range admintest.Decoded[client.List[client.Alert]](t, c.get(c.Root, "alerts?event=summary.weekly")).Items {
 		x := admintest.Decoded[client.WeeklySummary](t, a.Details)

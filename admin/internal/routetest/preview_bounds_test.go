@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // waysToSend returns the routes and bodies that carry a write.
@@ -45,7 +46,7 @@ func TestPermissionIsJudgedBeforeAnyWork(t *testing.T) {
 		want  int
 	}{
 		"root":               {w.Root, http.StatusBadRequest},
-		"an auditor's token": {w.Token(fsm.RoleAuditor, "acme"), http.StatusForbidden},
+		"an auditor's token": {w.Token(schema.RoleAuditor, "acme"), http.StatusForbidden},
 		"an auditor":         {w.Holding("auditor", "acme"), http.StatusForbidden},
 		"a project's admin":  {w.Holding("project_admin", "search"), http.StatusForbidden},
 	} {
@@ -88,7 +89,7 @@ func TestACustomersWritesAndPreviewsCostTheSameAmongMany(t *testing.T) {
 		p.Must("PUT", "/v1/accounts/acme/policies/pro", `{"allowance":{"capability":"credits","amount":100,"cadence":"month"}}`)
 		for i := range customers {
 			c := fmt.Sprint("c", i)
-			p.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: c, Type: "customer"}, {ID: c + "-ada", Type: "seat", Parent: c}}})
+			p.Apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: c, Type: "customer"}, {ID: c + "-ada", Type: "seat", Parent: c}}})
 			p.Must("PUT", "/v1/accounts/acme/defaults/"+c, `{"under":"`+c+`","type":"seat","budgets":[`+daily+`]}`)
 			p.Must("PUT", "/v1/accounts/acme/entities/"+c+"/plan", `{"plan":"pro"}`)
 			p.Must("PUT", "/v1/accounts/acme/assignments", strings.NewReplacer("c7", c, ":2,", ":1,").Replace(writes["assignments"]))
@@ -111,7 +112,7 @@ func TestACustomersWritesAndPreviewsCostTheSameAmongMany(t *testing.T) {
 func TestAPreviewKnowsTheOtherAllocationsOfAPool(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t)
-	p.Apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+	p.Apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{
 		{ID: "pool", Type: "team"}, {ID: "x", Type: "team", Parent: "pool"}, {ID: "y", Type: "team", Parent: "pool"},
 		{ID: "other", Type: "team"}, {ID: "z", Type: "team", Parent: "other"},
 	}})

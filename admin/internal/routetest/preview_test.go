@@ -15,6 +15,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -75,8 +77,8 @@ func TestAPreviewFailsAsItsWriteDoes(t *testing.T) {
 		{p.Root, "accounts/acme/assignments", budget("nobody", 1, `"cadence":"month"`)},
 		{p.Root, "accounts/acme/policies/x", `{"colour":1}`},
 		{p.Root, "accounts/nobody/policies/x", `{}`},
-		{p.Token(fsm.RoleAuditor, "acme"), "accounts/acme/policies/x", `{}`},
-		{p.Token(fsm.RoleAdmin, "acme"), "providers/x", `{"kind":"demo"}`},
+		{p.Token(schema.RoleAuditor, "acme"), "accounts/acme/policies/x", `{}`},
+		{p.Token(schema.RoleAdmin, "acme"), "providers/x", `{"kind":"demo"}`},
 	} {
 		previewed, written := p.Call(c.token, "POST", "/v1/preview", writeRequest(t, "PUT", c.path, c.body)), p.Call(c.token, "PUT", "/v1/"+c.path, c.body)
 		if written.Status == http.StatusOK || string(previewed.Body) != string(written.Body) {
@@ -161,7 +163,7 @@ func TestAPreviewInALargeAccountIsASample(t *testing.T) {
 	for from := 0; from < entities; from += 1000 {
 		put := fsm.PutEntities{Account: "acme"}
 		for i := range 1000 {
-			put.Items = append(put.Items, fsm.Entity{ID: fmt.Sprint("t", from+i), Type: "team"})
+			put.Items = append(put.Items, schema.Entity{ID: fmt.Sprint("t", from+i), Type: "team"})
 		}
 		p.Apply(put)
 	}
@@ -179,8 +181,8 @@ func TestAPreviewInALargeAccountIsASample(t *testing.T) {
 	defer box.Discard()
 	copied := 0
 	for after, more := "", true; more; more = after != "" {
-		var page []fsm.Entity
-		if page, after, err = box.ListEntities("acme", after, fsm.MaxPage); err != nil {
+		var page []schema.Entity
+		if page, after, err = box.ListEntities("acme", after, ledger.MaxPage); err != nil {
 			t.Fatal(err)
 		}
 		copied += len(page)

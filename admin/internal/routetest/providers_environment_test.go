@@ -9,7 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAKeyInTheEnvironmentIsListedUntilItIsReplaced(t *testing.T) {
@@ -20,7 +20,7 @@ func TestAKeyInTheEnvironmentIsListedUntilItIsReplaced(t *testing.T) {
 	config.Local = func() []gateway.Provider {
 		return []gateway.Provider{{ID: "openai", Kind: "openai", Preset: "openai", FromEnvironment: true}}
 	}
-	handler, token := admintest.NewHandler(config), p.Token(fsm.RoleAdmin, "")
+	handler, token := admintest.NewHandler(config), p.Token(schema.RoleAdmin, "")
 	expect := func(listed bool) {
 		t.Helper()
 		for path, text := range map[string]string{"/v1/providers": `"from_environment":true`, "/v1/accounts/acme/model-routes?model=gpt-4o": `"provider":"openai"`} {
@@ -44,7 +44,7 @@ func withBuiltInDemo(t *testing.T, p *admintest.Plane) func(method, path, body s
 	config.Local = func() []gateway.Provider {
 		return []gateway.Provider{{ID: "demo", Kind: gateway.KindDemo, Models: []string{"demo"}, Priority: math.MaxInt}}
 	}
-	handler, token := admintest.NewHandler(config), p.Token(fsm.RoleAdmin, "")
+	handler, token := admintest.NewHandler(config), p.Token(schema.RoleAdmin, "")
 	return func(method, path, body string) string {
 		t.Helper()
 		r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()

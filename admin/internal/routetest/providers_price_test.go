@@ -11,8 +11,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const onePrice = `{"gpt": {"litellm_provider": "openai", "input_cost_per_token": 2.5e-06, "max_tokens": 5,
@@ -134,13 +134,13 @@ func TestPricesAreForAllAccountsTogether(t *testing.T) {
 	p := admintest.NewPlane(t)
 	p.Company()
 	for _, tc := range []struct {
-		role    fsm.Role
+		role    schema.Role
 		account string
 		get     int
 		put     int
 	}{
-		{fsm.RoleAdmin, "", 200, 200}, {fsm.RoleAdmin, "acme", 200, 403}, {fsm.RoleAuditor, "", 200, 403},
-		{fsm.RoleAuditor, "acme", 200, 403}, {fsm.RoleService, "", 403, 403},
+		{schema.RoleAdmin, "", 200, 200}, {schema.RoleAdmin, "acme", 200, 403}, {schema.RoleAuditor, "", 200, 403},
+		{schema.RoleAuditor, "acme", 200, 403}, {schema.RoleService, "", 403, 403},
 	} {
 		token := p.Token(tc.role, tc.account)
 		if r := p.Call(token, "GET", "/v1/prices", ""); r.Status != tc.get {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAServicesTestSendsStoredSecretsOnlyToTheirAddress(t *testing.T) {
@@ -25,7 +25,7 @@ func TestAServicesTestSendsStoredSecretsOnlyToTheirAddress(t *testing.T) {
 		_, _ = io.WriteString(w, `{"action":"NONE","id":1,"result":{"tools":[{"name":"search"}]}}`)
 	}))
 	defer service.Close()
-	a, err := client.NewAdmin([]string{f.Server.URL}, f.Token(fsm.RoleAdmin, "acme"))
+	a, err := client.NewAdmin([]string{f.Server.URL}, f.Token(schema.RoleAdmin, "acme"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAProviderGetsItsKindsOnHangup(t *testing.T) {
@@ -52,7 +52,7 @@ func TestAConnectionTestSendsStoredSecretsOnlyToTheirServer(t *testing.T) {
 	defer own.Close()
 	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("another server got %v", r.Header) }))
 	defer other.Close()
-	a, err := client.NewAdmin([]string{f.Server.URL}, f.Token(fsm.RoleAdmin, "acme"))
+	a, err := client.NewAdmin([]string{f.Server.URL}, f.Token(schema.RoleAdmin, "acme"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func requireSignIn(f *admintest.Front, rule string) {
@@ -75,7 +76,7 @@ func TestTheAuthorIsTheLastOwnerWhenTheirMappingGoes(t *testing.T) {
 
 func TestTokensOfAMemberRemovedBeforeTheUpgradeDoNotReturn(t *testing.T) {
 	t.Parallel()
-	p := admintest.NewPlaneAt(t, fsm.Version11)
+	p := admintest.NewPlaneAt(t, schema.Version11)
 	p.NewMember("acme", people.Grant{Role: "owner", Entity: "acme"})
 	ada := p.Ada("owner", "acme")
 	for _, role := range []string{"admin", "service"} {
@@ -91,7 +92,7 @@ func TestTokensOfAMemberRemovedBeforeTheUpgradeDoNotReturn(t *testing.T) {
 	if got := tokens(); len(got) != 2 {
 		t.Errorf("a removal at version 11 must write what the release does, and leaves %q", got)
 	}
-	p.Apply(fsm.Upgrade{To: fsm.LatestVersion})
+	p.Apply(fsm.Upgrade{To: schema.LatestVersion})
 	p.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
 	if got := tokens(); !slices.Equal(got, []string{"service by ada@acme.test"}) {
 		t.Errorf("after the new invitation there are %q", got)

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/signin"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // setupLink has a node offer a link, and returns its secret.
@@ -46,7 +47,7 @@ func TestSetupLinksWorkOnceOnAllNodesTogether(t *testing.T) {
 		t.Errorf("%d setups have succeeded, members %q", made.Load(), members)
 	}
 	_, offer := signin.NewSetupLink("n1", "")
-	if _, err := f.Cluster.Propose(t.Context(), fsm.Actor{Type: fsm.ActorNode, ID: "n1"}, offer); err == nil {
+	if _, err := f.Cluster.Propose(t.Context(), schema.Actor{Type: fsm.ActorNode, ID: "n1"}, offer); err == nil {
 		t.Error("a cluster with an owner has taken another link")
 	}
 	if trail := string(f.Must("GET", "/v1/audit", "").Body); !strings.Contains(trail, "setup.complete") || strings.Contains(trail+f.Logs.String(), secrets[0]) {
@@ -67,8 +68,8 @@ func TestASetupThatIsRefusedCreatesNothing(t *testing.T) {
 		{"", admintest.SetupOf(replaced, "ada@initech.test"), 404, ""},
 		{"", admintest.SetupOf("bs_unknown", "ada@initech.test"), 404, ""},
 		{"", admintest.SetupOf("", "ada@initech.test"), 401, ""},
-		{f.Token(fsm.RoleAdmin, "acme"), admintest.SetupOf("", "ada@initech.test"), 403, ""},
-		{f.Token(fsm.RoleAuditor, ""), admintest.SetupOf("", "ada@initech.test"), 403, ""},
+		{f.Token(schema.RoleAdmin, "acme"), admintest.SetupOf("", "ada@initech.test"), 403, ""},
+		{f.Token(schema.RoleAuditor, ""), admintest.SetupOf("", "ada@initech.test"), 403, ""},
 		{"", admintest.SetupOf(secret, "ada"), 400, "email"},
 		{"", strings.Replace(good, admintest.GoodPassword, "short", 1), 400, "password"},
 		{"", strings.Replace(good, `"initech"`, `"a b"`, 1), 400, "account"},
@@ -211,8 +212,9 @@ func TestTheSetupOfAnExistingAccountAppliesEachChoiceOrRefusesIt(t *testing.T) {
 
 	f = admintest.NewFront(t)
 	f.Must("PUT", "/v1/accounts/initech", `{"name":"Old","pseudonymize":[]}`)
-	f.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "initech", ID: "call", Chain: []string{"initech"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: api.Now(), ReceivedAt: api.Now(), Node: 1,
+	f.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
+		Account: "initech", ID: "call", Chain: []string{"initech"}, Usage: []schema.Quantity{{Capability: schema.CapTokens, Amount: 7}}, At: api.Now(),
+		ReceivedAt: api.Now(), Node: 1,
 	}}}}})
 	for field, choice := range map[string]string{"timezone": `"timezone":"Europe/Berlin"`, "pseudonyms": `"pseudonyms":true`} {
 		if r := f.Call(f.Root, "POST", "/v1/setup", with(choice)); r.Field() != field {

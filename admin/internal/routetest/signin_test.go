@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/signin"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAnInvitationIsAcceptedOnceAndSignsIn(t *testing.T) {
@@ -375,7 +375,7 @@ func TestAConsoleSessionStandsForItsToken(t *testing.T) {
 	if r := p.Do(2, "GET", "/console/session", ""); string(r.Body) != "{\"signed_in\":false}\n" {
 		t.Errorf("after the token was revoked: %s", r.Body)
 	}
-	if r := f.Call(f.Token(fsm.RoleService, ""), "POST", "/console/session", ""); r.Status != http.StatusForbidden {
+	if r := f.Call(f.Token(schema.RoleService, ""), "POST", "/console/session", ""); r.Status != http.StatusForbidden {
 		t.Errorf("a service token signs in: %d", r.Status)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 )
@@ -23,7 +24,7 @@ func TestANameReversesNoSentence(t *testing.T) {
 			{"PUT", "/entities", `{"entities":[{"id":"a","type":"user",` + name + `}]}`},
 			{"POST", "/members", `{"email":"a@b.test",` + name + `}`},
 		} {
-			if r := f.Call(f.Token(fsm.RoleRoot, ""), w[0], acmePath+w[1], w[2]); !strings.HasSuffix(r.Field(), "name") {
+			if r := f.Call(f.Token(schema.RoleRoot, ""), w[0], acmePath+w[1], w[2]); !strings.HasSuffix(r.Field(), "name") {
 				t.Errorf("%q gets %d %s", w, r.Status, r.Body)
 			}
 		}
@@ -55,7 +56,7 @@ func TestTheLedgersCSVIsInertUnlessExactTextIsAskedFor(t *testing.T) {
 	p.Company()
 	p.Used("e1", "2026-01-05T00:00:00Z", "=1+1", 1)
 	for query, want := range map[string]string{"": ",'=1+1,", "?spreadsheet=true": ",'=1+1,", "?spreadsheet=false": ",=1+1,"} {
-		r := p.CallWith(p.Token(fsm.RoleRoot, ""), "GET", acmePath+"/ledger"+query, "", map[string]string{"Accept": "text/csv"})
+		r := p.CallWith(p.Token(schema.RoleRoot, ""), "GET", acmePath+"/ledger"+query, "", map[string]string{"Accept": "text/csv"})
 		if !strings.Contains(string(r.Body), want) || r.Header.Get("Content-Disposition") != `attachment; filename="ledger.csv"` {
 			t.Errorf("%q: %v\n%s", query, r.Header, r.Body)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/origin"
 )
 
@@ -184,7 +185,7 @@ func (h *Handlers) exchangeToken(ctx context.Context, r *oauthRequest) (any, err
 }
 
 // proposeFor commits a command for a program that has no identity but what the command shows.
-func (h *Handlers) proposeFor(ctx context.Context, r *oauthRequest, actor fsm.Actor, body fsm.Body) error {
+func (h *Handlers) proposeFor(ctx context.Context, r *oauthRequest, actor schema.Actor, body fsm.Body) error {
 	actor.IP, actor.Agent = api.SenderOf(r.Request)
 	return h.Propose(api.AsActor(ctx, actor), body)
 }

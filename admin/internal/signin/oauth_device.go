@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The device flow (RFC 8628), as the program sees it. oauth_login.go has the person's side.
@@ -84,7 +85,7 @@ func (h *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, erro
 	if h.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, api.Now()) }); !room {
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "Too many logins are waiting for approval. Retry in a few minutes."}
 	}
-	if err := h.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
+	if err := h.proposeFor(ctx, r, schema.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
 		return nil, err
 	}
 	page, shown := h.controlURL(r)+loginPage, shownUserCode(request.UserCode)
@@ -101,8 +102,8 @@ func (h *Handlers) beginLogin(ctx context.Context, r *oauthRequest) (any, error)
 	}
 	digest := api.TokenDigest(r.params.Get("device_code"))
 	var request *access.LoginRequest
-	var actor fsm.Actor
-	var wrong *fsm.Error
+	var actor schema.Actor
+	var wrong *schema.Error
 	h.Machine().View(func(v *fsm.View) {
 		if request = access.Of(v).LoginRequest(digest); request != nil && request.Approval != nil {
 			actor, wrong = memberActor(v, request.Approval.Account, request.Approval.Member), access.Of(v).CheckApproval(v, request)
@@ -132,7 +133,7 @@ func familyOf(refreshToken string) string { return refreshToken[:min(len(refresh
 
 // loginOf returns the login that has issued a refresh token, or nil, and its member as an actor. isReplaced reports that the
 // token is older than the last two.
-func (h *Handlers) loginOf(ctx context.Context, r *oauthRequest, token string) (l *access.Login, actor fsm.Actor, isReplaced bool, err error) {
+func (h *Handlers) loginOf(ctx context.Context, r *oauthRequest, token string) (l *access.Login, actor schema.Actor, isReplaced bool, err error) {
 	if err := h.Barrier(ctx); err != nil {
 		return nil, actor, false, err
 	}
@@ -152,9 +153,9 @@ func (h *Handlers) loginOf(ctx context.Context, r *oauthRequest, token string) (
 	return l, actor, isReplaced, nil
 }
 
-func memberActor(v *fsm.View, account, member string) fsm.Actor {
+func memberActor(v *fsm.View, account, member string) schema.Actor {
 	s := people.Of(v)
-	return fsm.Actor{Type: "member", ID: member, Name: api.PersonName(s.Person(s.Member(account, member).Person))}
+	return schema.Actor{Type: "member", ID: member, Name: api.PersonName(s.Person(s.Member(account, member).Person))}
 }
 
 // refreshLogin refuses with 401, at which Claude Code asks for a new login.
@@ -171,7 +172,7 @@ func (h *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, erro
 		ended := badGrant(http.StatusUnauthorized, "This login has ended, because a copy of it was used elsewhere. Log in again.")
 		return nil, cmp.Or(h.endLogin(ctx, r, actor, l), ended)
 	}
-	var wrong *fsm.Error
+	var wrong *schema.Error
 	switch h.Machine().View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, api.Now()) }); {
 	case wrong != nil:
 		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
@@ -185,7 +186,9 @@ func (h *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, erro
 
 // issueTokens makes a login's tokens and commits the command that stores their digests. refused is the status
 // if the command is rejected. family begins the refresh token; it is empty for a new login.
-func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, family string, refused int, command func(access.LoginTokens) access.Command) (any, error) {
+func (h *Handlers) issueTokens(
+	ctx context.Context, r *oauthRequest, actor schema.Actor, family string, refused int, command func(access.LoginTokens) access.Command,
+) (any, error) {
 	var t access.LoginTokens
 	out := tokenResponse{TokenType: "Bearer"}
 	out.AccessToken, t.Access = api.NewKeySecret()
@@ -196,7 +199,7 @@ func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 	t.Family = new(api.TokenDigest(familyOf(out.RefreshToken)))
 	t.Hint = access.Hint(out.AccessToken)
 	err := h.proposeFor(ctx, r, actor, access.Body(command(t)))
-	if rejected, ok := errors.AsType[*fsm.Error](err); ok && (rejected.Code == fsm.CodeNotFound || rejected.Code == fsm.CodeForbid) {
+	if rejected, ok := errors.AsType[*schema.Error](err); ok && (rejected.Code == schema.CodeNotFound || rejected.Code == schema.CodeForbid) {
 		return nil, badGrant(refused, rejected.Message)
 	}
 	if err != nil {
@@ -233,9 +236,9 @@ func (h *Handlers) revokeLogin(ctx context.Context, r *oauthRequest) (any, error
 }
 
 // endLogin ends a login, which may have just ended.
-func (h *Handlers) endLogin(ctx context.Context, r *oauthRequest, actor fsm.Actor, l *access.Login) error {
+func (h *Handlers) endLogin(ctx context.Context, r *oauthRequest, actor schema.Actor, l *access.Login) error {
 	err := h.proposeFor(ctx, r, actor, access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
-	if rejected, ok := errors.AsType[*fsm.Error](err); ok && rejected.Code == fsm.CodeNotFound {
+	if rejected, ok := errors.AsType[*schema.Error](err); ok && rejected.Code == schema.CodeNotFound {
 		return nil
 	}
 	return err

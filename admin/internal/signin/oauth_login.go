@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) loginRoutes() {
@@ -210,7 +211,7 @@ func (h *Handlers) endMyLogins(ctx context.Context, chosen func(*access.Login) b
 		}
 		found = true
 		err := h.Propose(api.ActingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
-		if rejected, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || rejected.Code != fsm.CodeNotFound) { // it may have just ended
+		if rejected, ok := errors.AsType[*schema.Error](err); err != nil && (!ok || rejected.Code != schema.CodeNotFound) { // it may have just ended
 			return true, err
 		}
 	}

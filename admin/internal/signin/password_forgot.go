@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -154,7 +155,7 @@ func (h *Handlers) sealLink(ctx context.Context, prefix, field string, t any) (s
 	if err != nil {
 		return "", err
 	}
-	node := fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}
+	node := schema.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}
 	sealed, err := h.Seal(api.AsActor(ctx, node), string(text), "", field)
 	return prefix + base64.RawURLEncoding.EncodeToString(sealed), err
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -34,13 +36,13 @@ func NewSetupLink(node, console string) (link string, offer fsm.Body) {
 }
 
 // usualTypes are the entity types of a cluster that was set up. The built-in roles are held at the first two.
-var usualTypes = []fsm.EntityType{
-	{ID: people.TierOrg, Name: "Organization", Parents: []string{fsm.TypeAccount}},
-	{ID: people.TierProject, Name: "Project", Parents: []string{fsm.TypeAccount, people.TierOrg, "customer"}},
-	{ID: "customer", Name: "Customer", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject}},
-	{ID: "department", Name: "Department", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "customer"}},
-	{ID: "team", Name: "Team", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "customer", "department"}},
-	{ID: "user", Name: "User", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "customer", "department", "team"}},
+var usualTypes = []schema.EntityType{
+	{ID: people.TierOrg, Name: "Organization", Parents: []string{schema.TypeAccount}},
+	{ID: people.TierProject, Name: "Project", Parents: []string{schema.TypeAccount, people.TierOrg, "customer"}},
+	{ID: "customer", Name: "Customer", Parents: []string{schema.TypeAccount, people.TierOrg, people.TierProject}},
+	{ID: "department", Name: "Department", Parents: []string{schema.TypeAccount, people.TierOrg, people.TierProject, "customer"}},
+	{ID: "team", Name: "Team", Parents: []string{schema.TypeAccount, people.TierOrg, people.TierProject, "customer", "department"}},
+	{ID: "user", Name: "User", Parents: []string{schema.TypeAccount, people.TierOrg, people.TierProject, "customer", "department", "team"}},
 	{ID: "agent", Name: "Agent", Parents: []string{people.TierProject, "customer", "department", "team", "user"}},
 }
 
@@ -50,9 +52,9 @@ const firstProject = members.FirstProject
 // mailMembers returns the command for a new account's first channel. It warns those concerned of budgets, spikes and expiries, and
 // tells approvers of requests.
 func mailMembers(account string) fsm.Body {
-	events := []string{fsm.EventThreshold, fsm.EventExhausted, fsm.EventSpike, "request.*", fsm.EventCacheFailing}
+	events := []string{schema.EventThreshold, schema.EventExhausted, schema.EventSpike, "request.*", schema.EventCacheFailing}
 	events = append(events, notice.ClusterEvents()...)
-	events = append(events, fsm.EventKeyExpiring, fsm.EventSoftExceeded) // the latter is also a customer's overage
+	events = append(events, schema.EventKeyExpiring, schema.EventSoftExceeded) // the latter is also a customer's overage
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
 
@@ -70,7 +72,7 @@ func (h *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Resp
 	first := people.FirstOwner{
 		Account: x.Account, Member: "mem_" + ulid.Make().String(), Person: people.Person{ID: "per_" + ulid.Make().String(), Email: x.Email, Name: x.Name},
 	}
-	actor := fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: "setup link", IP: b.IP()}
+	actor := schema.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: "setup link", IP: b.IP()}
 	if x.Token != "" {
 		first.Link = api.TokenDigest(x.Token)
 	} else {
@@ -127,7 +129,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if heir != nil {
 			return api.Conflict("The account %q already exists, and finishing setup with it would give %s full access to the whole cluster. Choose another account ID, or first remove their access to the account.", x.Account, heir)
 		}
-		var f fsm.Faults
+		var f schema.Faults
 		if f.Name("account_name", "account's name", x.AccountName); f.Err() != nil {
 			return f.Err()
 		}
@@ -139,14 +141,14 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		if v.Account(x.Account) == nil && h.Outside().Mail.Delivers() {
 			steps = append(steps, mailMembers(x.Account))
 		}
-		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t fsm.EntityType) bool { return v.EntityType(t.ID) != nil })
+		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t schema.EntityType) bool { return v.EntityType(t.ID) != nil })
 		if len(missing) > 0 {
 			steps = append(steps, fsm.PutEntityTypes{Items: missing})
 		}
 		project := v.EntityType(people.TierProject)
-		fits := project == nil || len(project.Parents) == 0 || slices.Contains(project.Parents, fsm.TypeAccount)
+		fits := project == nil || len(project.Parents) == 0 || slices.Contains(project.Parents, schema.TypeAccount)
 		if fits && x.Account != firstProject && v.Entity(x.Account, firstProject) == nil {
-			steps = append(steps, fsm.PutEntities{Account: x.Account, Items: []fsm.Entity{{ID: firstProject, Type: people.TierProject, Name: "General"}}})
+			steps = append(steps, fsm.PutEntities{Account: x.Account, Items: []schema.Entity{{ID: firstProject, Type: people.TierProject, Name: "General"}}})
 		}
 		return nil
 	})
@@ -155,7 +157,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 
 // accountOfSetup returns the command that gives an account the setup's name, time zone and pseudonyms. old is nil if the
 // account is new. It refuses a choice that would not hold for the lines that the account has.
-func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAccount, error) {
+func accountOfSetup(x *client.Setup, old *schema.Account, hasLines bool) (fsm.PutAccount, error) {
 	put := fsm.PutAccount{ID: x.Account, Name: x.AccountName, Timezone: x.Timezone}
 	var covered []string
 	if old != nil {
@@ -192,7 +194,7 @@ func (h *Handlers) hasLedgerLines(ctx context.Context, account string) (bool, er
 	if !exists {
 		return false, nil
 	}
-	lines, _, err := h.Machine().ListLedger(ctx, account, fsm.LedgerFilter{SkipWrittenOff: true}, 0, 1)
+	lines, _, err := h.Machine().ListLedger(ctx, account, ledger.Filter{SkipWrittenOff: true}, 0, 1)
 	return len(lines) > 0, err
 }
 
@@ -200,17 +202,17 @@ func (h *Handlers) hasLedgerLines(ctx context.Context, account string) (bool, er
 // upgraded cluster the id may be a tenant's, who would gain the cluster by it.
 func (h *Handlers) otherHeir(x *client.Setup) (heir *message.Text, err error) {
 	for after, more := "", x.Account != ""; more; more = after != "" {
-		var tokens []fsm.Token
-		if tokens, after, err = h.Machine().ListTokens(x.Account, after, fsm.MaxPage); err != nil {
+		var tokens []schema.Token
+		if tokens, after, err = h.Machine().ListTokens(x.Account, after, ledger.MaxPage); err != nil {
 			return nil, err
 		}
-		if i := slices.IndexFunc(tokens, func(t fsm.Token) bool { return api.TokenPower(t.Role) > 0 }); i >= 0 {
+		if i := slices.IndexFunc(tokens, func(t schema.Token) bool { return api.TokenPower(t.Role) > 0 }); i >= 0 {
 			return message.New("its admin token %s", message.Token(tokens[i].ID)), nil
 		}
 	}
 	for after, more := "", true; more && heir == nil; more = after != "" {
 		var members []people.Member
-		if members, after, err = people.ListMembers(h.Machine(), x.Account, after, fsm.MaxPage); err != nil {
+		if members, after, err = people.ListMembers(h.Machine(), x.Account, after, ledger.MaxPage); err != nil {
 			return nil, err
 		}
 		h.Machine().View(func(v *fsm.View) {

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) signInRoutes() {
@@ -110,7 +111,7 @@ func (h *Handlers) prove(ctx context.Context, shown attempt, then func(*people.P
 
 // refusedProof turns the state machine's refusal of a proof into bad credentials: it was used before.
 func refusedProof(err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeForbid {
+	if e, ok := errors.AsType[*schema.Error](err); ok && e.Code == schema.CodeForbid {
 		return errBadCredentials
 	}
 	return err
@@ -190,13 +191,13 @@ func (h *Handlers) endBrowsersSession(ctx context.Context) error {
 	if x == nil {
 		return nil
 	}
-	end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.IP()}
+	end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, schema.Actor{Type: "token", ID: x.Token, IP: b.IP()}
 	if p != nil {
 		end.Owner = p.ID
-		actor = fsm.Actor{Type: "member", ID: p.ID, Name: api.PersonName(p), IP: b.IP()}
+		actor = schema.Actor{Type: "member", ID: p.ID, Name: api.PersonName(p), IP: b.IP()}
 	}
 	err := h.Propose(api.AsActor(ctx, actor), people.Body(end))
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeNotFound {
+	if e, ok := errors.AsType[*schema.Error](err); ok && e.Code == schema.CodeNotFound {
 		return nil
 	}
 	return err

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A ceremony is a sign-in in two requests, with something between them that happens elsewhere: at an identity
@@ -48,7 +48,7 @@ func (h *Handlers) beginCeremony(ctx context.Context, kind string, data any) err
 	if err != nil {
 		return err
 	}
-	sealed, err := h.Seal(api.AsActor(ctx, fsm.Actor{Type: "node", ID: h.NodeName()}), string(text), "", ceremonyField(kind))
+	sealed, err := h.Seal(api.AsActor(ctx, schema.Actor{Type: "node", ID: h.NodeName()}), string(text), "", ceremonyField(kind))
 	if err != nil {
 		return err
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // failures gathers failed sign-ins for the audit trail. There is at most one entry a second, so nobody
@@ -60,7 +60,7 @@ func (h *Handlers) writeFailures() {
 	slices.SortFunc(c.Failures, func(a, b people.Failure) int { return cmp.Or(cmp.Compare(a.Person, b.Person), cmp.Compare(a.IP, b.IP)) })
 	ctx, cancel := context.WithTimeout(context.Background(), api.WriteWait)
 	defer cancel()
-	if _, err := h.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: h.NodeName()}, people.Body(c)); err != nil {
+	if _, err := h.Cluster().Propose(ctx, schema.Actor{Type: "node", ID: h.NodeName()}, people.Body(c)); err != nil {
 		h.Log().Warn("failed sign-ins are not in the audit trail", "count", c.Unknown+int64(len(c.Failures)), "error", err)
 	}
 }

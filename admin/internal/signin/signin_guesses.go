@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Bounds of guesses at this node.
@@ -127,8 +128,9 @@ func (h *Handlers) tellLocked(p *people.Person) {
 	var members []*people.Member
 	h.Machine().View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, api.Now()) })
 	for _, m := range members {
-		report := notice.Report{Alert: fsm.Alert{Event: fsm.EventMemberLocked, Account: m.Account, Target: m.ID}}
-		if _, err := h.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: h.NodeName(), Name: h.NodeName()}, notice.Body(notice.Command{Report: &report})); err != nil {
+		report := notice.Report{Alert: schema.Alert{Event: schema.EventMemberLocked, Account: m.Account, Target: m.ID}}
+		if _, err := h.Cluster().Propose(ctx, schema.Actor{Type: "node", ID: h.NodeName(), Name: h.NodeName()},
+			notice.Body(notice.Command{Report: &report})); err != nil {
 			h.Log().Warn("a member is locked out, and the alert could not be raised", "account", m.Account, "member", m.ID, "error", err)
 		}
 	}

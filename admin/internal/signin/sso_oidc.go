@@ -23,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/jwt"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
 	"github.com/bursar-dev/bursar/internal/outbound"
@@ -277,7 +278,7 @@ func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 		Ceremony: *spent, Session: in.Session, Person: "per_" + ulid.Make().String(), Member: "mem_" + ulid.Make().String(),
 		Groups: who.groups(p.GroupsClaim), Told: true, // a role that the provider does not confirm is taken away
 	}
-	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: api.ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
+	actor := schema.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: api.ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
 	overage := len(p.Roles) > 0 && who.overage(p.GroupsClaim)
 	c.TooManyGroups = overage
 	err = h.Propose(api.AsActor(ctx, actor), people.Body(c))

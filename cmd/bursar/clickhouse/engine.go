@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -71,7 +71,7 @@ func (e *Engine) AssumeRole(arn string) error {
 func (e *Engine) Archive() string { return e.archive }
 
 // Subtotals implements report.Engine.
-func (e *Engine) Subtotals(ctx context.Context, r *report.Request, visit fsm.ShareFunc) error {
+func (e *Engine) Subtotals(ctx context.Context, r *report.Request, visit ledger.ShareFunc) error {
 	ctx, cancel := context.WithTimeout(ctx, queryWait)
 	defer cancel()
 	for files := range slices.Chunk(r.Files, filesPerQuery) {
@@ -84,7 +84,7 @@ func (e *Engine) Subtotals(ctx context.Context, r *report.Request, visit fsm.Sha
 	return nil
 }
 
-func (e *Engine) ask(ctx context.Context, r *report.Request, visit fsm.ShareFunc) error {
+func (e *Engine) ask(ctx context.Context, r *report.Request, visit ledger.ShareFunc) error {
 	body, err := e.post(ctx, parameters(e.files, r))
 	if err != nil {
 		return err

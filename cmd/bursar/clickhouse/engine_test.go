@@ -22,7 +22,9 @@ import (
 
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -46,26 +48,26 @@ func sealedLedger(t *testing.T) (*fsm.Machine, string) {
 	index, archive := uint64(0), filepath.Join(dir, "segments")
 	apply := func(body fsm.Body) {
 		index++
-		data := must(fsm.Encode(&fsm.Command{At: now, Version: fsm.LatestVersion, Body: body}))
+		data := must(fsm.Encode(&fsm.Command{At: now, Version: schema.LatestVersion, Body: body}))
 		if o := must(m.Apply([]fsm.Entry{{Index: index, Term: 1, Data: data}})); o[0].Err != nil {
 			t.Fatalf("%T: %v", body, o[0].Err)
 		}
 	}
-	apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
+	apply(fsm.Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: 10_000, Version: schema.LatestVersion})
 	apply(fsm.PutAccount{ID: "acme", Timezone: "Asia/Kolkata"})
-	apply(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}}})
-	apply(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "a", Type: "team", Metadata: map[string]string{"cc": "4711"}}, {ID: "b", Type: "team"}}})
+	apply(fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team"}}})
+	apply(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "a", Type: "team", Metadata: map[string]string{"cc": "4711"}}, {ID: "b", Type: "team"}}})
 	dice := rand.New(rand.NewPCG(1, 2))
 	for batch := range 4 {
-		events := make([]fsm.Event, 300)
+		events := make([]schema.Event, 300)
 		for i := range events {
 			events[i] = randomEvent(dice, fmt.Sprint("evt-", batch, "-", i))
 		}
-		apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: events}}})
+		apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Events: events}}})
 		if batch == 3 {
 			break
 		}
-		apply(fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: fmt.Sprint("c-", batch), Event: events[7].ID, Kind: fsm.KindVoid}}})
+		apply(fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: fmt.Sprint("c-", batch), Event: events[7].ID, Kind: schema.KindVoid}}})
 		s := must(m.BuildSegment(t.Context(), "acme"))
 		apply(fsm.SealLines{Segment: *s})
 		apply(fsm.MarkArchived{File: s.File, Archive: archive})
@@ -74,20 +76,24 @@ func sealedLedger(t *testing.T) (*fsm.Machine, string) {
 	return m, archive
 }
 
-func randomEvent(dice *rand.Rand, id string) fsm.Event {
+func randomEvent(dice *rand.Rand, id string) schema.Event {
 	pick := func(of ...string) string { return of[dice.IntN(len(of))] }
-	e := fsm.Event{
+	e := schema.Event{
 		Account: "acme", ID: id, Node: 1, At: now - dice.Int64N(3*24*3600_000), ReceivedAt: now, Chain: []string{pick("a", "b"), "acme"},
 		Member: pick("", "ada", "bob"), Model: pick("", "small", "large"),
-		Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}, {Capability: fsm.CapUSD, Amount: 100 + dice.Int64N(1e15)}},
+		Usage: []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapUSD, Amount: 100 + dice.Int64N(1e15)}},
 	}
 	if dice.IntN(4) > 0 {
-		e.Subjects = must(fsm.NewSubjects(map[string]string{"end_user": pick("u-1", "u:2", awkward), "tag": pick("x", "y")}))
+		e.Subjects = must(schema.NewSubjects(map[string]string{"end_user": pick("u-1", "u:2", awkward), "tag": pick("x", "y")}))
 	}
 	if dice.IntN(9) == 0 && e.Model != "" {
-		e.Billing = &fsm.Billing{Parts: []fsm.CallPart{
-			{Model: e.Model, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}, {Capability: fsm.CapUSD, Amount: e.Usage[1].Amount - 70}}},
-			{Model: "judge", Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 70}}},
+		e.Billing = &schema.Billing{Parts: []schema.CallPart{
+			{
+				Model: e.Model, Usage: []schema.Quantity{
+					{Capability: schema.CapRequests, Amount: 1}, {Capability: schema.CapUSD, Amount: e.Usage[1].Amount - 70},
+				},
+			},
+			{Model: "judge", Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 70}}},
 		}}
 	}
 	return e
@@ -110,8 +116,8 @@ func startEngines(t *testing.T) string {
 	return strings.TrimSpace(must(bufio.NewReader(out).ReadString('\n')))
 }
 
-func allRows(t *testing.T, r *report.Reader, q fsm.UsageQuery) (all []fsm.UsageRow, err error) {
-	q.Limit = fsm.MaxPage
+func allRows(t *testing.T, r *report.Reader, q ledger.UsageQuery) (all []ledger.UsageRow, err error) {
+	q.Limit = ledger.MaxPage
 	for source := r.Source(t.Context(), "acme", q); ; {
 		rows, next, err := source(q)
 		if all, q.After = append(all, rows...), next; next == "" || err != nil {
@@ -125,15 +131,15 @@ func TestTheEnginesAddUpAsANodeDoes(t *testing.T) {
 	m, archive := sealedLedger(t)
 	local, remote := report.NewReader(m, nil), report.NewReader(m, must(New(server, archive, archive)))
 	remote.EngineLines, remote.MaxLines = 1, 1 // so it reads no sealed line itself
-	by := func(d ...fsm.Dimension) []fsm.Dimension { return d }
-	for _, q := range []fsm.UsageQuery{
-		{Bucket: fsm.BucketMinute, From: now - 24*3600_000, GroupBy: by(fsm.ByEntity, fsm.ByModel)},
-		{Bucket: fsm.BucketHour, From: now - 50*3600_000, Entity: "a", GroupBy: by("subject:end_user", fsm.ByCapability)},
-		{Bucket: fsm.BucketDay, Subject: "end_user:" + awkward, GroupBy: by("metadata:cc")},
-		{Bucket: fsm.BucketDay, Subject: "end_user:u:2", Member: "ada", GroupBy: by(fsm.ByModel)},
-		{Bucket: fsm.BucketMonth, Subject: "tag:x", GroupBy: by(fsm.ByMember, fsm.ByModel)},
-		{Bucket: fsm.BucketMonth, Subject: "tag:y", Model: "judge", GroupBy: by(fsm.ByEntityType)},
-		{Bucket: fsm.BucketMonth, Subject: "tag:y", GroupBy: by("subject:end_user")},
+	by := func(d ...schema.Dimension) []schema.Dimension { return d }
+	for _, q := range []ledger.UsageQuery{
+		{Bucket: schema.BucketMinute, From: now - 24*3600_000, GroupBy: by(ledger.ByEntity, ledger.ByModel)},
+		{Bucket: schema.BucketHour, From: now - 50*3600_000, Entity: "a", GroupBy: by("subject:end_user", ledger.ByCapability)},
+		{Bucket: schema.BucketDay, Subject: "end_user:" + awkward, GroupBy: by("metadata:cc")},
+		{Bucket: schema.BucketDay, Subject: "end_user:u:2", Member: "ada", GroupBy: by(ledger.ByModel)},
+		{Bucket: schema.BucketMonth, Subject: "tag:x", GroupBy: by(ledger.ByMember, ledger.ByModel)},
+		{Bucket: schema.BucketMonth, Subject: "tag:y", Model: "judge", GroupBy: by(ledger.ByEntityType)},
+		{Bucket: schema.BucketMonth, Subject: "tag:y", GroupBy: by("subject:end_user")},
 	} {
 		q.To = now
 		got, err := allRows(t, remote, q)
@@ -147,7 +153,8 @@ func TestTheEnginesAddUpAsANodeDoes(t *testing.T) {
 	if err := os.Remove(filepath.Join(archive, list[1].File.Name())); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := allRows(t, remote, fsm.UsageQuery{Bucket: fsm.BucketDay, To: now, Entity: "a", Subject: "tag:x"}); !errors.As(err, new(*report.EngineError)) {
+	if _, err := allRows(t, remote, ledger.UsageQuery{Bucket: schema.BucketDay, To: now, Entity: "a", Subject: "tag:x"}); !errors.As(err,
+		new(*report.EngineError)) {
 		t.Errorf("while the archive lacks a segment: %v", err)
 	}
 }
@@ -155,8 +162,8 @@ func TestTheEnginesAddUpAsANodeDoes(t *testing.T) {
 // compareViews compares the views of `bursar ledger sql` with the lines up to one.
 func compareViews(t *testing.T, server, archive string, m *fsm.Machine, through uint64) {
 	var events, usd, judged int64
-	for _, l := range must2(m.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, int(through))) {
-		events, usd = events+map[string]int64{fsm.KindUsage: 1, fsm.KindVoid: -1}[l.Kind], usd+l.Event.Usage[1].Amount
+	for _, l := range must2(m.ListLedger(context.Background(), "acme", ledger.Filter{OldestFirst: true}, 0, int(through))) {
+		events, usd = events+map[string]int64{schema.KindUsage: 1, schema.KindVoid: -1}[l.Kind], usd+l.Event.Usage[1].Amount
 		for _, p := range l.Event.Parts() {
 			if p.Model == "judge" {
 				judged += p.Usage[0].Amount
@@ -189,17 +196,19 @@ func TestWithoutAnEngineALongQueryIsRefusedWithAdvice(t *testing.T) {
 	m, _ := sealedLedger(t)
 	r := report.NewReader(m, nil)
 	r.MaxLines = 500
-	_, err := allRows(t, r, fsm.UsageQuery{Bucket: fsm.BucketDay, To: now, Entity: "a", Subject: "tag:x"})
-	if !errors.Is(err, fsm.ErrInvalid) || !strings.Contains(err.Error(), "--clickhouse-url") {
+	_, err := allRows(t, r, ledger.UsageQuery{Bucket: schema.BucketDay, To: now, Entity: "a", Subject: "tag:x"})
+	if !errors.Is(err, schema.ErrInvalid) || !strings.Contains(err.Error(), "--clickhouse-url") {
 		t.Errorf("a query that reads 900 sealed lines: %v", err)
 	}
-	if _, err := allRows(t, r, fsm.UsageQuery{Bucket: fsm.BucketDay, To: now, GroupBy: []fsm.Dimension{"metadata:cc"}}); err != nil {
+	if _, err := allRows(t, r, ledger.UsageQuery{Bucket: schema.BucketDay, To: now, GroupBy: []schema.Dimension{"metadata:cc"}}); err != nil {
 		t.Errorf("cost centers, which have no limit: %v", err)
 	}
 }
 
 func TestAWrongResponseIsAnErrorWithoutThePassword(t *testing.T) {
-	request := &report.Request{Account: "acme", Bucket: fsm.BucketDay, Files: []segment.File{{Account: "acme", From: 1, Through: 2}}, Filter: fsm.LedgerFilter{Member: awkward}}
+	request := &report.Request{
+		Account: "acme", Bucket: schema.BucketDay, Files: []segment.File{{Account: "acme", From: 1, Through: 2}}, Filter: ledger.Filter{Member: awkward},
+	}
 	const counted = `{"wanted":0,"lines":"2"}` + "\n"
 	for response, want := range map[string]string{
 		counted:                         "<nil>",

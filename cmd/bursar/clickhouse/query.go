@@ -10,12 +10,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// The query has a row for each group of shares (fsm.ShareFunc). Lines that fail the filter are only counted.
+// The query has a row for each group of shares (ledger.ShareFunc). Lines that fail the filter are only counted.
 // Hours are grouped by quarters, on which the hours of every time zone begin. Days and months follow the
 // cluster's offsets, because ClickHouse has another release of the time zones.
 const (
@@ -92,7 +93,7 @@ type row struct {
 }
 
 // visit passes the row on, and returns how many lines it stands for.
-func (x *row) visit(r *report.Request, visit fsm.ShareFunc) (lines uint64, err error) {
+func (x *row) visit(r *report.Request, visit ledger.ShareFunc) (lines uint64, err error) {
 	number := func(text json.Number) int64 {
 		n, bad := text.Int64()
 		err = cmp.Or(err, bad)
@@ -104,21 +105,23 @@ func (x *row) visit(r *report.Request, visit fsm.ShareFunc) (lines uint64, err e
 	if len(x.Amounts) != len(x.Capabilities) {
 		return 0, errors.New("ClickHouse returned an invalid result: in one row, the number of amounts differs from the number of metrics")
 	}
-	e, events := fsm.Event{Account: r.Account, Chain: x.Chain, Member: x.Member, Model: x.Model, At: number(x.First)}, number(x.Events)
+	e, events := schema.Event{Account: r.Account, Chain: x.Chain, Member: x.Member, Model: x.Model, At: number(x.First)}, number(x.Events)
 	if _, end := r.Bucket.Period(r.Zone, e.At); number(x.Last) >= end {
 		return 0, fmt.Errorf("ClickHouse's totals cannot be used, because ClickHouse and this node calculate different report periods for the time zone %s", r.Zone.Name)
 	}
 	for i, capability := range x.Capabilities {
-		e.Usage = append(e.Usage, fsm.Quantity{Capability: capability, Amount: number(json.Number(x.Amounts[i]))})
+		e.Usage = append(e.Usage, schema.Quantity{Capability: capability, Amount: number(json.Number(x.Amounts[i]))})
 	}
 	if errors.Is(err, strconv.ErrRange) {
-		return 0, &fsm.Error{Code: fsm.CodeConflict, Message: "A total in this report is too large to calculate. Split the report into shorter periods or smaller groups."}
+		return 0, &schema.Error{
+			Code: schema.CodeConflict, Message: "A total in this report is too large to calculate. Split the report into shorter periods or smaller groups.",
+		}
 	}
 	if !r.ByChain {
 		e.Chain = []string{r.Account}
 	}
 	if x.Subject != "" && err == nil {
-		e.Subjects, err = fsm.NewSubjects(map[string]string{r.Subject: x.Subject})
+		e.Subjects, err = schema.NewSubjects(map[string]string{r.Subject: x.Subject})
 	}
 	if err != nil {
 		return 0, fmt.Errorf("a row of ClickHouse's result: %w", err)

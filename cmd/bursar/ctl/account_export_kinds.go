@@ -9,8 +9,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // These kinds are not exported just as the API has them.
@@ -18,7 +18,7 @@ import (
 // isUnlistedEntity reports whether files leave an entity out. They list the root only for its switch.
 func isUnlistedEntity(e *client.Entity) bool {
 	isPlainRoot := e.Parent == nil && e.Observe == nil
-	return isPlainRoot || e.Type == fsm.TypeKey || e.Archived
+	return isPlainRoot || e.Type == schema.TypeKey || e.Archived
 }
 
 // entities returns those that are neither archived nor keys, parents first.
@@ -31,7 +31,7 @@ func (b *specBuilder) entities(_ context.Context, stored []any) any {
 		switch {
 		case x.Parent == nil && x.Observe != nil:
 			out = append(out, objectIn(b.form, x))
-		case x.Parent == nil || x.Type == fsm.TypeKey:
+		case x.Parent == nil || x.Type == schema.TypeKey:
 		case x.Archived:
 			archived++
 		default:
@@ -42,7 +42,7 @@ func (b *specBuilder) entities(_ context.Context, stored []any) any {
 		b.notApplied("archived entities (%d), with their budgets and keys", archived)
 	}
 	b.depth[b.Account] = 0
-	for queue := []client.Entity{{ID: b.Account, Type: fsm.TypeAccount}}; len(queue) > 0; queue = queue[1:] {
+	for queue := []client.Entity{{ID: b.Account, Type: schema.TypeAccount}}; len(queue) > 0; queue = queue[1:] {
 		parent := queue[0]
 		for _, x := range children[parent.ID] {
 			b.depth[x.ID], b.types[x.Type] = b.depth[parent.ID]+1, true
@@ -68,13 +68,13 @@ func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.
 	}
 	isPool, found := map[string]bool{}, map[string]bool{}
 	for _, a := range stored {
-		isPrepaid := a.Cadence.Every == string(fsm.EveryNever) && a.Limit != nil && *a.Limit == 0
+		isPrepaid := a.Cadence.Every == string(schema.EveryNever) && a.Limit != nil && *a.Limit == 0
 		if a.Policy == "" && a.Default == "" && !isPrepaid {
 			isPool[name(a, a.Entity)] = true
 		}
 	}
 	for _, a := range stored {
-		if a.Mode != string(fsm.Allocated) || !b.has(a.Entity) {
+		if a.Mode != string(schema.Allocated) || !b.has(a.Entity) {
 			continue
 		}
 		above := b.tree.get(ctx, a.Entity).Parent
@@ -103,23 +103,23 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	}
 	var all []budget
 	ofCredits := b.allocationsOfCredits(ctx, valuesOf[client.Assignment](stored))
-	written := map[fsm.Spender]int{}
+	written := map[schema.Spender]int{}
 	for _, a := range valuesOf[client.Assignment](stored) {
 		if a.Policy == "" && a.Default == "" {
-			written[fsm.Spender{Entity: a.Entity, Subject: a.Subject}]++
+			written[schema.Spender{Entity: a.Entity, Subject: a.Subject}]++
 		}
 	}
 	for _, a := range valuesOf[client.Assignment](stored) {
-		a.FromExport = written[fsm.Spender{Entity: a.Entity, Subject: a.Subject}] > fsm.MaxWrittenBudgets
-		address, isMembers := strings.CutPrefix(a.Subject, fsm.SubjectMember+":")
+		a.FromExport = written[schema.Spender{Entity: a.Entity, Subject: a.Subject}] > schema.MaxWrittenBudgets
+		address, isMembers := strings.CutPrefix(a.Subject, schema.SubjectMember+":")
 		if m, found := members[address]; isMembers && found { // another cluster does not know their first address
-			a.Subject = fsm.SubjectMember + ":" + m.Email
+			a.Subject = schema.SubjectMember + ":" + m.Email
 		}
 		if a.Policy != "" || a.Default != "" {
 			continue
 		}
 		if ofCredits[a.ID] { // where the file restores the account, there are no credits to allocate yet
-			a.Mode = string(fsm.Cap)
+			a.Mode = string(schema.Cap)
 		}
 		o := change.ObjectOf(a)
 		b.ofCustomers[budgetName(o)] = a.CustomerManaged
@@ -160,7 +160,7 @@ func (b *specBuilder) withSharedOptions(d client.Default) defaultEntry {
 		return entry
 	}
 	entry.Timezone, entry.AlertThresholds = first.Cadence.Timezone, first.AlertThresholds
-	entry.Soft = first.Enforcement == string(fsm.Soft)
+	entry.Soft = first.Enforcement == string(schema.Soft)
 	for i := range d.Budgets {
 		x := &d.Budgets[i]
 		x.Cadence.Timezone, x.Enforcement, x.AlertThresholds = "", "", nil
@@ -272,7 +272,7 @@ func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRo
 // buyers returns those of the entities that the file has. The API has no list of them, so the audit trail says where to ask.
 func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	entities := map[string]bool{}
-	for entry, err := range b.s.AccountAudit(ctx, b.Account, client.AuditFilter{Action: "buyer.put", Outcome: fsm.OutcomeOK}) {
+	for entry, err := range b.s.AccountAudit(ctx, b.Account, client.AuditFilter{Action: "buyer.put", Outcome: schema.OutcomeOK}) {
 		b.fail(err)
 		if b.has(entry.Target) {
 			entities[entry.Target] = true

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 type alertCmd struct {
@@ -26,7 +27,7 @@ type alertRow struct {
 
 // says is an alert in a few words.
 func (r alertRow) says() string {
-	if x := new(client.Spike); r.Event == fsm.EventSpike && json.Unmarshal(r.Details, x) == nil {
+	if x := new(client.Spike); r.Event == schema.EventSpike && json.Unmarshal(r.Details, x) == nil {
 		if x.Driver != "" {
 			x.Model += ", " + client.SpendDriver{ID: x.Driver}.Reason()
 		}
@@ -35,14 +36,14 @@ func (r alertRow) says() string {
 		}
 		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
 	}
-	if x := new(client.CacheFailure); r.Event == fsm.EventCacheFailing && json.Unmarshal(r.Details, x) == nil {
+	if x := new(client.CacheFailure); r.Event == schema.EventCacheFailing && json.Unmarshal(r.Details, x) == nil {
 		where := strings.TrimSuffix(x.Model+" at "+x.Provider, " at ")
 		return strings.TrimPrefix(fmt.Sprintf("%s: cache misses of %s cost $%s extra", r.TargetName, where, inCents(x.Excess)), ": ")
 	}
-	if x := new(client.WeeklySummary); r.Event == fsm.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
+	if x := new(client.WeeklySummary); r.Event == schema.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s to %s: %s spent, compared with %s the week before", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
 	}
-	if x := new(fsm.Loss); r.Event == fsm.EventNodeLost && json.Unmarshal(r.Details, x) == nil {
+	if x := new(fsm.Loss); r.Event == schema.EventNodeLost && json.Unmarshal(r.Details, x) == nil {
 		return x.Node + ": " + x.Gap()
 	}
 	if x := new(notice.Expiry); strings.HasSuffix(r.Event, ".expiring") && json.Unmarshal(r.Details, x) == nil {
@@ -52,7 +53,7 @@ func (r alertRow) says() string {
 		return x.Summary
 	}
 	amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }
-	if x := new(client.PlanPeriod); r.Event == fsm.EventPeriodClosed && json.Unmarshal(r.Details, x) == nil {
+	if x := new(client.PlanPeriod); r.Event == schema.EventPeriodClosed && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s: %s used, %s of overage", x.Plan, amount(x.Used), amount(x.Overage))
 	}
 	if x := new(client.CreditAlert); r.Assignment != "" && r.Threshold == 0 && json.Unmarshal(r.Details, x) == nil {

@@ -17,9 +17,9 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -88,7 +88,7 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 				c.add(c.in()+change.Noun(k.key), message.New("Each %s needs an id.", k.noun))
 				continue
 			}
-			c.fields(where, func(f *fsm.Faults) { f.ID("id", "ID", idOf(entry)) })
+			c.fields(where, func(f *schema.Faults) { f.ID("id", "ID", idOf(entry)) })
 		}
 		if c.part.entry != nil {
 			for _, r := range setting.References(change.ObjectOf(entry)) {
@@ -161,8 +161,8 @@ func (c *fileCheck) addUsage(where string, err error) {
 }
 
 // fields applies the cluster's own rules for ids, names and periods.
-func (c *fileCheck) fields(where string, check func(*fsm.Faults)) {
-	var faults fsm.Faults
+func (c *fileCheck) fields(where string, check func(*schema.Faults)) {
+	var faults schema.Faults
 	check(&faults)
 	if err := faults.Err(); err != nil {
 		for _, field := range err.Fields {
@@ -208,7 +208,7 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 }
 
 func (r *references) lacks(id string) bool {
-	if !r.declared[id] && r.get != nil && r.asked < maxAsked && fsm.ValidID(id) {
+	if !r.declared[id] && r.get != nil && r.asked < maxAsked && schema.ValidID(id) {
 		r.asked++
 		r.declared[id] = !errors.Is(r.get(id), client.ErrNotFound)
 		return !r.declared[id]
@@ -223,7 +223,7 @@ func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
 }
 
 func (c *fileCheck) entityType(_ context.Context, where string, t *client.EntityType) {
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", "entity type's name", t.Name) })
+	c.fields(where, func(f *schema.Faults) { f.Name("name", "entity type's name", t.Name) })
 }
 
 func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEntry) {
@@ -233,22 +233,22 @@ func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEn
 		}
 	}
 	c.accounts[a.ID] = true
-	c.fields(where, func(f *fsm.Faults) {
+	c.fields(where, func(f *schema.Faults) {
 		f.Name("name", "account's name", a.Name)
-		fsm.Cadence{Every: period.EveryDay, Timezone: a.Timezone}.Check(f.Add)
+		schema.Cadence{Every: period.EveryDay, Timezone: a.Timezone}.Check(f.Add)
 	})
 	c.section(ctx, sectionOf(a))
 }
 
 func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", "name", e.Name) })
-	if e.Type != fsm.TypeAccount { // the root's is built in
+	c.fields(where, func(f *schema.Faults) { f.Name("name", "name", e.Name) })
+	if e.Type != schema.TypeAccount { // the root's is built in
 		c.refers(ctx, where, "entity type", e.Type, "entity_types")
 	}
 }
 
 func (c *fileCheck) defaultEntry(ctx context.Context, where string, d *defaultEntry) {
-	c.fields(where, func(f *fsm.Faults) { f.Thresholds("alert_thresholds", d.AlertThresholds) })
+	c.fields(where, func(f *schema.Faults) { f.Thresholds("alert_thresholds", d.AlertThresholds) })
 	_, err := d.budgets(ctx, c.Conn)
 	c.addUsage(where, err)
 	c.budgets(where, d.Budgets, d.Timezone)
@@ -258,8 +258,9 @@ func (c *fileCheck) retention(_ context.Context, where string, r *client.Retenti
 	if r.Days == nil {
 		return
 	}
-	if days := *r.Days; days < fsm.MinRetentionDays || days > fsm.MaxRetentionDays {
-		c.add(where, message.New("The retention period cannot be %d days. Use %d to %d days, or leave out the field days.", days, fsm.MinRetentionDays, fsm.MaxRetentionDays))
+	if days := *r.Days; days < schema.MinRetentionDays || days > schema.MaxRetentionDays {
+		c.add(where, message.New("The retention period cannot be %d days. Use %d to %d days, or leave out the field days.", days, schema.MinRetentionDays,
+			schema.MaxRetentionDays))
 	}
 }
 
@@ -274,9 +275,9 @@ func (c *fileCheck) key(ctx context.Context, where string, k *client.Key) {
 }
 
 func (c *fileCheck) assignment(_ context.Context, where string, a *client.Assignment) {
-	c.fields(where, func(f *fsm.Faults) {
+	c.fields(where, func(f *schema.Faults) {
 		checkTerms(f, client.Budget{Cadence: a.Cadence, AlertThresholds: a.AlertThresholds, Models: a.Models, Enforcement: a.Enforcement})
-		if m := fsm.Mode(a.Mode); m != "" && m != fsm.Cap && m != fsm.Allocated {
+		if m := schema.Mode(a.Mode); m != "" && m != schema.Cap && m != schema.Allocated {
 			f.Add("mode", "The mode must be cap or allocated, not %q.", m)
 		}
 	})
@@ -285,11 +286,11 @@ func (c *fileCheck) assignment(_ context.Context, where string, a *client.Assign
 	}
 }
 
-func checkTerms(f *fsm.Faults, b client.Budget) {
+func checkTerms(f *schema.Faults, b client.Budget) {
 	f.Cadence("cadence", storedCadence(b.Cadence))
 	f.Thresholds("alert_thresholds", b.AlertThresholds)
-	f.Models("models", fsm.NewModels(b.Models))
-	if e := fsm.Enforcement(b.Enforcement); e != "" && e != fsm.Hard && e != fsm.Soft {
+	f.Models("models", schema.NewModels(b.Models))
+	if e := schema.Enforcement(b.Enforcement); e != "" && e != schema.Hard && e != schema.Soft {
 		f.Add("enforcement", "The enforcement must be hard or soft, not %q.", e)
 	}
 }
@@ -298,14 +299,14 @@ func checkTerms(f *fsm.Faults, b client.Budget) {
 func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone string) {
 	for _, b := range budgets {
 		b.Cadence.Timezone = cmp.Or(b.Cadence.Timezone, timezone)
-		c.fields(where+": "+b.Capability+" budget", func(f *fsm.Faults) { checkTerms(f, b) })
+		c.fields(where+": "+b.Capability+" budget", func(f *schema.Faults) { checkTerms(f, b) })
 	}
 }
 
 func (c *fileCheck) policy(ctx context.Context, where string, p *policyEntry) {
 	tools := cmp.Or(p.Tools, new(client.ToolLists))
-	c.fields(where, func(f *fsm.Faults) { f.Name("name", "policy's name", p.Name) })
-	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(*tools)) })
+	c.fields(where, func(f *schema.Faults) { f.Name("name", "policy's name", p.Name) })
+	c.fields(where, func(f *schema.Faults) { access.CheckTools(f, access.Lists(*tools)) })
 	for _, id := range p.Guardrails {
 		c.refers(ctx, where, "guardrail", id, "guardrails")
 	}

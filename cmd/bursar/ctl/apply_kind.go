@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -266,7 +266,9 @@ func keyName(o change.Object) string {
 }
 func budgetName(o change.Object) string { return change.BudgetOf(o).Name() }
 
-func isBuiltInType(t *client.EntityType) bool { return t.ID == fsm.TypeAccount || t.ID == fsm.TypeKey }
+func isBuiltInType(t *client.EntityType) bool {
+	return t.ID == schema.TypeAccount || t.ID == schema.TypeKey
+}
 
 func (s *Conn) budgetsAt(ctx context.Context, account, entity string) iter.Seq2[client.Assignment, error] {
 	return s.Assignments(ctx, account, client.AssignmentFilter{Entity: entity})

@@ -13,8 +13,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // unlisted is a stored object that a list of the file lacks.
@@ -181,7 +181,7 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 		u := unlisted{Kind: k.plural(), Account: v.account, ID: cmp.Or(idOf(x), name), Name: name, kind: k}
 		if budget, ok := x.(*client.Assignment); ok {
 			u.Name = v.describeBudget(ctx, budget, name)
-			for id := budget.Entity; id != "" && budget.Mode == string(fsm.Allocated); id = text(v.tree.get(ctx, id).Parent) {
+			for id := budget.Entity; id != "" && budget.Mode == string(schema.Allocated); id = text(v.tree.get(ctx, id).Parent) {
 				u.depth++
 			}
 		}
@@ -220,7 +220,7 @@ func isRecent(call *time.Time) bool { return call != nil && time.Since(*call) < 
 
 // describeBudget adds the limit to a budget's name, and names its key as a file does.
 func (v *survey) describeBudget(ctx context.Context, budget *client.Assignment, name string) string {
-	if holder := v.tree.get(ctx, budget.Entity); holder.Type == fsm.TypeKey {
+	if holder := v.tree.get(ctx, budget.Entity); holder.Type == schema.TypeKey {
 		name = strings.Replace(name, holder.ID, "key "+holder.Name+" of "+text(holder.Parent), 1)
 	}
 	if budget.Limit != nil {

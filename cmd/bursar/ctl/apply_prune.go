@@ -17,7 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -195,7 +195,7 @@ const recentCall = 35 * 24 * time.Hour
 func (s *Conn) retireKey(ctx context.Context, account string, k *client.Key) error {
 	const suffix = " (pruned)"
 	name := strings.TrimSuffix(k.Name, suffix)
-	name = strings.ToValidUTF8(name[:min(len(name), fsm.MaxNameBytes-len(suffix))], "")
+	name = strings.ToValidUTF8(name[:min(len(name), schema.MaxNameBytes-len(suffix))], "")
 	_, err := s.Edit(ctx, client.Write{
 		Method: http.MethodPut, Path: accountPath(account, "keys", k.ID),
 		Only: []string{"name"},

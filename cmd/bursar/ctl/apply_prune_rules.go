@@ -7,8 +7,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a file knows only what its author wrote. The setup, customers and members write to the same account, and
@@ -53,7 +53,7 @@ func keptIf(condition bool, reason string) string {
 
 // awaitsCredits reports whether a budget refuses every call until it gets a grant. Without it, calls would be free.
 func awaitsCredits(limit *int64, c client.Cadence) bool {
-	return limit != nil && *limit == 0 && c.Every == string(fsm.EveryNever)
+	return limit != nil && *limit == 0 && c.Every == string(schema.EveryNever)
 }
 
 // hasCredits reports whether a prepaid budget would go with something: a noun, and its ids.

@@ -12,8 +12,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
-	"github.com/bursar-dev/bursar/fsm"
 	fsmgateway "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // storedProviders leaves out the providers of a node's environment, which files neither have nor remove.
@@ -50,7 +50,7 @@ func (c *fileCheck) provider(_ context.Context, where string, p *client.Provider
 func (c *fileCheck) mcpServer(_ context.Context, where string, m *client.MCPServer) {
 	service := fsmgateway.Service{ID: m.ID, URL: m.URL, TimeoutMS: m.TimeoutMS}
 	form := fsmgateway.MCPServer{Service: service, Prices: fsmgateway.ToolPrices(m.Prices)}
-	c.fields(where, func(f *fsm.Faults) { form.Check(f) })
+	c.fields(where, func(f *schema.Faults) { form.Check(f) })
 }
 
 func (c *fileCheck) guardrail(_ context.Context, where string, g *client.Guardrail) {
@@ -59,7 +59,7 @@ func (c *fileCheck) guardrail(_ context.Context, where string, g *client.Guardra
 		Type: g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region,
 		GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion, Providers: g.Providers,
 	}
-	c.fields(where, func(f *fsm.Faults) { form.Check(f) })
+	c.fields(where, func(f *schema.Faults) { form.Check(f) })
 }
 
 func (w *fileWriter) channel(ctx context.Context, c *client.Channel) error {

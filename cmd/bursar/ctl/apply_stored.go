@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // listCache has the lists that apply has read since it last changed something. So its check, its rehearsal, its writes
@@ -87,7 +87,7 @@ func (s *Conn) caller(ctx context.Context) *client.Me {
 func (s *Conn) writesAll(ctx context.Context, account string) bool {
 	me := s.caller(ctx)
 	if token := me.Token; token != nil {
-		isWriter := token.Role == string(fsm.RoleRoot) || token.Role == string(fsm.RoleAdmin)
+		isWriter := token.Role == string(schema.RoleRoot) || token.Role == string(schema.RoleAdmin)
 		covers := token.Account == nil || *token.Account == account
 		return isWriter && covers
 	}

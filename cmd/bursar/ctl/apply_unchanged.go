@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: a write that is left out by mistake is a limit that silently does not hold. So an entry is left out only if
@@ -100,7 +100,7 @@ func changesHands(stored any) bool {
 	if !isBudget {
 		return false
 	}
-	isAtProvider := strings.HasPrefix(budget.Subject, fsm.SubjectProvider+":")
+	isAtProvider := strings.HasPrefix(budget.Subject, schema.SubjectProvider+":")
 	mayBecomeOperators := isAtProvider && !budget.OperatorManaged
 	return budget.CustomerManaged || mayBecomeOperators
 }

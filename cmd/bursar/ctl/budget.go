@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -73,8 +73,8 @@ func describeCadence(c client.Cadence) string {
 }
 
 // storedCadence returns a cadence as a node would check it, without its anchor.
-func storedCadence(c client.Cadence) fsm.Cadence {
-	return fsm.Cadence{Every: fsm.Every(c.Every), Count: int32(max(-1, min(c.Count, math.MaxInt32))), Timezone: c.Timezone}.Normal()
+func storedCadence(c client.Cadence) schema.Cadence {
+	return schema.Cadence{Every: schema.Every(c.Every), Count: int32(max(-1, min(c.Count, math.MaxInt32))), Timezone: c.Timezone}.Normal()
 }
 
 // periodFlag is a period such as month or 5h.

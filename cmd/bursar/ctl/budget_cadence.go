@@ -10,7 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -61,8 +61,8 @@ func (s *Conn) noteAlignment(a client.Account) { s.aligned = map[string]string{a
 
 func identityOf(a *client.Assignment) change.Budget {
 	return change.Budget{
-		Entity: a.Entity, Subject: fsm.FoldedSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
-		Models: fsm.NewModels(a.Models), Scope: slices.Sorted(slices.Values(a.Scope)),
+		Entity: a.Entity, Subject: schema.FoldedSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
+		Models: schema.NewModels(a.Models), Scope: slices.Sorted(slices.Values(a.Scope)),
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *Conn) inheritCadences(ctx context.Context, account string, budgets, sto
 func (s *Conn) budgetsOfKeyDefaults(ctx context.Context, account string) (budgets []client.Budget) {
 	defaults, _ := storedAs[client.Default](ctx, s, "defaults", account)
 	for _, d := range defaults {
-		if d.Type == fsm.TypeKey && d.Under == account {
+		if d.Type == schema.TypeKey && d.Under == account {
 			budgets = append(budgets, d.Budgets...)
 		}
 	}
@@ -161,7 +161,7 @@ func (s *Conn) budgetsLike(ctx context.Context, account string, budgets []client
 
 // useFirstAddresses names members as their stored budgets do, so that a new address finds the budget that it changes.
 func (s *Conn) useFirstAddresses(ctx context.Context, account string, budgets []client.Assignment) {
-	const prefix = fsm.SubjectMember + ":"
+	const prefix = schema.SubjectMember + ":"
 	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
 		return
 	}
@@ -171,7 +171,7 @@ func (s *Conn) useFirstAddresses(ctx context.Context, account string, budgets []
 		s.members = map[string]map[string]client.Member{account: members}
 	}
 	for i, b := range budgets {
-		address, isMembers := strings.CutPrefix(fsm.NormalSubject(b.Subject), prefix)
+		address, isMembers := strings.CutPrefix(schema.NormalSubject(b.Subject), prefix)
 		if m, found := members[address]; isMembers && found {
 			budgets[i].Subject = prefix + cmp.Or(m.LedgerEmail, m.Email)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/revenue"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 )
 
 // writeRevenue prints a month's credits in money.
@@ -18,7 +18,7 @@ func (s *Conn) writeRevenue(ctx context.Context, account string, q client.Revenu
 	if s.Format == outputCSV {
 		return s.ExportCreditRevenue(ctx, account, q, s.Out)
 	}
-	q.Limit = fsm.MaxPage
+	q.Limit = ledger.MaxPage
 	report, err := s.CreditRevenue(ctx, account, q)
 	if err != nil {
 		return err

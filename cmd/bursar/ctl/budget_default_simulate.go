@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -37,7 +37,7 @@ func (c *defaultSimulateCmd) Run(ctx context.Context, k *kong.Context) error {
 		x := client.DefaultSimulation{Under: c.Under, Type: c.Type, Subject: c.Subject, Budget: budgets[0], From: c.From.orNil(), To: c.To.orNil()}
 		x.Budget.Cadence.Timezone = c.Timezone
 		if x.Type == "" {
-			x.Subject = cmp.Or(x.Subject, fsm.SubjectMember)
+			x.Subject = cmp.Or(x.Subject, schema.SubjectMember)
 		}
 		out, err := s.SimulateDefault(ctx, c.Account, x)
 		if err != nil {

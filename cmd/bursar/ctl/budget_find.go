@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -75,7 +75,7 @@ func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]cl
 		return own, err
 	}
 	if !strings.Contains(who, ":") {
-		who = fsm.SubjectMember + ":" + who
+		who = schema.SubjectMember + ":" + who
 	}
 	all, err := client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
 	if err != nil || len(all) > 0 {
@@ -86,7 +86,7 @@ func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]cl
 			all, err = client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
 		}
 	}
-	email, isMember := strings.CutPrefix(who, fsm.SubjectMember+":")
+	email, isMember := strings.CutPrefix(who, schema.SubjectMember+":")
 	seesNone := err == nil && len(all) == 0
 	mayBeLead := seesNone || isHidden(err)
 	if isMember && mayBeLead && !use.credits {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -33,8 +33,8 @@ func parseAmount(s string, decimals int) (int64, error) {
 		return 0, message.New("%q has %d decimals. Use at most %d.", s, len(fraction), decimals)
 	}
 	n, err := strconv.ParseInt(whole+fraction+strings.Repeat("0", decimals-len(fraction)), 10, 64)
-	if errors.Is(err, strconv.ErrRange) || n > fsm.MaxAmount {
-		return 0, message.New("%q is too large. The maximum is %s.", s, formatAmount(fsm.MaxAmount, decimals))
+	if errors.Is(err, strconv.ErrRange) || n > schema.MaxAmount {
+		return 0, message.New("%q is too large. The maximum is %s.", s, formatAmount(schema.MaxAmount, decimals))
 	}
 	return n, err
 }

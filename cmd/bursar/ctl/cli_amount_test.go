@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestParseAmountReadsWhatAPersonWrites(t *testing.T) {
@@ -26,7 +26,7 @@ func TestParseAmountReadsWhatAPersonWrites(t *testing.T) {
 		{"0", 0, 0},
 		{"0.0", 3, 0},
 		{"1000000000", 9, 1_000_000_000_000_000_000},
-		{"1000000000000000000", 0, fsm.MaxAmount},
+		{"1000000000000000000", 0, schema.MaxAmount},
 	} {
 		if got, err := parseAmount(c.text, c.decimals); err != nil || got != c.want {
 			t.Errorf("%s with %d decimals: %d, %v; want %d", c.text, c.decimals, got, err, c.want)
@@ -98,7 +98,7 @@ func TestFormatAmountKeepsTwoDecimalsOfMoney(t *testing.T) {
 
 func TestParseReadsWhatFormatWrites(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n := rapid.Int64Range(0, fsm.MaxAmount).Draw(t, "n")
+		n := rapid.Int64Range(0, schema.MaxAmount).Draw(t, "n")
 		decimals := rapid.IntRange(0, 18).Draw(t, "decimals")
 		got, err := parseAmount(formatAmount(n, decimals), decimals)
 		if err != nil || got != n {
@@ -127,7 +127,7 @@ func FuzzParseAmount(f *testing.F) {
 		}
 		scale := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)
 		got := new(big.Rat).SetFrac(big.NewInt(n), scale)
-		if n < 0 || n > fsm.MaxAmount || got.Cmp(want) != 0 {
+		if n < 0 || n > schema.MaxAmount || got.Cmp(want) != 0 {
 			t.Fatalf("%q with %d decimals was read as %d", s, decimals, n)
 		}
 	})

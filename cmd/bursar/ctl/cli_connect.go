@@ -17,9 +17,9 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -208,7 +208,7 @@ func (s *Conn) capability(ctx context.Context, id string) (client.Capability, er
 func (s *Conn) known() map[string]client.Capability {
 	if s.caps == nil {
 		s.caps = make(map[string]client.Capability)
-		for _, c := range fsm.Builtins() {
+		for _, c := range schema.Builtins() {
 			if price.UsageOf([]byte(c.ID)).Extended() {
 				continue // a user may have defined it otherwise before it was built in
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -53,7 +53,7 @@ it only adds what is missing.
 
 // Validate implements kong's hook.
 func (c *importLiteLLMCmd) Validate() error {
-	if _, err := os.Stat(c.Account); err == nil && strings.Contains(c.Account, ".") || !fsm.ValidID(c.Account) {
+	if _, err := os.Stat(c.Account); err == nil && strings.Contains(c.Account, ".") || !schema.ValidID(c.Account) {
 		return message.New("%q is not an account ID. Name the account first, then the files.", c.Account)
 	}
 	return nil

@@ -13,10 +13,10 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/secreturl"
@@ -170,7 +170,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 	var parents []string
 	for _, e := range m.entities {
 		if e.Type == usual && e.Parent == nil {
-			parents = append(parents, fsm.TypeAccount)
+			parents = append(parents, schema.TypeAccount)
 		} else if e.Type == usual {
 			parents = append(parents, have[*e.Parent].Type)
 		}
@@ -200,7 +200,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 
 // ownBalances returns the account's budgets in usd that an import could have made, by litellm.Identity.
 func (m *migration) ownBalances(ctx context.Context) (map[string]client.Balance, error) {
-	return stored(m, m.Balances(ctx, m.account, client.AssignmentFilter{Capability: fsm.CapUSD}), func(b client.Balance) string {
+	return stored(m, m.Balances(ctx, m.account, client.AssignmentFilter{Capability: schema.CapUSD}), func(b client.Balance) string {
 		if b.Policy != "" || b.Default != "" || len(b.Scope) > 0 {
 			return ""
 		}

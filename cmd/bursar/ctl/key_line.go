@@ -15,7 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway/headroom"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -99,7 +99,7 @@ func budgetLine(balance []client.Allowance, model string, inRun bool, now time.T
 // budgetOfRun returns the budget that bursar run has given its key, or nil.
 func budgetOfRun(balance []client.Allowance) *client.Allowance {
 	for i, b := range balance {
-		isOwnDollars := b.Of == client.OfKey && b.Capability == fsm.CapUSD && b.Used != nil
+		isOwnDollars := b.Of == client.OfKey && b.Capability == schema.CapUSD && b.Used != nil
 		if isOwnDollars && b.ResetsAt == nil && len(b.Models) == 0 {
 			return &balance[i]
 		}

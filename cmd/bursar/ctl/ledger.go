@@ -12,7 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 type ledgerCmd struct {
@@ -93,7 +93,7 @@ func models(l client.LedgerLine) []string {
 
 func marks(l client.LedgerLine) string {
 	var m []string
-	if l.Kind != fsm.KindUsage {
+	if l.Kind != schema.KindUsage {
 		m = append(m, l.Kind)
 	}
 	if l.Overage {

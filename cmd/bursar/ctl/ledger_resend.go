@@ -14,7 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/resend"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -103,10 +103,10 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 	correction := r.corrections.Net(l)
 	r.noteRefund(l, correction)
 	switch {
-	case time.Since(l.At) > fsm.MaxPast:
+	case time.Since(l.At) > schema.MaxPast:
 		r.tooOld++
 		return nil
-	case l.Kind != fsm.KindUsage:
+	case l.Kind != schema.KindUsage:
 		r.skip(l.EventID, "Only calls can be resent, and this is a %s line, recorded at %s. If your backup is older than that, repeat the import or booking that made it.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
@@ -186,7 +186,7 @@ func (r *ledgerResend) nameTheRest(ctx context.Context) {
 	}
 	if r.tooOld > 0 {
 		r.sum.Skipped += r.tooOld
-		fmt.Fprintf(r.progress, "skipped lines that are too old to resend (over %.0f days): %d\n", fsm.MaxPast.Hours()/24, r.tooOld)
+		fmt.Fprintf(r.progress, "skipped lines that are too old to resend (over %.0f days): %d\n", schema.MaxPast.Hours()/24, r.tooOld)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 type roleCmd struct {
@@ -80,7 +80,7 @@ func (c *roleDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 // heldAt names every entity type at which a role can be held.
 func heldAt(r client.Role) string {
 	role := people.Role{ID: r.ID}
-	if r.Builtin && role.HeldAt(fsm.LatestVersion, people.TypeTeam) {
+	if r.Builtin && role.HeldAt(schema.LatestVersion, people.TypeTeam) {
 		return r.Tier + " or " + people.TypeTeam
 	}
 	return r.Tier

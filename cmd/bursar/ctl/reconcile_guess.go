@@ -7,7 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // guessedDoc says what the guesses of one capability were worth.
@@ -62,7 +62,7 @@ func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
 				compared = compared || in
 			}
 		}
-		if compared && l.Kind == fsm.KindUsage {
+		if compared && l.Kind == schema.KindUsage {
 			if rc.guessed == nil {
 				rc.guessed = map[string]map[string]int{client.BasisCounted: {}, client.BasisHeld: {}}
 			}

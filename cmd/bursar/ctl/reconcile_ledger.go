@@ -6,7 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // remoteLedger is a bill.Ledger by the API. The bill stays on this machine, so it may have any size.
@@ -40,7 +40,7 @@ func (l remoteLedger) Lines(ctx context.Context, from, to int64, visit func(bill
 			return err
 		}
 		for model, amounts := range line.UsageByModel() {
-			u := bill.Usage{At: line.At.UnixMilli(), Provider: line.Metadata[fsm.MetadataProvider], Model: model, Amounts: amounts}
+			u := bill.Usage{At: line.At.UnixMilli(), Provider: line.Metadata[schema.MetadataProvider], Model: model, Amounts: amounts}
 			if err := visit(u); err != nil {
 				return err
 			}
@@ -64,6 +64,6 @@ func (l remoteLedger) Decimals(ctx context.Context, capability string) (int, err
 
 // compares reports whether a line is of a call that the bill is for.
 func (rc *comparison) compares(l *client.LedgerLine) bool {
-	_, isBooked := l.Usage[fsm.CapBookedUSD]
-	return !isBooked && rc.Sheet.Coverage.Covers(bill.Usage{Provider: l.Metadata[fsm.MetadataProvider]})
+	_, isBooked := l.Usage[schema.CapBookedUSD]
+	return !isBooked && rc.Sheet.Coverage.Covers(bill.Usage{Provider: l.Metadata[schema.MetadataProvider]})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -187,7 +187,7 @@ func (rc *comparison) amounts(ctx context.Context, out *comparedLine, ours, thei
 
 // decimalsOf returns how many decimals amounts of a capability are shown with at least.
 func decimalsOf(capability string) int {
-	if capability == fsm.CapUSD {
+	if capability == schema.CapUSD {
 		return amount.MoneyDecimals
 	}
 	return 0

@@ -18,7 +18,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -52,7 +52,7 @@ type runCmd struct {
 
 // child returns the key to make. Without a limit its budget only counts.
 func (c *runCmd) child() (client.ChildKey, error) {
-	budget := client.Budget{Capability: fsm.CapUSD, Cadence: client.Cadence{Every: string(fsm.EveryNever)}}
+	budget := client.Budget{Capability: schema.CapUSD, Cadence: client.Cadence{Every: string(schema.EveryNever)}}
 	if c.Budget != "" {
 		limit, err := parseAmount(c.Budget, usdDecimals)
 		if err != nil {
@@ -216,7 +216,7 @@ func settled(ctx context.Context, h *client.Holder, id string) (last *client.All
 		}
 		before := last
 		for i, b := range k.Balance {
-			if b.Of == client.OfKey && b.Capability == fsm.CapUSD {
+			if b.Of == client.OfKey && b.Capability == schema.CapUSD {
 				last = &k.Balance[i]
 			}
 		}
@@ -231,7 +231,7 @@ func settled(ctx context.Context, h *client.Holder, id string) (last *client.All
 	}
 }
 
-func dollars(nanos int64) string { return client.FormatAmount(fsm.CapUSD, nanos, usdDecimals) }
+func dollars(nanos int64) string { return client.FormatAmount(schema.CapUSD, nanos, usdDecimals) }
 
 const approvalsPoll = 5 * time.Second
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -112,7 +112,7 @@ func programName(path string) string {
 
 // checkMCPServers returns why --mcp cannot give a program these servers.
 func checkMCPServers(servers []string, program string) error {
-	if i := slices.IndexFunc(servers, func(id string) bool { return !fsm.ValidID(id) }); i >= 0 {
+	if i := slices.IndexFunc(servers, func(id string) bool { return !schema.ValidID(id) }); i >= 0 {
 		return message.New("--mcp %q is not the ID of an MCP server. To see the IDs, run bursar mcp-server list.", servers[i])
 	}
 	if len(servers) > 0 && !slices.Contains([]string{"claude", "codex", "opencode"}, programName(program)) {

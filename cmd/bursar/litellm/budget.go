@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -33,7 +33,7 @@ func Identity(a client.Assignment) string {
 		models[i] = modelname.Fold(models[i])
 	}
 	slices.Sort(models)
-	fields := []string{a.Entity, fsm.FoldedSubject(a.Subject), a.Capability, a.Cadence.Period()}
+	fields := []string{a.Entity, schema.FoldedSubject(a.Subject), a.Capability, a.Cadence.Period()}
 	return strings.Join(append(fields, slices.Compact(models)...), "\x00")
 }
 
@@ -79,8 +79,8 @@ func (p *planner) budgets(r *row) (all []Budget) {
 		if !ok {
 			return nil
 		}
-		if b.Models = models; len(models) > fsm.MaxModels {
-			p.problem(r.where, "%s applies to a group of %d models, which is too many for one budget. Reduce the group to at most %d models, or remove this budget from the row.", field, len(models), fsm.MaxModels)
+		if b.Models = models; len(models) > schema.MaxModels {
+			p.problem(r.where, "%s applies to a group of %d models, which is too many for one budget. Reduce the group to at most %d models, or remove this budget from the row.", field, len(models), schema.MaxModels)
 		}
 		at := slices.IndexFunc(all, func(o Budget) bool { return Identity(o.Assignment) == Identity(b.Assignment) })
 		if at < 0 {
@@ -97,7 +97,7 @@ func (p *planner) budgets(r *row) (all []Budget) {
 	case r.MaxBudget == nil:
 		main.MaxBudget = r.SoftBudget
 		if b = add("soft_budget", main, r.Spend, nil); b != nil {
-			b.Enforcement = string(fsm.Soft)
+			b.Enforcement = string(schema.Soft)
 		}
 	case b != nil && *r.SoftBudget < *r.MaxBudget:
 		b.AlertThresholds = []int{max(1, int(math.Round(100**r.SoftBudget / *r.MaxBudget)))}
@@ -137,7 +137,7 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 	}
 	b = Budget{
 		Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0),
-		Capability: fsm.CapUSD, Limit: new(nanos(*limit)), Cadence: onWire,
+		Capability: schema.CapUSD, Limit: new(nanos(*limit)), Cadence: onWire,
 	}
 	if cadence.Every == period.EveryNever {
 		return b, true
@@ -159,8 +159,8 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 
 // nanos converts the floats in which LiteLLM keeps dollars to the nearest amount of usd.
 func nanos(dollars float64) int64 {
-	if dollars >= float64(fsm.MaxAmount)/1e9 {
-		return fsm.MaxAmount
+	if dollars >= float64(schema.MaxAmount)/1e9 {
+		return schema.MaxAmount
 	}
 	n, _ := strconv.ParseInt(strings.Replace(strconv.FormatFloat(max(dollars, 0), 'f', 9, 64), ".", "", 1), 10, 64) // at most 18 digits
 	return n

@@ -12,9 +12,9 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -45,7 +45,7 @@ func (p *planner) readGuardrails() {
 			p.lostGuardrails[name] = true
 			continue
 		}
-		if g.ID = name; !fsm.ValidID(name) || len(p.guardrailIDs[name]) > 0 {
+		if g.ID = name; !schema.ValidID(name) || len(p.guardrailIDs[name]) > 0 {
 			g.ID = hashedID(name, len(p.guardrailIDs[name]))
 		}
 		p.guardrailIDs[name] = append(p.guardrailIDs[name], g.ID)
@@ -158,12 +158,12 @@ func (p *planner) checkGuardrail(where string, g *client.Guardrail) {
 		params, _ := json.Marshal(g.Params) // jsonValue has made them
 		form.Params = string(params)
 	}
-	var faults fsm.Faults
+	var faults schema.Faults
 	form.Check(&faults)
 	p.checkService(where, &faults, g.Headers)
 }
 
-func (p *planner) checkService(where string, faults *fsm.Faults, headers map[string]string) {
+func (p *planner) checkService(where string, faults *schema.Faults, headers map[string]string) {
 	if err := gateway.CheckHeaders(headers); err != nil {
 		faults.Add("headers", "%v", err)
 	}
@@ -241,7 +241,7 @@ func (p *planner) bindGuardrails() {
 		case len(providers) > 0:
 			scoped := g.Guardrail
 			scoped.Providers = slices.Sorted(maps.Keys(providers))
-			if scoped.ID += ".models"; !fsm.ValidID(scoped.ID) || p.guardrailIDs[scoped.ID] != nil {
+			if scoped.ID += ".models"; !schema.ValidID(scoped.ID) || p.guardrailIDs[scoped.ID] != nil {
 				scoped.ID = hashedID(scoped.ID)
 			}
 			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // In LiteLLM a key reaches an MCP server only if it is granted; in Bursar, unless a policy forbids it. So each key that may not
@@ -136,7 +136,7 @@ func (p *planner) toolPrices(costs *setting) map[string]int64 {
 
 // checkMCPServer finds what the cluster would refuse, so that an import does not stop halfway.
 func (p *planner) checkMCPServer(where string, x *client.MCPServer) {
-	var faults fsm.Faults
+	var faults schema.Faults
 	faults.ID("name", "name", x.ID)
 	if slices.ContainsFunc(p.MCPServers, func(o client.MCPServer) bool { return o.ID == x.ID }) {
 		faults.Add("alias", "Another MCP server already has this name or alias.")
@@ -269,7 +269,7 @@ func (p *planner) toolLists(key *row) *client.ToolLists {
 	if len(lists.Allow)+len(lists.Block) == 0 {
 		return nil
 	}
-	var faults fsm.Faults
+	var faults schema.Faults
 	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
 	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
 	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {

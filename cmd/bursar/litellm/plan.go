@@ -8,8 +8,8 @@ import (
 	"unicode"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Options say where and how an export is imported.
@@ -129,7 +129,7 @@ func (e *Export) Plan(o Options) *Plan {
 	p.nameRoutes()
 	p.checkComplete()
 	p.timezone = p.text(p.setting("timezone"))
-	fsm.Cadence{Every: "day", Timezone: p.timezone}.Check(func(_, format string, args ...any) {
+	schema.Cadence{Every: "day", Timezone: p.timezone}.Check(func(_, format string, args ...any) {
 		p.problem(p.config.file, "litellm_settings.timezone: "+format, args...)
 	})
 	if o.NoProviders {
@@ -179,7 +179,7 @@ func distinct(all []Remark) []Remark {
 // displayName makes any text a name that Bursar accepts.
 func displayName(s string) string {
 	s = printable(s)
-	return strings.ToValidUTF8(s[:min(len(s), fsm.MaxNameBytes)], "")
+	return strings.ToValidUTF8(s[:min(len(s), schema.MaxNameBytes)], "")
 }
 
 func printable(s string) string {

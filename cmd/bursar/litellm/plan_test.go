@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	_ "github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
@@ -313,7 +313,7 @@ func FuzzPlan(f *testing.F) {
 		if len(p.Problems) > 0 {
 			return
 		}
-		var faults fsm.Faults
+		var faults schema.Faults
 		made := map[string]bool{options.Account: true}
 		for _, e := range p.Entities {
 			if made[e.ID] || e.Parent != nil && !made[*e.Parent] {
@@ -331,7 +331,7 @@ func FuzzPlan(f *testing.F) {
 			budgets = append(budgets, k.Spending...)
 		}
 		for _, b := range budgets {
-			if faults.Thresholds("thresholds", b.AlertThresholds); b.Spent < 0 || b.Limit != nil && (*b.Limit < 0 || *b.Limit > fsm.MaxAmount) {
+			if faults.Thresholds("thresholds", b.AlertThresholds); b.Spent < 0 || b.Limit != nil && (*b.Limit < 0 || *b.Limit > schema.MaxAmount) {
 				t.Errorf("%+v", b)
 			}
 		}

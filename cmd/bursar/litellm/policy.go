@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -34,11 +34,11 @@ func (p *planner) policy(r *row) string {
 		field, capability, every string
 		limit                    *float64
 	}{
-		{"rpm_limit", fsm.CapRequests, "minute", r.RPM}, {"tpm_limit", fsm.CapTokens, "minute", r.TPM},
-		{"tpd_limit", fsm.CapTokens, "day", r.TPD}, {"max_parallel_requests", fsm.CapRequests, "second", r.Parallel},
+		{"rpm_limit", schema.CapRequests, "minute", r.RPM}, {"tpm_limit", schema.CapTokens, "minute", r.TPM},
+		{"tpd_limit", schema.CapTokens, "day", r.TPD}, {"max_parallel_requests", schema.CapRequests, "second", r.Parallel},
 	} {
 		switch {
-		case l.limit == nil || *l.limit > float64(fsm.MaxAmount): // the largest integer stands for no limit
+		case l.limit == nil || *l.limit > float64(schema.MaxAmount): // the largest integer stands for no limit
 		case *l.limit < 0 || *l.limit != math.Trunc(*l.limit):
 			p.problem(r.where, "%s is %v, but must be a whole number, 0 or more.", l.field, *l.limit)
 		case l.limit == r.Parallel && *l.limit > 0:

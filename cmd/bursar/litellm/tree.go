@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Rows that LiteLLM makes for itself.
@@ -326,7 +326,7 @@ func (p *planner) endUsers() {
 			r.limits = r.or(usual.limits)
 		}
 		own := p.budgets(r)
-		if err := fsm.CheckSubjectValue([]byte(id)); err != nil && len(own) > 0 {
+		if err := schema.CheckSubjectValue([]byte(id)); err != nil && len(own) > 0 {
 			p.problem(r.where, "user_id: %v", err)
 		}
 		for _, d := range defaults { // an exception replaces only the default's budget of the same period

@@ -23,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -121,7 +122,7 @@ type Node struct {
 	cancel   context.CancelFunc
 	work     sync.WaitGroup // everything that ends with cancel
 	enforcer atomic.Pointer[enforcer.Enforcer]
-	num      fsm.NodeNum   // the number with which the enforcer was opened
+	num      lease.NodeNum // the number with which the enforcer was opened
 	joined   chan struct{} // closed when join has returned
 	failed   chan error
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/store"
 )
 
 func (n *Node) clusterConfig() (cluster.Config, error) {
@@ -57,7 +58,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 	return c, nil
 }
 
-func (n *Node) openEnforcer(num fsm.NodeNum) error {
+func (n *Node) openEnforcer(num lease.NodeNum) error {
 	e, err := enforcer.Open(enforcer.Config{
 		Name:    n.C.Name,
 		Node:    num,
@@ -70,7 +71,7 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 		OwnToken: admin.TokenDigest(n.own),
 	}, n.Machine, &n.peers)
 	if err != nil {
-		return fmt.Errorf("opening reservations and outbox in --data-dir %s: %w", n.C.DataDir, fsm.Damaged(err))
+		return fmt.Errorf("opening reservations and outbox in --data-dir %s: %w", n.C.DataDir, store.Damaged(err))
 	}
 	n.observer.Attach(e, n.Machine)
 	n.num = num

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // changing has the providers and sinks of a file that changes.
@@ -51,9 +52,9 @@ func TestACallCountsForEverythingAboveItsKey(t *testing.T) {
 	}
 	defer m.Close()
 	for i, body := range []fsm.Body{
-		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}}},
+		fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team"}, {ID: "user"}}},
 		fsm.PutAccount{ID: "acme", Name: "Acme"},
-		fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "eng", Type: "team"}, {ID: "alice", Type: "user", Parent: "eng"}}},
+		fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "eng", Type: "team"}, {ID: "alice", Type: "user", Parent: "eng"}}},
 	} {
 		data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprintf("%026d", i), At: 1, Leader: 1, Body: body})
 		if err != nil {

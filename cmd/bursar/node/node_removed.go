@@ -19,7 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/enforcer/server"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
@@ -151,7 +151,7 @@ type peerHandler struct {
 }
 
 // Handle implements cluster.Handler.
-func (h peerHandler) Handle(ctx context.Context, from fsm.NodeNum, method enforcer.Method, body []byte) ([]byte, error) {
+func (h peerHandler) Handle(ctx context.Context, from lease.NodeNum, method enforcer.Method, body []byte) ([]byte, error) {
 	if method != enforcer.MethodJournal {
 		return h.Enforcer.Handle(ctx, from, method, body)
 	}

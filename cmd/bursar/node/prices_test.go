@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -22,14 +23,14 @@ type oneReplica struct {
 	proposed []fsm.Body
 }
 
-func newReplica(t *testing.T, version fsm.Version) *oneReplica {
+func newReplica(t *testing.T, version schema.Version) *oneReplica {
 	m, err := fsm.Open(t.TempDir(), fsm.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { m.Close() })
 	r := &oneReplica{Machine: m}
-	if err := r.propose(t.Context(), fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: version}); err != nil {
+	if err := r.propose(t.Context(), fsm.Init{ClusterID: "c", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: version}); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -50,7 +51,7 @@ func (r *oneReplica) propose(_ context.Context, body fsm.Body) error {
 }
 
 func TestTheCatalogEntersAndLeavesTheLogOnce(t *testing.T) {
-	r := newReplica(t, fsm.LatestVersion)
+	r := newReplica(t, schema.LatestVersion)
 	step := func(wanted bool, wantEntries int) {
 		t.Helper()
 		err := newBuiltinPrices(r.Machine, wanted, nil).ensure(t.Context(), r.propose)
@@ -85,7 +86,7 @@ func TestRefreshKeepsTheOldPricesIfTheFileIsBad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newReplica(t, fsm.LatestVersion)
+	r := newReplica(t, schema.LatestVersion)
 	var log strings.Builder
 	refresh := priceRefresh{url: u, machine: r.Machine, log: slog.New(slog.NewTextHandler(&log, nil))}
 	for _, step := range []struct {
@@ -136,7 +137,7 @@ func TestTheClustersRefreshKeepsPricesAndReportsLargeChanges(t *testing.T) {
 			m.Entries[i].Origin = price.FromRefresh
 		}
 	}
-	r := newReplica(t, fsm.LatestVersion)
+	r := newReplica(t, schema.LatestVersion)
 	if err != nil || r.propose(t.Context(), fsm.PutPrices{Entries: m.Entries}) != nil || r.propose(t.Context(), fsm.PutPriceSetting{RefreshURL: &server.URL}) != nil {
 		t.Fatal(err)
 	}

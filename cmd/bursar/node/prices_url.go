@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/secreturl"
@@ -53,7 +55,7 @@ func (p priceRefresh) Run(ctx context.Context, propose proposer) {
 	var schedule refreshSchedule
 	for {
 		if now := p.withSetting(); now.url != nil {
-			_, linesWait, _ := p.machine.NextStandInGroup(fsm.StandInGroup{}) // duty.StandIns logs a failure
+			_, linesWait, _ := p.machine.NextStandInGroup(ledger.StandInGroup{}) // duty.StandIns logs a failure
 			schedule.runIfDue(time.Now(), now.request, linesWait, func(early bool) bool {
 				now.early = early
 				return now.once(ctx, propose)
@@ -129,7 +131,7 @@ func (p priceRefresh) once(ctx context.Context, propose proposer) (ok bool) {
 
 // alert raises price.changed in the operators' account.
 func (p priceRefresh) alert(ctx context.Context, propose proposer, summary string) {
-	a := fsm.Alert{Event: fsm.EventPriceChanged, Target: "imported"}
+	a := schema.Alert{Event: schema.EventPriceChanged, Target: "imported"}
 	a.Details, _ = json.Marshal(map[string]string{"summary": summary}) // strings can be encoded
 	p.machine.View(func(v *fsm.View) { a.Account = people.Of(v).Operators() })
 	if a.Account != "" {
@@ -173,7 +175,7 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) (summary st
 	return summarize(before, after, heldBack), err
 }
 
-func (p priceRefresh) present() (e fsm.PriceEdition, book *price.Book, err error) {
+func (p priceRefresh) present() (e schema.PriceEdition, book *price.Book, err error) {
 	var now int64
 	p.machine.View(func(v *fsm.View) {
 		now = max(v.Now(), time.Now().UnixMilli())
@@ -184,7 +186,7 @@ func (p priceRefresh) present() (e fsm.PriceEdition, book *price.Book, err error
 }
 
 func (p priceRefresh) isInForce(entries []price.Entry) bool {
-	var version fsm.PriceVersion
+	var version schema.PriceVersion
 	p.machine.View(func(v *fsm.View) { version, _, _ = v.PricesAt(max(v.Now(), time.Now().UnixMilli())) })
 	digest, err := fsm.PriceDigest(entries)
 	return err == nil && digest == version.Digest

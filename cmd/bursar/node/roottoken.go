@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -42,7 +43,7 @@ func RootTokenFromEnv() (string, error) { return checkToken(RootTokenEnv, os.Get
 // so give gateways and backup jobs their own before the cluster exists.
 type FirstToken struct {
 	Name   string
-	Role   fsm.Role
+	Role   schema.Role
 	Secret string
 }
 
@@ -50,8 +51,8 @@ type FirstToken struct {
 func FirstTokensFromEnv(root string) (all []FirstToken, err error) {
 	taken := map[string]string{root: RootTokenEnv}
 	for _, t := range []FirstToken{
-		{firstServiceEnv, fsm.RoleService, os.Getenv(firstServiceEnv)},
-		{firstBackupEnv, fsm.RoleBackup, os.Getenv(firstBackupEnv)},
+		{firstServiceEnv, schema.RoleService, os.Getenv(firstServiceEnv)},
+		{firstBackupEnv, schema.RoleBackup, os.Getenv(firstBackupEnv)},
 	} {
 		if t.Secret, err = checkToken(t.Name, t.Secret); err != nil {
 			return nil, err
@@ -99,7 +100,7 @@ type rootToken struct {
 type tokenCluster interface {
 	Status() cluster.Status
 	Barrier(ctx context.Context) (index uint64, err error)
-	ProposeQuick(ctx context.Context, actor fsm.Actor, body fsm.Body) (index uint64, err error)
+	ProposeQuick(ctx context.Context, actor schema.Actor, body fsm.Body) (index uint64, err error)
 }
 
 // ensure returns once the local replica has a root token, or with ctx's error.
@@ -126,11 +127,11 @@ func (r *rootToken) ensure(ctx context.Context) error {
 
 // present reports whether the local replica has a root token.
 func (r *rootToken) present() (bool, error) {
-	return r.has(func(t fsm.Token) bool { return t.Role == fsm.RoleRoot })
+	return r.has(func(t schema.Token) bool { return t.Role == schema.RoleRoot })
 }
 
 // has reports whether the local replica has a token for which match is true.
-func (r *rootToken) has(match func(fsm.Token) bool) (bool, error) {
+func (r *rootToken) has(match func(schema.Token) bool) (bool, error) {
 	for after := ""; ; {
 		items, next, err := r.machine.ListTokens("", after, rootTokenPage)
 		if err != nil {
@@ -171,14 +172,14 @@ func (r *rootToken) create(ctx context.Context) error {
 func (r *rootToken) putRoot(ctx context.Context) error {
 	id := strings.TrimPrefix(r.cluster.Status().ClusterID, "clu_")
 	if r.given != "" {
-		return r.put(ctx, id, FirstToken{Name: RootTokenEnv, Role: fsm.RoleRoot, Secret: r.given})
+		return r.put(ctx, id, FirstToken{Name: RootTokenEnv, Role: schema.RoleRoot, Secret: r.given})
 	}
 	secret, err := secretInFile(r.path())
 	if err != nil {
 		return err
 	}
-	err = r.put(ctx, id, FirstToken{Name: "first start", Role: fsm.RoleRoot, Secret: secret})
-	if refusal, refused := errors.AsType[*fsm.Error](err); refused && refusal.Code == fsm.CodeConflict {
+	err = r.put(ctx, id, FirstToken{Name: "first start", Role: schema.RoleRoot, Secret: secret})
+	if refusal, refused := errors.AsType[*schema.Error](err); refused && refusal.Code == schema.CodeConflict {
 		return os.Remove(r.path()) // another node has the token that works
 	}
 	if err == nil {
@@ -188,7 +189,7 @@ func (r *rootToken) putRoot(ctx context.Context) error {
 }
 
 func (r *rootToken) put(ctx context.Context, id string, t FirstToken) error {
-	_, err := r.cluster.ProposeQuick(ctx, nodeActor(r.cluster.Status().Name), fsm.PutToken{Token: fsm.Token{
+	_, err := r.cluster.ProposeQuick(ctx, nodeActor(r.cluster.Status().Name), fsm.PutToken{Token: schema.Token{
 		ID:     "tok_" + id,
 		Name:   t.Name,
 		Role:   t.Role,
@@ -211,7 +212,7 @@ func (r *rootToken) addIfRequested(ctx context.Context) error {
 	if _, err := r.cluster.Barrier(ctx); err != nil {
 		return err
 	}
-	if err := r.putOnce(ctx, FirstToken{Name: newRootTokenFile, Role: fsm.RoleRoot, Secret: secret}); err != nil {
+	if err := r.putOnce(ctx, FirstToken{Name: newRootTokenFile, Role: schema.RoleRoot, Secret: secret}); err != nil {
 		return err
 	}
 	if err := os.Rename(request, r.path()); err != nil {
@@ -223,7 +224,7 @@ func (r *rootToken) addIfRequested(ctx context.Context) error {
 
 // putOnce proposes a token, unless an earlier attempt has stored it.
 func (r *rootToken) putOnce(ctx context.Context, t FirstToken) error {
-	isStored, err := r.has(func(stored fsm.Token) bool { return stored.Digest == admin.TokenDigest(t.Secret) })
+	isStored, err := r.has(func(stored schema.Token) bool { return stored.Digest == admin.TokenDigest(t.Secret) })
 	if isStored || err != nil {
 		return err
 	}
@@ -247,4 +248,4 @@ func secretInFile(path string) (string, error) {
 func (r *rootToken) path() string { return filepath.Join(r.dir, RootTokenFile) }
 
 // nodeActor is the actor of a node's own changes in the audit trail.
-func nodeActor(name string) fsm.Actor { return fsm.Actor{Type: "node", ID: name} }
+func nodeActor(name string) schema.Actor { return schema.Actor{Type: "node", ID: name} }

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestFirstTokensAreLongAndDistinct(t *testing.T) {
@@ -35,12 +36,12 @@ func (r *oneReplica) Status() cluster.Status {
 
 func (r *oneReplica) Barrier(context.Context) (uint64, error) { return 0, nil }
 
-func (r *oneReplica) ProposeQuick(ctx context.Context, _ fsm.Actor, body fsm.Body) (uint64, error) {
+func (r *oneReplica) ProposeQuick(ctx context.Context, _ schema.Actor, body fsm.Body) (uint64, error) {
 	return 0, r.propose(ctx, body)
 }
 
 func TestADeposedLeaderMakesNoSecondRootToken(t *testing.T) {
-	replica := newReplica(t, fsm.LatestVersion)
+	replica := newReplica(t, schema.LatestVersion)
 	leader := func(meanwhile func(context.Context) error) *rootToken {
 		return &rootToken{dir: t.TempDir(), machine: replica.Machine, cluster: replica, log: slog.New(slog.DiscardHandler), first: meanwhile}
 	}
@@ -64,7 +65,7 @@ func TestADeposedLeaderMakesNoSecondRootToken(t *testing.T) {
 }
 
 func TestAFileInTheDataDirectoryAddsOneRootToken(t *testing.T) {
-	replica := newReplica(t, fsm.LatestVersion)
+	replica := newReplica(t, schema.LatestVersion)
 	r := &rootToken{dir: t.TempDir(), machine: replica.Machine, cluster: replica, log: slog.New(slog.DiscardHandler), first: func(context.Context) error { return nil }}
 	start := func(want int) {
 		t.Helper()
@@ -89,7 +90,7 @@ func TestAFileInTheDataDirectoryAddsOneRootToken(t *testing.T) {
 
 	secret, _ := os.ReadFile(r.path())
 	digest := admin.TokenDigest(strings.TrimSpace(string(secret)))
-	if works, err := r.has(func(k fsm.Token) bool { return k.Digest == digest && k.Role == fsm.RoleRoot }); !works {
+	if works, err := r.has(func(k schema.Token) bool { return k.Digest == digest && k.Role == schema.RoleRoot }); !works {
 		t.Errorf("the file does not have a root token: %v", err)
 	}
 	if info, err := os.Stat(r.path()); err != nil || info.Mode().Perm() != ModePrivate {

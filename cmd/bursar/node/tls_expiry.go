@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -87,7 +88,7 @@ func (n *Node) announceCertificates(ctx context.Context) error {
 			var alert fsm.Body
 			n.Machine.View(func(v *fsm.View) {
 				expiry := notice.Expiry{Name: use, Node: n.C.Name, ExpiresAt: end}
-				alert = expiry.Announce(v, fsm.Alert{Event: fsm.EventCertificateExpiring, Target: n.C.Name + "/" + use}, time.Now())
+				alert = expiry.Announce(v, schema.Alert{Event: schema.EventCertificateExpiring, Target: n.C.Name + "/" + use}, time.Now())
 			})
 			if alert != nil {
 				_ = n.propose(ctx, alert) // if that fails, it is due again at the next look

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAStuckEventIsNamedAsDropEventTakesIt(t *testing.T) {
-	part := fsm.Part{Events: []fsm.Event{{Account: "acme", ID: `say "hi"`}}}
-	data, err := fsm.Encode(&fsm.Command{ID: "c", Body: fsm.Reconcile{Parts: []fsm.Part{part}}})
+	part := schema.Part{Events: []schema.Event{{Account: "acme", ID: `say "hi"`}}}
+	data, err := fsm.Encode(&fsm.Command{ID: "c", Body: fsm.Reconcile{Parts: []schema.Part{part}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -82,7 +83,7 @@ func (all *Corrections) Add(l *client.LedgerLine) error {
 	if l.SettledAt.After(c.At) {
 		c.At = l.SettledAt
 	}
-	if l.Kind != fsm.KindVoid {
+	if l.Kind != schema.KindVoid {
 		return nil
 	}
 	c.Void = true

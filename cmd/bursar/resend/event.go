@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Event returns the event of a call's line that has passed Net.
@@ -37,12 +38,12 @@ func (all *Corrections) Event(l *client.LedgerLine) client.Event {
 		e.Entities = []string{l.Account}
 	}
 	for subject, stored := range l.Subjects {
-		if name := nameOf(l, stored); name != "" && subject != fsm.SubjectWouldRefuse {
+		if name := nameOf(l, stored); name != "" && subject != schema.SubjectWouldRefuse {
 			e.Subjects[subject] = name
 		}
 	}
 	for name, value := range l.Metadata {
-		if !strings.HasPrefix(name, fsm.MetadataRate) && name != fsm.MetadataResent {
+		if !strings.HasPrefix(name, schema.MetadataRate) && name != fsm.MetadataResent {
 			e.Metadata[name] = value
 		}
 	}
@@ -74,7 +75,7 @@ func mark(e *client.Event, name, value string) {
 	for name, value := range e.Metadata {
 		size += len(name) + len(value)
 	}
-	if len(e.Metadata) < fsm.MaxMetadataPairs && size <= fsm.MaxMetadataBytes {
+	if len(e.Metadata) < schema.MaxMetadataPairs && size <= schema.MaxMetadataBytes {
 		e.Metadata[name] = value
 	}
 }
@@ -106,8 +107,8 @@ func splitParts(e *client.Event, stored []client.LedgerPart) {
 	// A part without an amount of its own would be priced or derived on top of the call's.
 	for _, p := range parts {
 		for capability := range own {
-			isOfWholeCall := capability == fsm.CapUSD && e.CostStated
-			if _, has := p.Usage[capability]; !has && !isOfWholeCall && capability != fsm.CapRequests {
+			isOfWholeCall := capability == schema.CapUSD && e.CostStated
+			if _, has := p.Usage[capability]; !has && !isOfWholeCall && capability != schema.CapRequests {
 				p.Usage[capability] = 0
 			}
 		}

@@ -24,7 +24,7 @@ func TestNoExportedNameLeadsToPebble(t *testing.T) {
 		t.Fatalf("enforcer does not import %s: update this test", pebble)
 	}
 	search := pebbleSearch{t: t, seen: map[types.Type]bool{}}
-	for _, folder := range []string{"fsm", "enforcer"} {
+	for _, folder := range []string{"fsm/schema", "fsm/store", "fsm/ledger", "fsm/verify", "fsm", "enforcer"} {
 		scope := checked[module+"/"+folder].Scope()
 		for _, name := range scope.Names() {
 			if object := scope.Lookup(name); object.Exported() {

@@ -17,8 +17,8 @@ import (
 
 // formatAt has the functions that make a refusal, with the position of their format.
 var formatAt = map[string]int{
-	"conflict": 0, "notFound": 0, "forbidden": 0, "invalid": 1, "f.add": 1, "f.Add": 1, "faults.Add": 1,
-	"Refusal": 1, "fsm.Refusal": 1, "Invalid": 1, "fsm.Invalid": 1,
+	"conflict": 0, "notFound": 0, "schema.Conflict": 0, "schema.NotFound": 0, "forbidden": 0, "invalid": 1, "f.add": 1, "f.Add": 1, "faults.Add": 1,
+	"Refusal": 1, "schema.Refusal": 1, "Invalid": 1, "schema.Invalid": 1,
 	"NotFound": 0, "Forbidden": 0, "Conflict": 0, "InvalidField": 1, "NewProblem": 2,
 	"api.NotFound": 0, "api.Forbidden": 0, "api.Conflict": 0, "api.InvalidField": 1, "api.NewProblem": 2,
 }

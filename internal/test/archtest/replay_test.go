@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	versionsFile = "fsm/command_version.go"
+	versionsFile = "fsm/schema/version.go"
 	oldRulesFile = "fsm/replay/rules.go"
 )
 
 var versionName = regexp.MustCompile(`^Version(\d+)$`)
 
-// oldestServingVersion returns the number of fsm.OldestServingVersion.
+// oldestServingVersion returns the number of schema.OldestServingVersion.
 func oldestServingVersion(t *testing.T) (number int) {
 	for _, s := range sources(t) {
 		if s.path != versionsFile {

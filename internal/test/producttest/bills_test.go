@@ -9,16 +9,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/test/suite"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 const cursorHeadings = "Date,User,Kind,Model,Cost\n"
 
 func newFirm(t *testing.T, at time.Time) bookkeeping {
-	b := bookkeeping{newInstall(t, at, fsm.LatestVersion)}
+	b := bookkeeping{newInstall(t, at, schema.LatestVersion)}
 	b.do("PUT "+firm, object{"name": "Firm", "timezone": at.Location().String()})
 	b.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})
 	b.place(kim, "t0")

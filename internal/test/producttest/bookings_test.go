@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const (
@@ -51,7 +51,7 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Date(2027, 3, 1, 21, 0, 0, 0, time.UTC)
-		b := bookkeeping{newInstall(t, began, fsm.LatestVersion)}
+		b := bookkeeping{newInstall(t, began, schema.LatestVersion)}
 		budget := func(dollars int64, every string) object {
 			return object{"capability": "usd", "limit": dollars * 1e9, "cadence": every}
 		}
@@ -124,7 +124,7 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 			b.entry(fmt.Sprint("seats", day), dollars, object{"entity": "firm", "date": fmt.Sprint("2027-03-", day)})
 		}
 		time.Sleep(6 * time.Minute)
-		if alerts := string(b.do("GET "+firm+"/alerts", nil).body); strings.Contains(alerts, fsm.EventSpike) {
+		if alerts := string(b.do("GET "+firm+"/alerts", nil).body); strings.Contains(alerts, schema.EventSpike) {
 			t.Errorf("a fee is a spike: %s", alerts)
 		}
 

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -361,7 +362,7 @@ func TestAKeySpendsExactlyWhereItsOwnerHasARole(t *testing.T) {
 
 func TestAKeyWithoutARoleStopsAtTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &office{install: newInstall(t, time.Date(2027, 3, 2, 1, 0, 0, 0, time.UTC), fsm.Version11)}
+		o := &office{install: newInstall(t, time.Date(2027, 3, 2, 1, 0, 0, 0, time.UTC), schema.Version11)}
 		o.do("PUT "+officePath, object{"name": "Office"})
 		o.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})
 		o.put("/entities", object{"entities": []object{{"id": "web", "type": "team"}, {"id": "data", "type": "team"}}})
@@ -371,10 +372,10 @@ func TestAKeyWithoutARoleStopsAtTheUpgrade(t *testing.T) {
 			o.put("/members/"+ada.id+"/roles", object{"roles": []object{{"role": "member", "entity": team}}})
 		}
 		holdAt("data")
-		o.version = fsm.Version12
+		o.version = schema.Version12
 		o.restartAt(time.Now(), true)
 		o.wantCode("at version 12", key, "")
-		o.version = fsm.LatestVersion
+		o.version = schema.LatestVersion
 		o.restartAt(time.Now(), true)
 		o.wantCode("after the upgrade", key, client.CodeKeyDisabled)
 		holdAt("web")
@@ -390,13 +391,13 @@ func TestAKeyWithoutARoleStopsAtTheUpgrade(t *testing.T) {
 
 func TestALeadsRemovalSparesAKeyThatWorksElsewhereWithoutARole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &office{install: newInstall(t, time.Date(2027, 3, 2, 1, 0, 0, 0, time.UTC), fsm.Version11)}
+		o := &office{install: newInstall(t, time.Date(2027, 3, 2, 1, 0, 0, 0, time.UTC), schema.Version11)}
 		o.do("PUT "+officePath, object{"name": "Office"})
 		o.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})
 		o.put("/entities", object{"entities": []object{{"id": "web", "type": "team"}, {"id": "data", "type": "team"}}})
 		ada, lead := o.hire("member", "web"), o.hire("project_admin", "data")
 		o.put("/members/"+ada.id+"/roles", object{"roles": []object{{"role": "member", "entity": "data"}}})
-		o.version = fsm.Version12
+		o.version = schema.Version12
 		o.restartAt(time.Now(), true)
 		if r := o.as(lead, "DELETE /members/"+ada.id, nil); !strings.Contains(string(r.body), "keeps their other access") {
 			t.Errorf("the removal gets %d %s", r.status, r.body)

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // limitWay is one way to limit requests. Each limit applies to the probe: a call of the key k1, which belongs to kim in web.
@@ -304,7 +305,7 @@ func TestANewBudgetCountsOnlyThePresentCustomer(t *testing.T) {
 
 func TestANewBudgetOfAStoredDefaultCountsItsPeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := newCappedTenant(t, fsm.Version12)
+		x := newCappedTenant(t, schema.Version12)
 		budgets := []object{{"capability": "requests", "limit": 100, "cadence": "day"}}
 		x.do("PUT "+markedPath+"/defaults/users", object{"subject": "end_user", "budgets": budgets})
 		call := func(usd int) object {
@@ -313,7 +314,7 @@ func TestANewBudgetOfAStoredDefaultCountsItsPeriod(t *testing.T) {
 		event := call(8)
 		event["id"] = "earlier"
 		x.ingest(event)
-		x.version = fsm.LatestVersion
+		x.version = schema.LatestVersion
 		x.restartAt(time.Now().Add(time.Minute), true)
 		budgets = append(budgets, object{"capability": "usd", "limit": 10, "cadence": "month"})
 		x.do("PUT "+markedPath+"/defaults/users", object{"subject": "end_user", "budgets": budgets})

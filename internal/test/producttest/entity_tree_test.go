@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -197,7 +197,7 @@ func describeRow(r *client.EntityRow) string { return r.ID + " " + r.Capability 
 func (o *orchard) judgeSpendable(r *client.EntityRow) {
 	o.t.Helper()
 	if r.Spendable == nil {
-		if d := o.allows(r.ID, r.Capability, fsm.MaxAmount/2); !d.Allowed {
+		if d := o.allows(r.ID, r.Capability, schema.MaxAmount/2); !d.Allowed {
 			o.t.Errorf("nothing limits %s, but a check gets %s", describeRow(r), d.Message)
 		}
 		return
@@ -323,7 +323,7 @@ func (o *orchard) judgeView(all []client.EntityRow) {
 	rows := o.rows(token, "")
 	for _, r := range rows {
 		real := all[slices.IndexFunc(all, func(x client.EntityRow) bool { return describeRow(&x) == describeRow(&r) })]
-		got, want := *cmp.Or(r.Spendable, new(fsm.MaxAmount)), *cmp.Or(real.Spendable, new(fsm.MaxAmount))
+		got, want := *cmp.Or(r.Spendable, new(schema.MaxAmount)), *cmp.Or(real.Spendable, new(schema.MaxAmount))
 		isConcealed := isVendors(real.LimitedBy) && want > 0
 		if r.Capability != "credits" || isVendors(r.LimitedBy) || isConcealed && got <= want || !isConcealed && got != want {
 			o.t.Errorf("in the view of %s, %s can spend %d by %+v; the vendor sees %d by %+v", top, describeRow(&r), got, r.LimitedBy, want, real.LimitedBy)

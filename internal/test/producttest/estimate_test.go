@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A micro-dollar is one credit here, so nothing is rounded.
@@ -16,7 +16,7 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const account = "/v1/accounts/acme"
-		in := newInstall(t, time.Now(), fsm.LatestVersion)
+		in := newInstall(t, time.Now(), schema.LatestVersion)
 		in.do("PUT "+account, object{"name": "Acme"})
 		in.do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit", "from_cost": object{"rate": "1000000"}}}})
 		in.do("PUT "+account+"/assignments", object{"assignments": []object{{"entity": "acme", "capability": "credits", "limit": int64(1e12), "cadence": "never"}}})
@@ -75,7 +75,7 @@ func TestNoRepricingRaisesTheCreditsOfAnOlderHeldLine(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const account = "/v1/accounts/acme"
-		in := newInstall(t, time.Now(), fsm.Version9)
+		in := newInstall(t, time.Now(), schema.Version9)
 		in.do("PUT "+account, object{"name": "Acme"})
 		in.do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit", "from_cost": object{"rate": "1000000"}}}})
 		in.do("PUT "+account+"/assignments", object{"assignments": []object{{"entity": "acme", "capability": "credits", "limit": int64(1e12), "cadence": "never"}}})
@@ -88,7 +88,7 @@ func TestNoRepricingRaisesTheCreditsOfAnOlderHeldLine(t *testing.T) {
 		}
 		setPrice(4)
 		charge("older")
-		in.version = fsm.LatestVersion
+		in.version = schema.LatestVersion
 		in.restartAt(time.Now().Add(time.Minute), true)
 		time.Sleep(time.Second)
 		charge("newer")

@@ -27,6 +27,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -52,7 +53,7 @@ type install struct {
 	node *node // nil: it is stopped
 }
 
-func newInstall(t *testing.T, at time.Time, version fsm.Version) *install {
+func newInstall(t *testing.T, at time.Time, version schema.Version) *install {
 	in := &install{t: t, dir: t.TempDir(), disk: newDisk()}
 	keyFile := filepath.Join(in.dir, "master-key")
 	must(0, os.WriteFile(keyFile, vault.NewMasterKey(), 0o600))
@@ -222,7 +223,7 @@ func (in *install) snapshot() []byte {
 	return written.Bytes()
 }
 
-// eachRow reads a snapshot, whose format fsm/store_snapshot.go documents.
+// eachRow reads a snapshot, whose format fsm/store/snapshot.go documents.
 func eachRow(snapshot []byte, visit func(key, value []byte)) {
 	const header = 8 + 4 + 3*8
 	for rest := snapshot[header:]; binary.BigEndian.Uint32(rest) > 0; {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const sellerPath = "/v1/accounts/seller"
@@ -24,7 +24,7 @@ type seller struct {
 }
 
 func newSeller(t *testing.T, at time.Time) *seller {
-	s := &seller{install: newInstall(t, at, fsm.LatestVersion)}
+	s := &seller{install: newInstall(t, at, schema.LatestVersion)}
 	s.do("PUT "+sellerPath, object{"name": "Seller", "timezone": "Asia/Kolkata"})
 	s.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "customer"}, {"id": "team"}, {"id": "seat"}}})
 	s.put("/policies/big", object{"allowance": object{"capability": "requests", "amount": 10_000, "cadence": "month", "overage_price": 0.02}})
@@ -130,7 +130,7 @@ func TestALimitMeansTheSameWhoeverMadeIt(t *testing.T) {
 		exhaust := func(holder string, used int64, resets time.Time) {
 			t.Helper()
 			s.use(limit-used, holder)
-			all := s.alerts(holder, fsm.EventExhausted)
+			all := s.alerts(holder, schema.EventExhausted)
 			if len(all) == 0 || *all[len(all)-1].Used != limit || *all[len(all)-1].Limit != limit || !all[len(all)-1].ResetsAt.Equal(resets) {
 				t.Fatalf("%s: want an alert at %d until %v, got %+v", holder, limit, resets, all)
 			}
@@ -280,7 +280,7 @@ func TestOverageAndItsPaceAreReportedOnceInEachPeriod(t *testing.T) {
 			for step, want := range [][2]int{{0, 0}, {1, 0}, {1, 0}, {1, 1}, {1, 1}} {
 				s.use(3000, "open-ada")
 				s.use(2000, "capped-ada")
-				pace, overage := s.alerts("open", fsm.EventPace), s.alerts("open", fsm.EventSoftExceeded)
+				pace, overage := s.alerts("open", schema.EventPace), s.alerts("open", schema.EventSoftExceeded)
 				if len(pace) != month-1+want[0] || len(overage) != month-1+want[1] {
 					t.Fatalf("month %d, after %d: %d alerts of pace and %d of overage", month, 3000*(step+1), len(pace), len(overage))
 				}
@@ -289,13 +289,13 @@ func TestOverageAndItsPaceAreReportedOnceInEachPeriod(t *testing.T) {
 					t.Fatalf("month %d, after %d: the forecast is %+v", month, 3000*(step+1), forecast)
 				}
 			}
-			last := s.alerts("open", fsm.EventSoftExceeded)[month-1]
+			last := s.alerts("open", schema.EventSoftExceeded)[month-1]
 			if *last.Used != 12_000 || *last.Limit != 10_000 || !bytes.Contains(last.Details, []byte(`"overage":2000`)) {
 				t.Errorf("month %d: %d of %d, %s", month, *last.Used, *last.Limit, last.Details)
 			}
 			s.restartAt(began.AddDate(0, month, 10), true)
 		}
-		pace, overage := s.alerts("capped", fsm.EventPace), s.alerts("capped", fsm.EventSoftExceeded)
+		pace, overage := s.alerts("capped", schema.EventPace), s.alerts("capped", schema.EventSoftExceeded)
 		if len(pace) != 2 || len(overage) > 0 {
 			t.Errorf("in two months, a plan without overage has %d alerts of pace and %d of overage", len(pace), len(overage))
 		}
@@ -405,7 +405,7 @@ func TestResponsesAndAlertsSayWhatPeopleWouldMiss(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		s.use(400, "c-ada")
-		if all := s.alerts("c-ada", fsm.EventExhausted); len(all) != 2 || *all[1].Used != 1000 {
+		if all := s.alerts("c-ada", schema.EventExhausted); len(all) != 2 || *all[1].Used != 1000 {
 			t.Errorf("want an alert for the refusal at 600, and one at 1,000, got %+v", all)
 		}
 
@@ -413,7 +413,7 @@ func TestResponsesAndAlertsSayWhatPeopleWouldMiss(t *testing.T) {
 			embed := object{"entity": "c-ada", "user_name": name, "permissions": []string{"assignment:read", "request:read", "request:write"}}
 			token := decoded[client.Embed](s.do("POST "+sellerPath+"/embeds", embed)).Token
 			asked := decoded[client.Request](s.must(token, "POST /requests", object{"assignment": budget, "amount": 200}))
-			alerts := s.alerts("c-ada", fsm.EventRequestMade)
+			alerts := s.alerts("c-ada", schema.EventRequestMade)
 			if asked.ByName != want || alerts[len(alerts)-1].TargetName != want {
 				t.Errorf("%q asks: the request names %q, and its alert %q", name, asked.ByName, alerts[len(alerts)-1].TargetName)
 			}

@@ -29,8 +29,10 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -83,7 +85,7 @@ func (d disk) clone() disk {
 // settings are what a node is started with.
 type settings struct {
 	members   []string
-	version   fsm.Version // of its program; 0: the latest
+	version   schema.Version // of its program; 0: the latest
 	sealing   cluster.Sealing
 	outside   admin.Outside
 	masterKey *vault.MasterKey
@@ -123,7 +125,7 @@ func startNode(name string, d disk, s settings, network *memnet.Network, log *sl
 	if s.ages {
 		n.cache = insight.NewCache(n.machine, s.cacheDir)
 	}
-	var num fsm.NodeNum
+	var num lease.NodeNum
 	n.machine.View(func(v *fsm.View) {
 		for _, member := range v.Nodes() {
 			if member.Name == name {
@@ -168,7 +170,7 @@ func (n *node) duties() []cluster.Duty {
 	return all.Except(left...)
 }
 
-func (n *node) openEnforcer(num fsm.NodeNum) {
+func (n *node) openEnforcer(num lease.NodeNum) {
 	config := enforcer.Config{Name: n.name, Node: num, DataDir: "/data", FS: n.disk.files, Logger: n.log, KernelBoot: [16]byte{1}, OldestVersion: n.version}
 	n.enforcer = must(enforcer.Open(config, n.machine, &n.peers))
 	n.observer.Attach(n.enforcer, n.machine)
@@ -204,11 +206,11 @@ func (n *node) adminConfig() admin.Config {
 // programsCluster proposes what the program of a cluster version did. Version 0 is the latest.
 type programsCluster struct {
 	*cluster.Node
-	version fsm.Version
+	version schema.Version
 }
 
-func (c programsCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
-	version := cmp.Or(c.version, fsm.LatestVersion)
+func (c programsCluster) Propose(ctx context.Context, actor schema.Actor, body fsm.Body) (uint64, error) {
+	version := cmp.Or(c.version, schema.LatestVersion)
 	if version.Old(replay.ProviderBudgetsAreOrdinary) {
 		actor.Operates = false
 	}
@@ -236,18 +238,18 @@ func withoutPartialBackfills(body fsm.Body) fsm.Body {
 }
 
 func (n *node) propose(ctx context.Context, body fsm.Body) error {
-	_, err := n.cluster.ProposeQuick(ctx, fsm.Actor{Type: "node", ID: n.name}, body)
+	_, err := n.cluster.ProposeQuick(ctx, schema.Actor{Type: "node", ID: n.name}, body)
 	return err
 }
 
 // putRootToken does what a new cluster's leader does with BURSAR_ROOT_TOKEN.
 func (n *node) putRootToken() error {
-	return n.propose(n.alive, fsm.PutToken{Token: fsm.Token{ID: "tok_root", Name: "root", Role: fsm.RoleRoot, Digest: admin.TokenDigest(rootToken)}})
+	return n.propose(n.alive, fsm.PutToken{Token: schema.Token{ID: "tok_root", Name: "root", Role: schema.RoleRoot, Digest: admin.TokenDigest(rootToken)}})
 }
 
 // ready reports whether the node decides, at its program's cluster version.
 func (n *node) ready() (ok bool) {
-	n.machine.View(func(v *fsm.View) { ok = v.Version() == cmp.Or(n.version, fsm.LatestVersion) })
+	n.machine.View(func(v *fsm.View) { ok = v.Version() == cmp.Or(n.version, schema.LatestVersion) })
 	return ok && n.data.Load() != nil && n.enforcer.Ready() == nil
 }
 

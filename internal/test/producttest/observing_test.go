@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // trialPlan is the monthly allowance of the plans small and watched.
@@ -53,7 +53,7 @@ func (s *seller) reserveAndUse(entity string, n int64) (d client.CheckResponse, 
 
 func (s *seller) tagOf(event string) string {
 	lines := decoded[client.List[client.LedgerLine]](s.do("GET "+sellerPath+"/ledger?event_id="+event, nil)).Items
-	return lines[0].Subjects[fsm.SubjectWouldRefuse]
+	return lines[0].Subjects[schema.SubjectWouldRefuse]
 }
 
 // twinLimits are the limits that a customer has in one run.
@@ -233,12 +233,12 @@ func TestWhatStillHoldsBelowAnEntityThatObserves(t *testing.T) {
 		s.put("/policies/lists/bindings", object{"entities": []string{"c-ada"}})
 		expect("a blocked model", object{"model": "large"}, client.CodeModelBlocked)
 
-		tags := object{fsm.SubjectWouldRefuse: "forged"}
+		tags := object{schema.SubjectWouldRefuse: "forged"}
 		s.ingest(object{"id": "fits", "account": "seller", "entities": []string{"c"}, "usage": object{"requests": 1}, "subjects": tags})
 		for _, name := range []string{"a", "b", "c", "d", "e", "f", "x", "z"} {
 			tags[name] = name
 		}
-		delete(tags, fsm.SubjectWouldRefuse)
+		delete(tags, schema.SubjectWouldRefuse)
 		s.ingest(object{"id": "full", "account": "seller", "entities": []string{"c"}, "usage": object{"requests": trialPlan}, "subjects": tags})
 		time.Sleep(2 * time.Second)
 		if s.tagOf("fits") != "" || s.tagOf("full") != "c" {
@@ -304,7 +304,7 @@ func TestACallThatAnObservingPlanHasAdmittedLeavesNoDebt(t *testing.T) {
 func TestAnObservingPlanStopsRefusingWithTheUpgrade(t *testing.T) {
 	t.Parallel()
 	eachSeed(t, 1, func(t *testing.T, _ *rand.Rand) {
-		x := newCappedTenant(t, fsm.Version12)
+		x := newCappedTenant(t, schema.Version12)
 		x.do("PUT "+markedPath+"/policies/watched", object{"mode": "observe", "allowance": object{"capability": "requests", "amount": 9, "cadence": "month"}})
 		x.do("PUT "+markedPath+"/entities/hooli/plan", object{"plan": "watched"})
 		call := object{"account": "acme", "entities": []string{"hooli"}, "usage": object{"requests": 10}, "wait_ms": 5000}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // cappedTenant is the account acme, with an admin token of its own. The provider "shared" is the cluster's.
@@ -19,7 +19,7 @@ type cappedTenant struct {
 	admin string
 }
 
-func newCappedTenant(t *testing.T, version fsm.Version) *cappedTenant {
+func newCappedTenant(t *testing.T, version schema.Version) *cappedTenant {
 	x := &cappedTenant{install: newInstall(t, time.Date(2027, 2, 15, 12, 0, 0, 0, time.UTC), version)}
 	x.do("PUT "+markedPath, object{"name": "Acme"})
 	x.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "customer"}}})
@@ -52,7 +52,7 @@ func (x *cappedTenant) upgrade() {
 }
 
 func TestATenantLiftsNoCapOfTheOperator(t *testing.T) {
-	for _, version := range []fsm.Version{0, fsm.Version12} {
+	for _, version := range []schema.Version{0, schema.Version12} {
 		eachSeed(t, 1, func(t *testing.T, _ *rand.Rand) {
 			x := newCappedTenant(t, version)
 			budget := "/assignments/" + x.setCap(rootToken, "shared").ID
@@ -121,7 +121,7 @@ func TestATenantLiftsNoCapOfTheOperator(t *testing.T) {
 
 func TestOnlyTheRootHasBudgetsAtProviders(t *testing.T) {
 	eachSeed(t, 1, func(t *testing.T, _ *rand.Rand) {
-		x := newCappedTenant(t, fsm.Version12)
+		x := newCappedTenant(t, schema.Version12)
 		writes := map[string]object{
 			"PUT /assignments":   capAt("shared", "hooli", 0, nil),
 			"PUT /defaults/each": {"under": "hooli", "subject": client.SubjectProvider, "budgets": []object{{"capability": "usd", "limit": 0, "cadence": "day"}}},

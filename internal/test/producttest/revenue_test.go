@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestMarginsOfAClosedMonth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := newInstall(t, time.Date(2027, 1, 20, 0, 0, 0, 0, time.UTC), fsm.LatestVersion)
+		in := newInstall(t, time.Date(2027, 1, 20, 0, 0, 0, 0, time.UTC), schema.LatestVersion)
 		do := func(request string, body any) httpReply {
 			return in.do(strings.Replace(request, "~", "/v1/accounts/shop", 1), body)
 		}

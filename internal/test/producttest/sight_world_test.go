@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 const markedPath = "/v1/accounts/acme"
@@ -98,7 +98,7 @@ func (w *markedWorld) join(email, role, entity string) (string, []*http.Cookie) 
 
 // newMarkedWorld makes the account by the "setup", by the "API", or before an "upgrade".
 func newMarkedWorld(t *testing.T, dice *rand.Rand, origin string) *markedWorld {
-	version := map[string]fsm.Version{"upgrade": fsm.Version12}[origin]
+	version := map[string]schema.Version{"upgrade": schema.Version12}[origin]
 	w := &markedWorld{install: newInstall(t, time.Date(2027, 2, 15, 12, 0, 0, 0, time.UTC), version), dice: dice}
 	if origin == "setup" {
 		w.do("POST /v1/setup", object{"account": "acme", "account_name": "Acme", "email": "owner@example.test", "password": ownerPassword})

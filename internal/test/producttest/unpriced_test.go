@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestAnImportGivesUnpricedCallsTheirDollarsAndTakesNoCredits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const account = "/v1/accounts/acme"
-		in := newInstall(t, time.Now(), fsm.LatestVersion)
+		in := newInstall(t, time.Now(), schema.LatestVersion)
 		in.do("PUT "+account, object{"name": "Acme"})
 		in.do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit", "from_cost": object{"rate": "100"}}}})
 		in.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})

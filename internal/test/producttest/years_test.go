@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -84,7 +84,7 @@ func TestNewTimeZonesLoseAndRepeatNothing(t *testing.T) {
 	for _, name := range []string{"America/Vancouver", "Africa/Casablanca"} { // midnight comes earlier; later
 		eachSeed(t, 1, func(t *testing.T, r *rand.Rand) {
 			born := time.Date(2026, 12, 1+r.IntN(31), r.IntN(24), 0, 0, 0, time.UTC)
-			l := &life{install: newInstall(t, born, fsm.Version8), rand: r}
+			l := &life{install: newInstall(t, born, schema.Version8), rand: r}
 			zone := new(*period.Zone{Name: name}.Location())
 			periods := []schedule{{every: "day", count: 1, zone: zone}, {every: "month", count: 1, zone: zone}}
 			l.company, l.vendor = newCompanyLife(l, zone, periods), newVendorLife(l, zone, periods)
@@ -92,7 +92,7 @@ func TestNewTimeZonesLoseAndRepeatNothing(t *testing.T) {
 			jump := suite.Size(40*oneDay, 8*oneDay)
 			l.liveUntil(born.AddDate(0, 0, 10), jump)
 
-			l.version = fsm.Version9
+			l.version = schema.Version9
 			l.restartAt(time.Now(), true)
 			l.visit() // running periods are as they were
 			*zone = *period.Rules(decoded[client.Account](l.company.do("GET ", nil)).TimezoneRules).Zone(name).Location()
@@ -147,7 +147,7 @@ func (l *life) audit() {
 	l.vendor.audit()
 }
 
-// stateSizes returns the bytes of each table of fsm/store_tables.go that must stop growing. A new table is one of them.
+// stateSizes returns the bytes of each table of fsm/schema/keys.go that must stop growing. A new table is one of them.
 func (l *life) stateSizes() map[string]int {
 	const (
 		history     = "GmoC" // the list of segments, statements, and the books of credits

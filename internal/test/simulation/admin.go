@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // adminAct is one kind of thing that administrators do.
@@ -29,8 +30,8 @@ var allAdminActs = []adminAct{writeLimits, writeLimits, moveCarol, archiveDave, 
 // rootToken is the secret of a token that is never revoked.
 const rootToken = "bt_root"
 
-func token(secret string) fsm.Token {
-	return fsm.Token{ID: "tok_" + secret, Name: secret, Role: fsm.RoleService, Digest: sha256.Sum256([]byte(secret))}
+func token(secret string) schema.Token {
+	return schema.Token{ID: "tok_" + secret, Name: secret, Role: schema.RoleService, Digest: sha256.Sum256([]byte(secret))}
 }
 
 // token returns the secret a caller uses: now and then the one that is going to be revoked.
@@ -102,7 +103,7 @@ func (w *World) propose(d *dice, body fsm.Body) outcome {
 	}()
 	index, err := p.cluster.Propose(ctx, admin, body)
 	w.history.note("admin", "%T %+v through %s -> %d, %v", body, body, p.h.name, index, err)
-	var rejected *fsm.Error
+	var rejected *schema.Error
 	select {
 	case <-p.gone: // its answer never came
 		return unknown
@@ -283,7 +284,7 @@ func (w *World) remove(d *dice, name string) (removed bool) {
 		cancel()
 		w.history.note("admin", "remove %s through %s: %v", name, p.h.name, err)
 		removed = err == nil
-		var rejected *fsm.Error
+		var rejected *schema.Error
 		return removed || errors.As(err, &rejected)
 	})
 	return removed

@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // thresholds are those of every budget of the simulation.
@@ -21,7 +24,7 @@ type told struct {
 // areRefusalsAndLimit reports whether alerts may repeat: a refusal far from a limit, one near it and reaching it each have one.
 func areRefusalsAndLimit(t told, used []int64) bool {
 	refusals := len(slices.DeleteFunc(slices.Clone(used), func(n int64) bool { return n >= t.limit }))
-	return t.event == fsm.EventExhausted && refusals <= 2 && len(used)-refusals <= 1
+	return t.event == schema.EventExhausted && refusals <= 2 && len(used)-refusals <= 1
 }
 
 // readAlerts checks one replica's alerts: none came twice, whoever led and whatever was retried, and each
@@ -33,7 +36,7 @@ func (w *World) readAlerts(p *process) {
 	seen := map[told]bool{}
 	used := map[told][]int64{} // at each alert
 	for after := uint64(0); ; {
-		alerts, next, err := p.machine.ListAlerts(account, fsm.AlertFilter{Event: "budget.*"}, after, fsm.MaxPage)
+		alerts, next, err := p.machine.ListAlerts(account, fsm.AlertFilter{Event: "budget.*"}, after, ledger.MaxPage)
 		if err != nil {
 			o.failLocked("%s cannot read its alerts: %v", p.h.name, err)
 			return
@@ -53,9 +56,9 @@ func (w *World) readAlerts(p *process) {
 		}
 	}
 	p.machine.View(func(v *fsm.View) {
-		rows(v, func(entity string, b fsm.Budget) {
+		rows(v, func(entity string, b lease.Budget) {
 			a := v.AssignmentByNum(b.Key.Assignment)
-			if b.Used > 0 && b.Used >= b.Limit && a.Leased() && !seen[told{a.ID, b.Key.Start, fsm.EventExhausted, b.Limit, 0}] {
+			if b.Used > 0 && b.Used >= b.Limit && a.Leased() && !seen[told{a.ID, b.Key.Start, schema.EventExhausted, b.Limit, 0}] {
 				o.failLocked("NOT TOLD: %s has no alert that %s has used %d of %d", p.h.name, entity, b.Used, b.Limit)
 			}
 		})

@@ -1,6 +1,9 @@
 package simulation
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
 
 // In some seeds alice's limit comes from a default. Her budget is then made in mid-run, by her first calls
 // on whichever nodes they reach, and each write of her limit is a change of the default. To the oracle it is
@@ -29,7 +32,7 @@ func (c *Scenario) defaults(d *dice) {
 // limitOf returns the command that sets an entity's hard limit.
 func (w *World) limitOf(entity string, limit int64) fsm.Body {
 	put := w.budgetOf(entity, limit)
-	d := fsm.Default{Account: account, ID: "alice", Budgets: []fsm.Assignment{put.Assignment}}
+	d := schema.Default{Account: account, ID: "alice", Budgets: []schema.Assignment{put.Assignment}}
 	switch {
 	case entity != "alice" || w.c.Default == "":
 		return fsm.PutAssignments{Account: account, Items: []fsm.AssignmentPut{put}}
@@ -50,6 +53,7 @@ func subjectsOf(entity string) string {
 }
 
 // assignmentsOf returns the assignments that calls of an entity charge at the entity itself.
-func assignmentsOf(v *fsm.View, entity string) []*fsm.Assignment {
-	return append(v.BudgetsOf(account, fsm.Spender{Entity: entity}), v.BudgetsOf(account, fsm.Spender{Entity: entity, Subject: "session:" + aliceSession})...)
+func assignmentsOf(v *fsm.View, entity string) []*schema.Assignment {
+	return append(v.BudgetsOf(account, schema.Spender{Entity: entity}),
+		v.BudgetsOf(account, schema.Spender{Entity: entity, Subject: "session:" + aliceSession})...)
 }

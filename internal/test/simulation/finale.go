@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Bounds of the finale. Each is what a caller or operator may be told to wait.
@@ -79,7 +81,7 @@ func (w *World) setAside() (sum int64) {
 		e := p.enforcer.Load()
 		p.machine.View(func(v *fsm.View) {
 			roster := v.Roster()
-			rows(v, func(_ string, b fsm.Budget) {
+			rows(v, func(_ string, b lease.Budget) {
 				sum += e.Reserved(b.Key) + b.Limit - b.Used - b.LeaseSum() - b.Free()
 				for _, l := range b.Leases {
 					if !slices.Contains(roster.Live, l.Node) {
@@ -93,7 +95,7 @@ func (w *World) setAside() (sum int64) {
 }
 
 // budgetNow returns the budget of an entity's hard limit as the furthest replica has it.
-func (w *World) budgetNow(entity string) (b fsm.Budget) {
+func (w *World) budgetNow(entity string) (b lease.Budget) {
 	var best uint64
 	for _, p := range w.up() {
 		p.machine.View(func(v *fsm.View) {
@@ -262,22 +264,22 @@ func (w *World) readLedger(p *process) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	seen := map[string]bool{}
-	lapsed := map[string]*fsm.Line{} // events on expiry that have not been replaced
-	used := map[fsm.BudgetKey]int64{}
+	lapsed := map[string]*schema.Line{} // events on expiry that have not been replaced
+	used := map[lease.BudgetKey]int64{}
 	for i := range lines {
 		ev := &lines[i].Event
 		e := o.events[ev.ID]
-		if i > 0 && lines[i-1].Kind == fsm.KindVoid {
+		if i > 0 && lines[i-1].Kind == schema.KindVoid {
 			e = o.events[lines[i-1].Event.ID]
 		}
 		switch {
-		case lines[i].Kind == fsm.KindVoid && lapsed[ev.ID] != nil:
+		case lines[i].Kind == schema.KindVoid && lapsed[ev.ID] != nil:
 			o.judgeReplacement(p, lapsed[ev.ID], lines[i:])
 			delete(lapsed, ev.ID)
 		case seen[ev.ID]:
 			o.stats.Doubled++
 			o.failLocked("DOUBLED: %s has %s twice", p.h.name, ev.ID)
-		case ev.Basis == fsm.Held:
+		case ev.Basis == schema.Held:
 			o.judgeLapse(p, ev)
 			lapsed[ev.ID] = &lines[i]
 		case e == nil:
@@ -297,7 +299,7 @@ func (w *World) readLedger(p *process) {
 		}
 	}
 	p.machine.View(func(v *fsm.View) {
-		rows(v, func(entity string, b fsm.Budget) {
+		rows(v, func(entity string, b lease.Budget) {
 			if b.Used != used[b.Key] {
 				o.failLocked("%s counts %d of %s as used, its ledger %d", p.h.name, b.Used, entity, used[b.Key])
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The guest's account is outside the oracle's books. Its callers judge neighbours:
@@ -27,7 +28,7 @@ var guestEvents atomic.Int64
 func (w *World) welcomeGuest(d *dice) {
 	for _, body := range []fsm.Body{
 		fsm.PutAccount{ID: guestAccount},
-		fsm.PutEntities{Account: guestAccount, Items: []fsm.Entity{{ID: "gus", Type: "user"}, {ID: "gwen", Type: "user"}}},
+		fsm.PutEntities{Account: guestAccount, Items: []schema.Entity{{ID: "gus", Type: "user"}, {ID: "gwen", Type: "user"}}},
 		access.Body(access.PutPolicy{Policy: access.Policy{ID: "few", Account: guestAccount, Concurrent: gwenCalls}}),
 		access.Body(access.BindPolicy{Account: guestAccount, ID: "few", Entities: []string{"gwen"}}),
 	} {

@@ -5,7 +5,10 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Faults must leave no mark. Busy budgets would hide one, because calls ask for leases. So some customers, with each kind of
@@ -18,7 +21,7 @@ import (
 const (
 	idleAccount = "idle"
 	idleLimit   = 1_000
-	idleSlice   = idleLimit / (2 * fsm.DefaultShares)
+	idleSlice   = idleLimit / (2 * schema.DefaultShares)
 	// healWait covers the freeing of a removed node's leases, and a top-up after it.
 	healWait = 2 * time.Minute
 )
@@ -29,25 +32,25 @@ var idleCustomers = []string{"lifetime", "monthly", "turned", "prepaid", "renewe
 func idleTree() []fsm.Body {
 	// A month that begins during the chaos has slices that no entry has stored.
 	anchor := time.Now().Add(3 * time.Second).Truncate(time.Second)
-	soon := fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC", Anchored: true, Anchor: anchor.UnixMilli()}
-	turned := assignment("turned", idleLimit, fsm.EveryMonth, fsm.Hard)
+	soon := schema.Cadence{Every: schema.EveryMonth, Timezone: "UTC", Anchored: true, Anchor: anchor.UnixMilli()}
+	turned := assignment("turned", idleLimit, schema.EveryMonth, schema.Hard)
 	turned.Assignment.Cadence = soon
 	entities := fsm.PutEntities{Account: idleAccount}
 	for _, id := range idleCustomers {
-		entities.Items = append(entities.Items, fsm.Entity{ID: id, Type: "user"})
+		entities.Items = append(entities.Items, schema.Entity{ID: id, Type: "user"})
 	}
 	return []fsm.Body{
 		fsm.PutAccount{ID: idleAccount},
 		entities,
 		fsm.PutAssignments{Account: idleAccount, Items: []fsm.AssignmentPut{
-			assignment("lifetime", idleLimit, fsm.EveryNever, fsm.Hard),
-			assignment("monthly", idleLimit, fsm.EveryMonth, fsm.Hard),
+			assignment("lifetime", idleLimit, schema.EveryNever, schema.Hard),
+			assignment("monthly", idleLimit, schema.EveryMonth, schema.Hard),
 			turned,
-			assignment("prepaid", 0, fsm.EveryNever, fsm.Hard),
-			assignment("renewed", 0, fsm.EveryNever, fsm.Hard),
+			assignment("prepaid", 0, schema.EveryNever, schema.Hard),
+			assignment("renewed", 0, schema.EveryNever, schema.Hard),
 		}},
-		fsm.GrantCredits{Account: idleAccount, Assignment: "asg_prepaid", Terms: fsm.CreditTerms{ID: "pack", Amount: idleLimit}},
-		fsm.GrantCredits{Account: idleAccount, Assignment: "asg_renewed", Terms: fsm.CreditTerms{ID: "plan", Amount: idleLimit, Renews: &soon}},
+		fsm.GrantCredits{Account: idleAccount, Assignment: "asg_prepaid", Terms: credit.CreditTerms{ID: "pack", Amount: idleLimit}},
+		fsm.GrantCredits{Account: idleAccount, Assignment: "asg_renewed", Terms: credit.CreditTerms{ID: "plan", Amount: idleLimit, Renews: &soon}},
 	}
 }
 
@@ -80,7 +83,7 @@ func (w *World) judgeHealed(d *dice) {
 func (w *World) hasSlices(customer string) bool {
 	nodes := w.up()
 	for _, p := range nodes {
-		var b fsm.Budget
+		var b lease.Budget
 		p.machine.View(func(v *fsm.View) {
 			a := v.Assignments(idleAccount, customer)[0]
 			start, _ := period.Newest().Period(a.Cadence, p.h.wall(time.Now()))

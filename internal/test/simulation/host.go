@@ -16,7 +16,9 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // host is one machine: a name on the network, a disk, a run of its kernel, and at
@@ -218,7 +220,7 @@ func (p *process) failWith(ctx context.Context, err error) {
 	})
 }
 
-func (p *process) openEnforcer(num fsm.NodeNum) error {
+func (p *process) openEnforcer(num lease.NodeNum) error {
 	var kernel [16]byte
 	binary.LittleEndian.PutUint64(kernel[:], p.h.kernel)
 	e, err := enforcer.Open(enforcer.Config{
@@ -248,7 +250,7 @@ func (p *process) join(ctx context.Context) error {
 	handler := server.New(e, p.h.w.history.logger(p), nil).Handler
 	p.serve.Store(&handler)
 	return e.Run(ctx, func(ctx context.Context, body fsm.Body) error {
-		_, err := p.cluster.ProposeQuick(ctx, fsm.Actor{Type: "node", ID: p.h.name, Name: p.h.name}, body)
+		_, err := p.cluster.ProposeQuick(ctx, schema.Actor{Type: "node", ID: p.h.name, Name: p.h.name}, body)
 		return err
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A check may name an event that is recorded if its reservation expires (on_expiry), as a gateway's
@@ -119,7 +119,7 @@ func (w *World) awaitLapses() bool {
 }
 
 // judgeLapse checks a line of a replica's ledger that an origin has made.
-func (o *oracle) judgeLapse(p *process, ev *fsm.Event) {
+func (o *oracle) judgeLapse(p *process, ev *schema.Event) {
 	l := o.lapses[ev.ID]
 	if l == nil || len(ev.Usage) != 1 || len(ev.Entities) != 1 || ev.Entities[0] != l.entity {
 		o.failLocked("%s has recorded on expiry what no check has named: %+v", p.h.name, ev)
@@ -149,7 +149,7 @@ func (o *oracle) judgeLapse(p *process, ev *fsm.Event) {
 }
 
 // judgeReplacement checks that lines begin with the void of an event on expiry, and that the same entry records the late event.
-func (o *oracle) judgeReplacement(p *process, lapse *fsm.Line, lines []fsm.Line) {
+func (o *oracle) judgeReplacement(p *process, lapse *schema.Line, lines []schema.Line) {
 	void, was := &lines[0], lapse.Event.Usage
 	if delta := void.Event.Usage; void.Corrects != lapse.Seq || len(was) != 1 || len(delta) != 1 || was[0].Amount+delta[0].Amount != 0 {
 		o.failLocked("%s voids %s of %v by %v", p.h.name, lapse.Event.ID, was, delta)

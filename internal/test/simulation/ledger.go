@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The oracle follows the log as the first replica to apply each entry does. It learns from that when an
@@ -19,7 +21,7 @@ func (o *oracle) applied(m *fsm.Machine, c *fsm.Changes) {
 	o.furthest = c.Index
 	for i := range c.Events {
 		ev := &c.Events[i]
-		if ev.Outcome == fsm.Settled && !o.inLedger[ev.ID] {
+		if ev.Outcome == schema.Settled && !o.inLedger[ev.ID] {
 			o.inLedger[ev.ID] = true
 			o.settled(ev, o.charges(m, ev.Charges))
 		}
@@ -28,7 +30,7 @@ func (o *oracle) applied(m *fsm.Machine, c *fsm.Changes) {
 }
 
 // charges adds up what an event charges each hard budget.
-func (o *oracle) charges(m *fsm.Machine, all []fsm.Charge) map[*budget]int64 {
+func (o *oracle) charges(m *fsm.Machine, all []lease.Charge) map[*budget]int64 {
 	charged := map[*budget]int64{}
 	m.View(func(v *fsm.View) {
 		for _, l := range all {

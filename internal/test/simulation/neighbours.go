@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // neighboursFrom is the first seed whose scenario may have neighbours; see moreFrom.
@@ -214,7 +215,7 @@ func (w *World) catchUpSlowly(d *dice) {
 	h.stop(h.running(), 5*time.Second)
 	ballast := fsm.PutEntities{Account: guestAccount}
 	for i := range 1000 {
-		ballast.Items = append(ballast.Items, fsm.Entity{ID: fmt.Sprint("ballast", i), Type: "user", Name: strings.Repeat("x", entryBytes/1000-30)})
+		ballast.Items = append(ballast.Items, schema.Entity{ID: fmt.Sprint("ballast", i), Type: "user", Name: strings.Repeat("x", entryBytes/1000-30)})
 	}
 	for range entries {
 		w.mustPropose(d, ballast)

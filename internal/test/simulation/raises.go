@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // raiseLimits has an administrator who raises and tightens one entity's limit for some seconds at a
@@ -60,7 +61,7 @@ func (w *World) raiseLimit(d *dice) {
 		ended.issued = time.Now()
 		*o.limits[entity] = append(*o.limits[entity], ended)
 	})
-	how := w.propose(d, fsm.RaiseLimit{Account: account, Assignment: "asg_" + entity, Raise: fsm.Raise{
+	how := w.propose(d, fsm.RaiseLimit{Account: account, Assignment: "asg_" + entity, Raise: schema.Raise{
 		ID: "rse_" + until.Format("150405.000"), Amount: amount, Until: until.UnixMilli(),
 	}})
 	o.mu.Lock()
@@ -80,7 +81,7 @@ func (w *World) raiseLimit(d *dice) {
 }
 
 // tooLate reports whether a raise was rejected only because it was proposed after its end.
-func tooLate(body fsm.Body, rejected *fsm.Error) bool {
+func tooLate(body fsm.Body, rejected *schema.Error) bool {
 	_, raise := body.(fsm.RaiseLimit)
 	return raise && len(rejected.Fields) == 1 && rejected.Fields[0].Field == "until"
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // erin's calls are counted by a policy, not by a budget: so many a second, and so many at once.
@@ -23,7 +24,7 @@ func erinsPolicy() []fsm.Body {
 	return []fsm.Body{
 		access.Body(access.PutPolicy{Policy: access.Policy{
 			ID: "gentle", Account: account, Concurrent: erinCalls,
-			RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: erinRate, Every: "second", Burst: erinRate}},
+			RateLimits: []access.RateLimit{{Capability: schema.CapRequests, Limit: erinRate, Every: "second", Burst: erinRate}},
 		}}),
 		access.Body(access.BindPolicy{Account: account, ID: "gentle", Entities: []string{"erin"}}),
 	}

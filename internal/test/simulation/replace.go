@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // In some seeds one node goes for good, while the other faults go on, and nobody helps the cluster. The rules:
@@ -168,7 +169,7 @@ func (w *World) votersWithout(name string) (voters int) {
 	}
 	removed := false
 	l.machine.View(func(v *fsm.View) {
-		removed = slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name && n.RemovedAt != 0 })
+		removed = slices.ContainsFunc(v.Nodes(), func(n *schema.Node) bool { return n.Name == name && n.RemovedAt != 0 })
 	})
 	for _, n := range l.cluster.Status().Nodes {
 		if n.Voter && removed {

@@ -7,7 +7,9 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Scenario is what a seed decides about a run before it begins.
@@ -188,40 +190,40 @@ func (c Scenario) String() string {
 		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry, c.SealAfter, c.Archive, c.RoundTrip, c.Departure, c.Neighbours)
 }
 
-func assignment(entity string, limit int64, every fsm.Every, e fsm.Enforcement) fsm.AssignmentPut {
-	return fsm.AssignmentPut{Assignment: fsm.Assignment{
-		ID: "asg_" + entity, Entity: entity, Capability: fsm.CapRequests, Limit: limit,
-		Cadence: fsm.Cadence{Every: every, Timezone: "UTC"}, Enforcement: e, Mode: fsm.Cap, Thresholds: thresholds,
+func assignment(entity string, limit int64, every schema.Every, e schema.Enforcement) fsm.AssignmentPut {
+	return fsm.AssignmentPut{Assignment: schema.Assignment{
+		ID: "asg_" + entity, Entity: entity, Capability: schema.CapRequests, Limit: limit,
+		Cadence: schema.Cadence{Every: every, Timezone: "UTC"}, Enforcement: e, Mode: schema.Cap, Thresholds: thresholds,
 	}}
 }
 
 // budgetOf is the assignment of an entity's hard limit.
 func (w *World) budgetOf(entity string, limit int64) fsm.AssignmentPut {
-	put := assignment(entity, limit, cadenceOf(entity), fsm.Hard)
+	put := assignment(entity, limit, cadenceOf(entity), schema.Hard)
 	if entity == "blue" {
 		put.Assignment.CarryMax = w.c.CarryMax
 	}
 	return put
 }
 
-func cadenceOf(entity string) fsm.Every {
+func cadenceOf(entity string) schema.Every {
 	if entity == "blue" {
-		return fsm.EveryMinute
+		return schema.EveryMinute
 	}
-	return fsm.EveryNever
+	return schema.EveryNever
 }
 
 // tree returns the commands that build the tree.
 func (w *World) tree() []fsm.Body {
 	all := []fsm.Body{
 		fsm.PutAccount{ID: account},
-		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}, {ID: aliceType}}},
-		fsm.PutEntities{Account: account, Items: []fsm.Entity{
+		fsm.PutEntityTypes{Items: []schema.EntityType{{ID: "team"}, {ID: "user"}, {ID: aliceType}}},
+		fsm.PutEntities{Account: account, Items: []schema.Entity{
 			{ID: "red", Type: "team"}, {ID: "blue", Type: "team"}, {ID: "erin", Type: "user"},
 			{ID: "alice", Type: aliceType, Parent: "red"}, {ID: "bob", Type: "user", Parent: "red"},
 			{ID: "carol", Type: "user", Parent: "blue"}, {ID: "dave", Type: "user", Parent: "blue"},
 		}},
-		fsm.PutAssignments{Account: account, Items: []fsm.AssignmentPut{assignment(account, 10, fsm.EveryNever, fsm.Soft)}},
+		fsm.PutAssignments{Account: account, Items: []fsm.AssignmentPut{assignment(account, 10, schema.EveryNever, schema.Soft)}},
 		fsm.PutToken{Token: token(rootToken)},
 	}
 	for _, entity := range limited {
@@ -236,7 +238,7 @@ func (w *World) tree() []fsm.Body {
 }
 
 // rows calls f for every assignment with its present budget.
-func rows(v *fsm.View, f func(entity string, b fsm.Budget)) {
+func rows(v *fsm.View, f func(entity string, b lease.Budget)) {
 	for _, entity := range []string{account, "red", "alice", "blue"} {
 		for _, a := range assignmentsOf(v, entity) {
 			start, _ := period.Newest().Period(a.Cadence, time.Now().UnixMilli())

@@ -14,8 +14,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // In some seeds lines are sealed and their IDs forgotten within a second, with or without an archive that fails. Callers
@@ -154,7 +155,7 @@ func (w *World) judgeBulk(p *process) {
 	if w.c.SealAfter == 0 {
 		return
 	}
-	var lines []fsm.Line
+	var lines []schema.Line
 	count := map[string]int{}
 	w.within(returnWait, "LOST: every acknowledged event of the second account is on "+p.h.name, func() (whole bool) {
 		lines, whole = w.linesOf(p, bulkAccount)
@@ -186,9 +187,9 @@ func (w *World) judgeBulk(p *process) {
 }
 
 // linesOf reads a ledger. It may fetch segments, which takes time, so the caller must hold no lock.
-func (w *World) linesOf(p *process, account string) (all []fsm.Line, ok bool) {
+func (w *World) linesOf(p *process, account string) (all []schema.Line, ok bool) {
 	for after := uint64(0); ; {
-		lines, next, err := p.machine.ListLedger(context.Background(), account, fsm.LedgerFilter{OldestFirst: true}, after, fsm.MaxPage)
+		lines, next, err := p.machine.ListLedger(context.Background(), account, ledger.Filter{OldestFirst: true}, after, ledger.MaxPage)
 		if err != nil {
 			w.oracle.fail("%s cannot read its ledger: %v", p.h.name, err)
 			return nil, false

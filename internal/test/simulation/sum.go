@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // Callers see an overspend only if they fill a budget while room is out twice. The sum sees it at
@@ -47,7 +49,7 @@ func (s sum) over() int64 {
 // standing is a hard budget in the furthest state.
 type standing struct {
 	of    *budget
-	fsm   fsm.Budget
+	fsm   lease.Budget
 	end   int64           // of its period, Unix milliseconds
 	could [maxHosts]int64 // what each of the auditor's nodes could grant, as of its latest step
 }
@@ -190,7 +192,7 @@ func (a *auditor) read(now time.Time) bool {
 	return a.index >= o.furthest
 }
 
-func (a *auditor) add(v *fsm.View, entity string, asg *fsm.Assignment, times [2]time.Time) {
+func (a *auditor) add(v *fsm.View, entity string, asg *schema.Assignment, times [2]time.Time) {
 	if v.AssignmentByNum(asg.Num) == nil {
 		return // a default that no call has made a budget of
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // World is one run of one scenario. It lives in a synctest bubble.
@@ -55,7 +57,7 @@ type Result struct {
 }
 
 // staleAfter is how long a node that nobody hears may go on deciding.
-const staleAfter = fsm.DefaultMaxStaleness + 500*time.Millisecond
+const staleAfter = schema.DefaultMaxStaleness + 500*time.Millisecond
 
 // Run runs the scenario of a seed. It must be called in a synctest bubble, and
 // leaves no goroutine behind. debug keeps the nodes' debug logs in the history.
@@ -190,7 +192,7 @@ func (w *World) build() error {
 	return nil
 }
 
-var admin = fsm.Actor{Type: "token", ID: "tok_admin", Name: "simulation"}
+var admin = schema.Actor{Type: "token", ID: "tok_admin", Name: "simulation"}
 
 // all returns the machines.
 func (w *World) all() []*host {
@@ -373,7 +375,7 @@ func (w *World) describe() string {
 			for _, n := range v.Nodes() {
 				fmt.Fprintf(&b, "    node %d %s boot %d dead %v drained %v removed %v\n", n.Num, n.Name, n.Boot, n.Dead, n.Drained, n.RemovedAt)
 			}
-			rows(v, func(entity string, x fsm.Budget) {
+			rows(v, func(entity string, x lease.Budget) {
 				reserved := int64(-1)
 				if e := p.enforcer.Load(); e != nil {
 					reserved = e.Reserved(x.Key)

@@ -159,10 +159,11 @@ var coreBugs = []bug{
 	{
 		name:   "births: a slice for a node that came late",
 		breaks: "slices are cut for those who were members before the period; one more can be too many",
-		file:   "fsm/node.go",
+		file:   "fsm/schema/node.go",
 		old:    "n.Leaving || n.AdmittedAt >= start {",
 		new:    "n.Leaving {",
 		test:   "TestNodeAdmittedInAPeriodIsBornWithTheNext",
+		in:     "fsm",
 	},
 	{
 		name:   "births: more nodes than shares",
@@ -617,7 +618,7 @@ var coreBugs = []bug{
 		name:   "ingest: a restored event whose id is taken is dropped in silence",
 		breaks: "an acknowledged event is neither in the ledger nor among the rejected ones",
 		file:   "enforcer/outbox_ship.go",
-		old:    "if outcome == fsm.IDConflict {",
+		old:    "if outcome == schema.IDConflict {",
 		new:    "if false {",
 		test:   "TestARestoredEventWhoseIDIsTakenIsToldOf",
 	},
@@ -633,8 +634,8 @@ var coreBugs = []bug{
 		name:   "ingest: a retry conflicts with the event that the ledger refuses",
 		breaks: "a recorded event is answered id_conflict",
 		file:   "enforcer/ingest.go",
-		old:    "cmp.Or(known, fsm.IDConflict)",
-		new:    "cmp.Or(fsm.IDConflict, known)",
+		old:    "cmp.Or(known, schema.IDConflict)",
+		new:    "cmp.Or(schema.IDConflict, known)",
 		test:   "TestARetryIsADuplicateThoughAnotherBodyHasItsID",
 	},
 	{
@@ -674,17 +675,18 @@ var coreBugs = []bug{
 	{
 		name:   "raise: it counts in the period that begins where it ends",
 		breaks: "INV3: a node that has not seen the end gives out slices that the log does not give it",
-		file:   "fsm/budget_raise.go",
+		file:   "fsm/schema/assignment_raise.go",
 		old:    "if start < raises[i].Until {",
 		new:    "if start <= raises[i].Until {",
 		test:   "TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt",
+		in:     "fsm",
 	},
 	{
 		name:   "raise: its end counts from the next period",
 		breaks: "an end is a cut of the limit: the excess is held back at once",
 		file:   "fsm/budget_raise.go",
 		old:    "t.changeRaises(r, kept, end.until)",
-		new:    "t.changeRaises(r, kept, Forever-1)",
+		new:    "t.changeRaises(r, kept, schema.Forever-1)",
 		test:   "TestTheEndOfARaiseIsALimitCut",
 	},
 	{
@@ -787,7 +789,7 @@ var coreBugs = []bug{
 		breaks: "a retry charges twice",
 		file:   "fsm/event_settle.go",
 		old:    "if outcome := t.knownAs(event); outcome != 0 {",
-		new:    "if outcome := t.knownAs(event); outcome == IDConflict {",
+		new:    "if outcome := t.knownAs(event); outcome == schema.IDConflict {",
 		test:   "TestEventIsChargedOnceHoweverOftenItComes",
 	},
 	{
@@ -842,8 +844,8 @@ var coreBugs = []bug{
 		name:   "quorum: acknowledged before it is applied",
 		breaks: "\"quorum\" says that a majority has it on disk",
 		file:   "enforcer/ingest.go",
-		old:    "r.it.settle(fsm.Settled, false)",
-		new:    "r.it.settle(fsm.Settled, true)",
+		old:    "r.it.settle(schema.Settled, false)",
+		new:    "r.it.settle(schema.Settled, true)",
 		test:   "TestWithoutALeaderEventsAreKeptAndSettledLater",
 	},
 	{
@@ -889,10 +891,11 @@ var coreBugs = []bug{
 	{
 		name:   "audit: the chain leaves the target out",
 		breaks: "an entry that was altered is not noticed",
-		file:   "fsm/audit.go",
+		file:   "fsm/schema/audit.go",
 		old:    "[]string{e.Target, e.Outcome(), e.Reason}",
 		new:    "[]string{e.Outcome(), e.Reason}",
 		test:   "TestVerifyAuditFindsTheFirstBrokenEntry",
+		in:     "fsm",
 	},
 	// What entries have written and the store does not have yet.
 	{
@@ -938,10 +941,11 @@ var coreBugs = []bug{
 	{
 		name:   "store: a failed log is taken for a good one",
 		breaks: "a node goes on with a store that will not be there after a crash",
-		file:   "fsm/store_failure.go",
-		old:    "func (f *failure) logFailed(err error) { f.set(fmt.Errorf(\"the store's log: %w\", err)) }",
-		new:    "func (f *failure) logFailed(error) {}",
+		file:   "fsm/store/failure.go",
+		old:    `func (f *Failure) logFailed(err error) { f.Set(fmt.Errorf("the store's log: %w", err)) }`,
+		new:    "func (f *Failure) logFailed(error) {}",
 		test:   "TestAFailedLogIsAnErrorOfApply",
+		in:     "fsm",
 	},
 	// What a disk, or a clock, has changed.
 	{
@@ -956,7 +960,7 @@ var coreBugs = []bug{
 		name:   "clocks: a limit ends with the period of the leader's clock",
 		breaks: "a node whose clock is behind decides by the old limit",
 		file:   "fsm/budget_new_period.go",
-		old:    "if budget.end > t.s.now-clockSlack {",
+		old:    "if budget.end > t.s.now-schema.ClockSlack {",
 		new:    "if budget.end > t.s.now {",
 		test:   "TestALimitCoversThePeriodThatANodeWithASlowClockIsStillIn",
 	},
@@ -1113,7 +1117,7 @@ var coreBugs = []bug{
 		name:   "billing: a replay forgets an edit of the plan",
 		breaks: "after a restore, a period is renewed with an earlier allowance",
 		file:   "fsm/credit_replay.go",
-		old:    "FollowEdits(s.Edits.of, Forever)",
+		old:    "FollowEdits(s.Edits.of, schema.Forever)",
 		new:    "FollowEdits(s.Edits.of, 0)",
 		test:   "TestAReplayRenewsWithTheTermsOfThatTime",
 	},
@@ -1129,7 +1133,7 @@ var coreBugs = []bug{
 	{
 		name:   "edits: only a change of the resource itself makes a revision stale",
 		breaks: "an edit of a policy's bindings takes a customer who has just signed up off their plan",
-		file:   "fsm/command_revision.go",
+		file:   "fsm/schema/audit.go",
 		old:    "slices.ContainsFunc(mentions, isMentioned)",
 		new:    "slices.ContainsFunc(mentions[:0], isMentioned)",
 		test:   "TestAnEditUndoesNoWriteOfAnotherRoute",
@@ -1138,7 +1142,7 @@ var coreBugs = []bug{
 	{
 		name:   "budgets: a default's budget carries nothing over",
 		breaks: "a call is refused although the period before has left enough",
-		file:   "fsm/budget_default.go",
+		file:   "fsm/schema/default.go",
 		old:    "CarryMax: b.CarryMax, CarryDebt: b.CarryDebt,",
 		new:    "CarryDebt: b.CarryDebt,",
 		test:   "TestScripts",
@@ -1290,10 +1294,11 @@ var coreBugs = []bug{
 	{
 		name:   "parts: each counts as a request",
 		breaks: "sums over all models count a call twice",
-		file:   "fsm/event.go",
+		file:   "fsm/schema/event.go",
 		old:    "\t\tevents = 0\n",
 		new:    "",
 		test:   "TestEachPartCountsUnderItsModelThroughCorrections",
+		in:     "fsm",
 	},
 	{
 		name:   "upgrade: a node serves below the oldest version",
@@ -1318,7 +1323,7 @@ var coreBugs = []bug{
 		breaks: "it comes back with its old program, and skips entries",
 		file:   "cluster/version.go",
 		old:    "has[k] = 0",
-		new:    "has[k] = fsm.LatestVersion",
+		new:    "has[k] = schema.LatestVersion",
 		test:   "TestTheVersionRisesOnlyWhenEveryNodeHasIt",
 	},
 	{

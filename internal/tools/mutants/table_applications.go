@@ -39,7 +39,7 @@ var applicationBugs = []bug{
 	{
 		name:   "total: an event does not price it",
 		breaks: "a total of tokens costs nothing",
-		file:   "fsm/event_price.go",
+		file:   "fsm/schema/event_price.go",
 		old:    "hasRest = q.SetTotal(total)",
 		new:    "hasRest = total > 0",
 		test:   "TestScripts",

@@ -21,17 +21,19 @@ var backupBugs = []bug{
 	{
 		name:   "backup: a lost segment fails it",
 		breaks: "backups and salvage fail for good",
-		file:   "fsm/store_backup.go",
+		file:   "fsm/store/backup.go",
 		old:    "errors.Is(err, segment.ErrLost) {",
 		new:    "errors.Is(err, io.EOF) {",
 		test:   "TestABackupGoesOnWithoutALostSegmentButNotThroughAnOutage",
+		in:     "fsm",
 	},
 	{
 		name:   "backup: a write-off leaves its time open",
 		breaks: "an event of a lost segment counts again",
-		file:   "fsm/ledger_write_off.go",
+		file:   "fsm/schema/mark.go",
 		old:    "; someForgotten {",
 		new:    "; someForgotten && false {",
 		test:   "TestAWriteOffIsStatedAndChargesNothingTwice",
+		in:     "fsm",
 	},
 }

@@ -288,7 +288,7 @@ var burstBugs = []bug{
 	{
 		name:   "prices: lines of the former fallbacks do not verify",
 		breaks: "verification finds faults in an older ledger",
-		file:   "fsm/verify_prices.go",
+		file:   "fsm/verify/prices.go",
 		old:    `pricer.Former = true`,
 		new:    `pricer.Former = false`,
 		test:   "TestCachedAudioHasItsPriceAndLinesOfTheFormerRuleVerify",

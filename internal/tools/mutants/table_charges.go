@@ -5,7 +5,7 @@ var chargeBugs = []bug{
 	{
 		name:   "charges: credits follow the worst case",
 		breaks: "a customer who stops a stream pays for its output limit",
-		file:   "fsm/event_estimate.go",
+		file:   "fsm/schema/event_estimate.go",
 		old:    `return min(usd, c[part+1])`,
 		new:    `return usd`,
 		test:   "TestACallIsChargedItsBillHoweverItEnds",

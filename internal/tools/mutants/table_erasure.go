@@ -22,8 +22,8 @@ var erasureBugs = []bug{
 		name:   "erasure: a caller's ~17 is stored as it is",
 		breaks: "a caller's usage counts for somebody else",
 		file:   "fsm/privacy_pseudonym.go",
-		old:    "!tn.Pseudonyms.covers(subject) && pseudonymNumber(value) == 0",
-		new:    "!tn.Pseudonyms.covers(subject)",
+		old:    "!tn.Pseudonyms.Covers(subject) && schema.PseudonymNumber(value) == 0",
+		new:    "!tn.Pseudonyms.Covers(subject)",
 		test:   "TestPseudonymsDependOnTheLogAlone",
 	},
 	{
@@ -31,7 +31,7 @@ var erasureBugs = []bug{
 		breaks: "an end user's budget misses usage",
 		file:   "fsm/ledger_correction.go",
 		old:    "t.names(tn).Reveal(named)",
-		new:    "t.names(tn).Reveal(new(Event))",
+		new:    "t.names(tn).Reveal(new(schema.Event))",
 		test:   "TestACorrectionChargesTheBudgetOfTheNameBehindAPseudonym",
 	},
 	{

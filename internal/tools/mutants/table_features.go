@@ -14,7 +14,7 @@ var featureBugs = []bug{
 	{
 		name:   "feature: an amount of 0 is a use",
 		breaks: "a program that sends every field gets its calls free",
-		file:   "fsm/budget_feature.go",
+		file:   "fsm/schema/capability_feature.go",
 		old:    "ok && q.Amount > 0 {",
 		new:    "ok {",
 		test:   "TestFeaturesAreHeldAndChargedAlike",
@@ -23,8 +23,8 @@ var featureBugs = []bug{
 	{
 		name:   "feature: a stated amount does not win",
 		breaks: "a customer pays the stated credits and the feature's price",
-		file:   "fsm/budget_feature.go",
-		old:    "isGiven := has(usage, c.ID)",
+		file:   "fsm/schema/capability_feature.go",
+		old:    "isGiven := HasCapability(usage, c.ID)",
 		new:    "isGiven := false",
 		test:   "TestFeaturesAreHeldAndChargedAlike",
 		in:     "enforcer",

@@ -14,7 +14,7 @@ var limitMakerBugs = []bug{
 	{
 		name:   "makers: a default counts usage at another customer",
 		breaks: "a customer can work out what another has spent",
-		file:   "fsm/budget_count.go",
+		file:   "fsm/schema/assignment_backfill.go",
 		old:    `isOfCustomer := s.Within == "" || slices.Contains(e.Chain, s.Within)`,
 		new:    `isOfCustomer := true`,
 		test:   "TestADefaultCountsThePeriodWithinThePresentCustomer",
@@ -32,7 +32,7 @@ var limitMakerBugs = []bug{
 	{
 		name:   "makers: a count takes every model's sums",
 		breaks: "a budget for one model refuses for the use of another",
-		file:   "fsm/budget_count_read.go",
+		file:   "fsm/ledger/usage_count.go",
 		old:    `len(sum.Models) == 0 || sum.Models.Has(t.model)`,
 		new:    `true`,
 		test:   "TestEveryNewLimitLeavesWhatTheReportDoes",

@@ -53,10 +53,11 @@ var restartBugs = []bug{
 	{
 		name:   "restarts, free: not what earlier replacements have left",
 		breaks: "it stays in doubt until the period ends",
-		file:   "fsm/node_remove.go",
+		file:   "fsm/schema/node.go",
 		old:    "\treturn n.FreedAll\n",
 		new:    "\treturn n.Freed\n",
 		test:   "TestLeasesOfBudgetsThatResetAreFreedFromVersion9On",
+		in:     "fsm",
 	},
 	{
 		name:   "restarts, loss: a node that has stopped in order",

@@ -59,7 +59,7 @@ var savingBugs = []bug{
 		breaks: "a check is refused for calls that have ended",
 		file:   "enforcer/reservation_gathered.go",
 		old:    "for row := range v.Reservations() {",
-		new:    "for _, row := range []*fsm.Reservation{} {",
+		new:    "for _, row := range []*schema.Reservation{} {",
 		test:   "TestARefusalWaitsOnlyForRowsWhoseSettlementsMayWait",
 	},
 	{

@@ -77,7 +77,7 @@ var sellerBugs = []bug{
 	{
 		name:   "sellers: the maker's price counts as the cloud's",
 		breaks: "the cloud's price never corrects its lines",
-		file:   "fsm/ledger_reprice_first.go",
+		file:   "fsm/schema/event_price.go",
 		old:    "case cost.StandIn, cost.MakersPrice && hadMakersPrice:",
 		new:    "case cost.StandIn:",
 		test:   "TestTheMakersPriceAtACloudIsCorrectedOnceByTheCloudsPrice",

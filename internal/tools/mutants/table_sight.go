@@ -48,7 +48,7 @@ var sightBugs = []bug{
 		name:   "sight: the providers' tag is an ordinary one",
 		breaks: "a customer lists the vendor's providers",
 		file:   "admin/internal/api/permission_screen.go",
-		old:    `name == fsm.SubjectProvider`,
+		old:    "name == schema.SubjectProvider",
 		new:    `name == "none"`,
 		test:   sightTest,
 		in:     productTest,

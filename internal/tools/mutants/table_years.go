@@ -33,7 +33,7 @@ var yearBugs = []bug{
 		name:   "years: past budgets are never deleted",
 		breaks: "the state grows with every period",
 		file:   "fsm/store_prune.go",
-		old:    "if err != nil || rows < keptPeriods {",
+		old:    "if err != nil || rows < schema.KeptPeriods {",
 		new:    "if err != nil || rows > 0 {",
 		test:   "TestTenYears",
 		in:     "internal/test/producttest",

@@ -25,8 +25,8 @@ var unlisted = slices.Concat(
 		gateway.maxResource gateway.maxModelBytes gateway.maxPriceName gateway.maxPricePrefix gateway.maxWeight
 		gateway.maxFirstByteTimeMS gateway.maxFilePage gateway.maxFilesSkipped translate.maxNamespace translate.maxText
 		provider.maxBatchMetadata meter.MaxRuns meter.MaxTokens client.MaxNumberBytes client.MaxPriceNames client.MaxProviderNameBytes
-		fsm.MaxRetentionDays fsm.MaxAddressLines fsm.MaxTaxNoteBytes fsm.MaxNumberBytes fsm.MaxNumberDigits fsm.MaxDueDays
-		fsm.MaxMarkup fsm.MaxExchangeRate fsm.MaxPurgeAfter fsm.maxPrepaidYears fsm.maxDecimals fsm.MaxIdleDays
+		schema.MaxRetentionDays schema.MaxAddressLines schema.MaxTaxNoteBytes schema.MaxNumberBytes schema.MaxNumberDigits schema.MaxDueDays
+		schema.MaxMarkup schema.MaxExchangeRate fsm.MaxPurgeAfter fsm.maxPrepaidYears schema.MaxDecimals schema.MaxIdleDays
 		fsm.maxShares fsm.maxStalenessMax fsm.MaxRefreshURLBytes backup.MaxTextBytes access.maxKeyDays plan.MaxPrice
 		credit.MaxThreshold credit.MaxCreditPriority notice.MaxOverlap people.MaxSubjectBytes
 		price.maxGaps price.maxDigits price.maxScale price.maxPrice`),
@@ -38,7 +38,7 @@ var unlisted = slices.Concat(
 		fsm.MaxBookings fsm.MaxRenewed fsm.maxToppedUp fsm.MaxSpenders fsm.maxReplayed fsm.maxBackfillLines
 		access.MaxBindings access.MaxSpread`),
 	// The page has them under another name.
-	strings.Fields(`fsm.MaxAmount enforcer.maxCallLimits provider.maxValidDepth client.MaxSubjectNameBytes client.MaxSubjectValueBytes client.MaxSubjects`),
+	strings.Fields(`schema.MaxAmount enforcer.maxCallLimits provider.maxValidDepth client.MaxSubjectNameBytes client.MaxSubjectValueBytes client.MaxSubjects`),
 )
 
 var boundName = regexp.MustCompile(`^(\w{2,}\.)?[mM]ax[A-Z]\w*$`) // one letter is a variable, not a package
@@ -82,7 +82,7 @@ func TestThePageHasEveryBoundThatAMessageNames(t *testing.T) {
 	}
 }
 
-// boundsInMessages returns the names such as maxItems and fsm.MaxDepth that a file formats as numbers.
+// boundsInMessages returns the names such as maxItems and schema.MaxDepth that a file formats as numbers.
 func boundsInMessages(file *ast.File) (names []string) {
 	isFormat := func(e ast.Expr) bool {
 		literal, ok := e.(*ast.BasicLit)

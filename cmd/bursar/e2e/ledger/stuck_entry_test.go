@@ -26,7 +26,7 @@ func poisonedProgram(t *testing.T) string {
 	modules, _ := filepath.Abs("../../../../fsm/modules/doc.go")
 	source, err := os.ReadFile(modules)
 	poison, unread := os.ReadFile("testdata/poison.go.txt")
-	changed := strings.NewReplacer("import (", `import ("os"`, "return map[uint8]fsm.Module{", "return map[uint8]fsm.Module{31: poison{},").Replace(string(source))
+	changed := strings.NewReplacer("import (", `import ("os"; "github.com/bursar-dev/bursar/fsm/schema"`, "return map[uint8]fsm.Module{", "return map[uint8]fsm.Module{31: poison{},").Replace(string(source))
 	overlay, _ := json.Marshal(map[string]any{"Replace": map[string]string{modules: dir + "/doc.go"}})
 	err = errors.Join(err, unread, os.WriteFile(dir+"/doc.go", append([]byte(changed), poison...), 0o600), os.WriteFile(dir+"/overlay", overlay, 0o600))
 	out, unbuilt := exec.Command("go", "build", "-ldflags=-w", "-overlay", dir+"/overlay", "-o", dir+"/bursar", e2e.Package).CombinedOutput()

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // shopFunctions are the shell's words for a vendor's calls.
@@ -145,7 +145,7 @@ func TestTheRunbookTakesTheClusterBackToThePreviousRelease(t *testing.T) {
 	r.inShop(fmt.Sprintf("bursar() { %s \"$@\"; }\n", old)+shopBeforeTheUpgrade, "")
 	r.node.Stop(syscall.SIGTERM, time.Minute)
 	serve("bursar")
-	r.inShop(fmt.Sprintf("until bursar cluster status | grep 'Cluster version %d'; do sleep 0.2; done", fsm.LatestVersion), "")
+	r.inShop(fmt.Sprintf("until bursar cluster status | grep 'Cluster version %d'; do sleep 0.2; done", schema.LatestVersion), "")
 	r.inShop(strings.Join([]string{sale, "use large 30", `call "$OLD_KEY"`, `until_listed '"model":"demo"' 1`, revocation, "use named 0.02 --subject end_user=jane"}, "\n"), "")
 	want := r.inShop(standing, "balance…jane")
 	r.inShop(export, "")

@@ -18,6 +18,8 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/verify"
 	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
@@ -44,12 +46,12 @@ func TestAPurgeLeavesNoRowOfAnAccountOfAnyRelease(t *testing.T) {
 				t.Fatalf("%+v: %+v, error %v", body, out, err)
 			}
 		}
-		apply(fsm.Upgrade{To: fsm.LatestVersion})
+		apply(fsm.Upgrade{To: schema.LatestVersion})
 		accounts := []string{"north", spareAccount}
 		for _, account := range accounts {
 			apply(fsm.FreezeAccount{ID: account, Frozen: true})
 			apply(fsm.DeleteAccount{ID: account, PurgeAfterMS: fsm.MinPurgeAfter.Milliseconds()})
-			for stage := fsm.DeletionScheduled; stage != fsm.DeletionPurged; {
+			for stage := schema.DeletionScheduled; stage != schema.DeletionPurged; {
 				apply(fsm.PurgeAccount{ID: account})
 				m.View(func(v *fsm.View) { stage = v.Deletion(account).Stage })
 			}
@@ -57,7 +59,7 @@ func TestAPurgeLeavesNoRowOfAnAccountOfAnyRelease(t *testing.T) {
 		if _, brokenAt, err := m.VerifyAudit(); brokenAt != 0 || err != nil {
 			t.Errorf("the audit trail breaks at %d: %v", brokenAt, err)
 		}
-		if v, err := m.VerifyLedger(t.Context(), "south", fsm.VerifyOptions{}); err != nil || !v.Sound() {
+		if v, err := m.VerifyLedger(t.Context(), "south", verify.Options{}); err != nil || !v.Sound() {
 			t.Errorf("the other account's ledger has %+v, error %v", v, err)
 		}
 		if err := m.Close(); err != nil {

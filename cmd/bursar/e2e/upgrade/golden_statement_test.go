@@ -9,7 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // An earlier version had no statements, and no hashes on its lines. Its store opens, and statements
@@ -45,7 +47,10 @@ func TestStatementsOfGoldenDataDirectories(t *testing.T) {
 				t.Errorf("%d lines are stated, the cluster had %d events: %+v", n, len(want.Events), draft.Usage)
 			}
 			index, term := m.Applied()
-			data, err := fsm.Encode(&fsm.Command{ID: "golden", At: draft.To + fsm.DefaultCloseLag.Milliseconds(), Leader: 1, Body: fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows}})
+			data, err := fsm.Encode(&fsm.Command{
+				ID: "golden", At: draft.To + schema.DefaultCloseLag.Milliseconds(), Leader: 1,
+				Body: fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -62,7 +67,7 @@ func TestStatementsOfGoldenDataDirectories(t *testing.T) {
 				t.Fatal(err)
 			}
 			sum := report.RecomputeStatement(stored)
-			lines, _, err := m.ListLedger(context.Background(), e2e.Account, fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
+			lines, _, err := m.ListLedger(context.Background(), e2e.Account, ledger.Filter{OldestFirst: true}, 0, ledger.MaxPage)
 			for i := range lines {
 				if err == nil {
 					err = sum.Add(&lines[i])

@@ -10,7 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func TestDoctorsCommandRepricesTheCallsBeforeALateAnnouncement(t *testing.T) {
@@ -20,7 +20,7 @@ func TestDoctorsCommandRepricesTheCallsBeforeALateAnnouncement(t *testing.T) {
 	c.Nodes = c.Nodes[:1]
 	c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(releasedDir, "053da88a", stopped, "backup.bursar"))
 	c.Start(0)
-	awaitVersion(c, 0, fsm.LatestVersion)
+	awaitVersion(c, 0, schema.LatestVersion)
 	importPrices := func(schedule string) {
 		prices := `{"promoted":{"input_cost_per_token":1e-6,"scheduled_pricing":[` + schedule + `]}}`
 		c.MustBursar(0, "prices", "import", writeFile(t, filepath.Join(t.TempDir(), "prices.json"), prices))
@@ -64,7 +64,7 @@ func TestDoctorsCommandRepricesTheSearchesThatLackedAFee(t *testing.T) {
 	c.Nodes = c.Nodes[:1]
 	c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(releasedDir, "053da88a", stopped, "backup.bursar"))
 	c.Start(0)
-	awaitVersion(c, 0, fsm.LatestVersion)
+	awaitVersion(c, 0, schema.LatestVersion)
 	advice := func() string {
 		out, _, _ := c.Bursar(0, "doctor")
 		return regexp.MustCompile("ledger reprice north --model finder[^`]*").FindString(out)

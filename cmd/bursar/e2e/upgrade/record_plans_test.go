@@ -7,7 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // fillPlans leaves a budget that has passed from one plan to another, the receipt of a raise, and a period with a count.
@@ -32,7 +32,7 @@ func (r *recorder) fillAuthority(north string) {
 	if err := r.Get(r.via, "/v1/cluster", &cluster); err != nil {
 		r.T.Fatal(err)
 	}
-	if cluster.Version < int(fsm.Version7) {
+	if cluster.Version < int(schema.Version7) {
 		return
 	}
 	r.run("policy", "set", "north", "own-entities", "--named-entities", "own")

@@ -22,6 +22,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -102,7 +103,7 @@ func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
 		c.AddNode().ExtraArgs = c.Nodes[0].ExtraArgs
 		c.Start(3)
 		for i := range c.Nodes {
-			awaitVersion(c, i, fsm.LatestVersion)
+			awaitVersion(c, i, schema.LatestVersion)
 		}
 		for _, i := range []int{0, 2, 3} { // it was behind; it was ahead; it had nothing
 			compareResponses(c, i, dir)
@@ -152,7 +153,7 @@ func TestAnOldClusterThatHasLostANodeServesOnceThatIsRemoved(t *testing.T) {
 			c.MustBursar(0, "cluster", "remove", c.Nodes[lost].Name, "--yes")
 			for _, i := range []int{0, 2} {
 				c.WaitReady(i)
-				awaitVersion(c, i, fsm.LatestVersion)
+				awaitVersion(c, i, schema.LatestVersion)
 			}
 			awaitOutboxEvent(c)
 			c.MustBursar(0, "ledger", "verify")
@@ -169,7 +170,7 @@ func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
 		c.Nodes = c.Nodes[:1]
 		c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(dir, "backup.bursar"))
 		c.Start(0)
-		awaitVersion(c, 0, fsm.LatestVersion)
+		awaitVersion(c, 0, schema.LatestVersion)
 		compareResponses(c, 0, dir)
 		useAsBefore(c, dir)
 	})
@@ -185,7 +186,7 @@ func TestTheLedgerOfEveryReleaseIsSealedWhole(t *testing.T) {
 		c.Nodes[0].ExtraArgs = append(c.Nodes[0].ExtraArgs, "--seal-after", "2s", "--id-window", "2s")
 		c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(dir, "backup.bursar"))
 		c.Start(0)
-		awaitVersion(c, 0, fsm.LatestVersion)
+		awaitVersion(c, 0, schema.LatestVersion)
 		e2e.Eventually(t, e2e.ReadyWithin, func() error {
 			var list client.List[client.LedgerSegment]
 			err := c.Get(0, "/v1/accounts/north/ledger/segments", &list)
@@ -216,7 +217,7 @@ func TestSalvageOfEveryReleaseKeepsEveryValue(t *testing.T) {
 		c.Must("salvage", "--data-dir", lost, backup)
 		c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", backup)
 		c.Start(0)
-		awaitVersion(c, 0, fsm.LatestVersion)
+		awaitVersion(c, 0, schema.LatestVersion)
 		compareResponses(c, 0, dir)
 		auditChainsHold(c)
 	})
@@ -295,7 +296,7 @@ func openLog(t *testing.T, dataDir string) *raftboltdb.BoltStore {
 }
 
 // awaitVersion waits until node i is ready, at a cluster version.
-func awaitVersion(c *e2e.Cluster, i int, want fsm.Version) {
+func awaitVersion(c *e2e.Cluster, i int, want schema.Version) {
 	c.T.Helper()
 	e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
 		var status client.Cluster

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func readEvents(t *testing.T, dir string) (events []client.Event) {
@@ -36,7 +37,7 @@ func resendEvents(c *e2e.Cluster, dir string) {
 	events, n := readEvents(c.T, dir), c.Nodes[0]
 	countTooOld := func() (count int) {
 		for _, e := range events {
-			if time.Since(e.At) > fsm.MaxPast {
+			if time.Since(e.At) > schema.MaxPast {
 				count++
 			}
 		}
@@ -59,15 +60,15 @@ func eventsKeepTheirHashes(t *testing.T, recorded *fsm.Machine, dir string) {
 	release := filepath.Base(filepath.Dir(dir))
 	hasPseudonyms := slices.Index(recordings, release) > slices.Index(recordings, "18e267ff") // they are a new account's default
 	for _, e := range readEvents(t, dir) {
-		sent := fsm.Event{Account: e.Account, ID: e.ID, Entities: e.Entities, Model: e.Model, Member: e.Member, At: e.At.UnixMilli(), Metadata: e.Metadata}
+		sent := schema.Event{Account: e.Account, ID: e.ID, Entities: e.Entities, Model: e.Model, Member: e.Member, At: e.At.UnixMilli(), Metadata: e.Metadata}
 		for _, capability := range slices.Sorted(maps.Keys(e.Usage)) {
-			sent.Usage = append(sent.Usage, fsm.Quantity{Capability: capability, Amount: e.Usage[capability]})
+			sent.Usage = append(sent.Usage, schema.Quantity{Capability: capability, Amount: e.Usage[capability]})
 		}
 		stored, _, found, err := recorded.Event(e.Account, e.ID)
 		hash := enforcer.CanonicalHash(&sent, true)
 		if hasPseudonyms {
 			sent.Member = ""
-			hash = fsm.SplitBodyHash([32]byte{}, enforcer.CanonicalHash(&sent, true)) // a line keeps only the part without names
+			hash = schema.SplitBodyHash([32]byte{}, enforcer.CanonicalHash(&sent, true)) // a line keeps only the part without names
 		}
 		if err != nil || !found || hash != stored {
 			t.Fatalf("event %s has the hash %x, and the release stored %x: %v", e.ID, hash, stored, err)

@@ -18,7 +18,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // eachReleasedProgram runs f with each binary that BURSAR_RELEASED_BIN lists. .ci/run full builds them.
@@ -38,11 +38,11 @@ func eachReleasedProgram(t *testing.T, f func(t *testing.T, released string)) {
 }
 
 // clusterVersion returns the cluster version that the first node has.
-func clusterVersion(c *e2e.Cluster) fsm.Version {
+func clusterVersion(c *e2e.Cluster) schema.Version {
 	c.T.Helper()
 	var status client.Cluster
 	e2e.Eventually(c.T, e2e.ReadyWithin, func() error { return c.Get(0, "/v1/cluster", &status) })
-	return fsm.Version(status.Version)
+	return schema.Version(status.Version)
 }
 
 // caller is an application that uses the SDK: reserve, work, commit. A call may be tried twice and no more.
@@ -237,7 +237,7 @@ func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
 }
 
 func rollingUpgradeFailsNoCall(t *testing.T, released string) {
-	var releasedVersion fsm.Version
+	var releasedVersion schema.Version
 	c := underLoad(t, released, func(c *e2e.Cluster, progress func()) {
 		releasedVersion = clusterVersion(c)
 		c.Put(0, "/v1/accounts/"+spareAccount, client.Account{Name: "Spare"})
@@ -267,7 +267,7 @@ func rollingUpgradeFailsNoCall(t *testing.T, released string) {
 		progress()
 		awaitVersion(c, 0, releasedVersion)
 		said := c.MustBursar(0, "cluster", "status")
-		if named := strings.Contains(said, "upgraded or removed: node-3."); named != (releasedVersion < fsm.LatestVersion) {
+		if named := strings.Contains(said, "upgraded or removed: node-3."); named != (releasedVersion < schema.LatestVersion) {
 			t.Errorf("the status must name the node that is left if, and only if, it holds up the cluster version:\n%s", said)
 		}
 		backup := filepath.Join(t.TempDir(), "backup")
@@ -277,7 +277,7 @@ func rollingUpgradeFailsNoCall(t *testing.T, released string) {
 		}
 		replaceNode(c, 2)
 		for i := range c.Nodes {
-			awaitVersion(c, i, fsm.LatestVersion)
+			awaitVersion(c, i, schema.LatestVersion)
 		}
 		settleLongCalls(c, append(calls, longCall(c, "after")))
 		progress()
@@ -288,7 +288,7 @@ func rollingUpgradeFailsNoCall(t *testing.T, released string) {
 	late := c.AddNode()
 	late.Program, late.Dir = released, t.TempDir()
 	c.Start(3)
-	if releasedVersion < fsm.LatestVersion {
+	if releasedVersion < schema.LatestVersion {
 		refused(t, late, "start the version of Bursar that the other nodes run")
 		c.Nodes = c.Nodes[:3]
 	} else {
@@ -351,11 +351,11 @@ func releaseRefusesANewerDirectory(t *testing.T, released string) {
 	c.Nodes[0].Kill()
 	c.Nodes[0].Program = ""
 	c.Start(0)
-	awaitVersion(c, 0, fsm.LatestVersion)
+	awaitVersion(c, 0, schema.LatestVersion)
 	c.Nodes[0].Kill()
 	c.Nodes[0].Program = released
 	c.Start(0)
-	if releasedVersion < fsm.LatestVersion {
+	if releasedVersion < schema.LatestVersion {
 		refused(t, c.Nodes[0], "start that version or a later one")
 	} else {
 		c.WaitReady(0)

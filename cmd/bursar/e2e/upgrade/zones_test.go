@@ -9,7 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // changedZone returns a zone whose rules have changed between releases.
@@ -38,7 +38,7 @@ func TestCommandsWithDatesCanBeRepeatedAfterTheirZoneHasChanged(t *testing.T) {
 			}
 		}
 		replaceNode(c, 0)
-		awaitVersion(c, 0, fsm.LatestVersion)
+		awaitVersion(c, 0, schema.LatestVersion)
 		stored := func() string {
 			return c.MustBursar(0, "budget", "list", "west", "-o", "json") + c.MustBursar(0, "default", "list", "west", "-o", "json")
 		}

@@ -1,0 +1,132 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/credit"
+	"github.com/bursar-dev/bursar/fsm/internal/kv"
+	"github.com/bursar-dev/bursar/fsm/lease"
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
+)
+
+// CreditsUsed reads the Used of the row's budget.
+func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
+	if row.Num == 0 {
+		return row.Credits.Booked, nil
+	}
+	var b lease.Budget
+	_, err := store.Get(r, schema.BudgetKey(lease.BudgetKey{Assignment: row.Num}), &b)
+	return b.Used, err
+}
+
+// CreditsAt returns the row's credits as an entry at a time would find them, with all usage drawn and booked.
+func CreditsAt(row *schema.CreditRow, r kv.Reader, zones period.Rules, now int64) (*credit.Change, error) {
+	used, err := CreditsUsed(row, r)
+	x := row.Credits.Change(zones, used, 0)
+	x.Rules = credit.StatementRules
+	x.CatchUp(now)
+	x.Draw()
+	x.BookRevenue()
+	return x, err
+}
+
+// ReadCreditStatement also adds the months to grants, unless that is nil.
+func ReadCreditStatement(
+	row *schema.CreditRow, r kv.Reader, zones period.Rules, account, month string, now int64, grants *GrantStatements,
+) (CreditStatement, error) {
+	s := CreditStatement{Assignment: row.Assignment, Entity: row.Entity, Subject: row.Subject, Capability: row.Capability, Deleted: row.Num == 0}
+	x, err := CreditsAt(row, r, zones, now)
+	if err != nil {
+		return s, err
+	}
+	count := func(m *credit.CreditMonth) {
+		if grants != nil && m.Month <= month {
+			grants.add(m, m.Month < month)
+		}
+		if m.Month < month {
+			s.Opening += m.Sum()
+		} else if m.Month == month {
+			s.Add(m.CreditMovements)
+		}
+	}
+	for _, m := range append(slices.Clone(x.Closed), x.Month) {
+		count(&m)
+	}
+	if row.Credits.Month.Seq > 0 {
+		err = EachValue(r, schema.CreditPrefix(account, row.Assignment, schema.CreditMonths), count)
+	}
+	s.Closing = s.Opening + s.Sum()
+	return s, err
+}
+
+// EachValue calls f with the value of each key that begins with prefix.
+func EachValue[T any](r kv.Reader, prefix []byte, f func(*T)) error {
+	lower, upper := schema.PrefixRange(prefix)
+	return store.Scan(r, lower, upper, false, func(_, value []byte) (bool, error) {
+		v, ok, err := schema.DecodeItem[T](value)
+		if ok {
+			f(&v)
+		}
+		return true, err
+	})
+}
+
+// CreditStatement accounts for one budget's credits in one month. A balance is negative while there is an overdraft.
+//
+//	Closing = Opening + Granted − Used − Expired − Voided − Debited = the Opening of the next month
+type CreditStatement struct {
+	Assignment, Entity, Subject, Capability string
+	Deleted                                 bool // the assignment; Subject is then empty
+
+	Opening, Closing int64
+	credit.CreditMovements
+}
+
+// GrantStatement accounts for one GrantAccount in one month. The zero account has what no grant's books have: overdrafts,
+// and older grants without books.
+type GrantStatement struct {
+	credit.GrantMonth
+	OpeningCredits int64
+	OpeningMoney   int64
+}
+
+// GrantStatements adds up months, by account.
+type GrantStatements struct {
+	List  []GrantStatement
+	Index map[credit.GrantAccount]int
+}
+
+func (s *GrantStatements) add(m *credit.CreditMonth, isEarlier bool) {
+	rest := credit.GrantMonth{Credits: m.CreditMovements}
+	for _, g := range m.Grants {
+		rest.Credits = rest.Credits.Minus(g.Credits)
+		s.addGrant(g, isEarlier)
+	}
+	s.addGrant(rest, isEarlier)
+}
+
+func (s *GrantStatements) addGrant(m credit.GrantMonth, isEarlier bool) {
+	i, found := s.Index[m.GrantAccount]
+	if !found {
+		i = len(s.List)
+		s.Index[m.GrantAccount] = i
+		s.List = append(s.List, GrantStatement{GrantAccount: m.GrantAccount})
+	}
+	if sum := &s.List[i]; isEarlier {
+		sum.OpeningCredits, sum.OpeningMoney = sum.OpeningCredits+m.Credits.Sum(), sum.OpeningMoney+m.Money.Sum()
+	} else {
+		sum.Credits.Add(m.Credits)
+		sum.Money.Add(m.Money)
+		sum.OpenOverage += m.OpenOverage
+	}
+}
+
+// InUse returns the accounts that have a balance or a movement.
+func (s *GrantStatements) InUse() []GrantStatement {
+	return slices.DeleteFunc(s.List, func(g GrantStatement) bool {
+		g.GrantAccount = credit.GrantAccount{}
+		return g == GrantStatement{}
+	})
+}

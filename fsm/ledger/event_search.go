@@ -1,0 +1,137 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// IDSearch looks for many IDs at once, so that each segment's filters are read once.
+type IDSearch struct {
+	span    schema.TimeSpan // of all that are wanted
+	wanted  []wantedID
+	found   []RecalledEvent
+	unknown []error
+}
+
+// Run searches the segments whose lines have left the store.
+func (s *IDSearch) Run(h *Reader) error {
+	return EachSegment(h, h.account, h.mark.Dropped+1, func(x *schema.Segment) (bool, error) {
+		s.segment(h, x)
+		return x.File.Through < h.mark.Evicted, h.ctx.Err()
+	})
+}
+
+// Results returns an item for each event, in order. An item means nothing if unknown has an error in its place.
+// err is why the search has ended early, or nil.
+func (s *IDSearch) Results(err error) (found []RecalledEvent, unknown []error) {
+	for i := range s.found {
+		s.unknown[i] = cmp.Or(s.unknown[i], err)
+		if s.found[i].Seq != 0 {
+			s.unknown[i] = nil
+		}
+	}
+	return s.found, s.unknown
+}
+
+// segment searches one segment. A written-off one has no ID that the state lacks, or its time is closed.
+func (s *IDSearch) segment(h *Reader, x *schema.Segment) {
+	mayHave := func(w wantedID) bool { return w.span.Overlaps(x.FirstAt, x.LastAt) }
+	if x.WrittenOff || !s.span.Overlaps(x.FirstAt, x.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
+		return
+	}
+	groups, err := h.files.Groups(h.ctx, &x.File)
+	var filters []segment.Filter
+	if err == nil {
+		filters, err = h.files.Events(h.ctx, &x.File)
+	}
+	if err != nil {
+		for i, w := range s.wanted {
+			if mayHave(w) {
+				s.unknown[i] = err
+			}
+		}
+		return
+	}
+	for number, g := range groups {
+		for i, w := range s.wanted {
+			if !w.span.Overlaps(g.FirstAt, g.LastAt) || s.found[i].Seq != 0 || !filters[number].MayHave(w.key) {
+				continue
+			}
+			f := Filter{EventID: s.found[i].ID, OldestFirst: true}
+			from, through := max(g.From, h.mark.Dropped+1), min(g.Through, h.mark.Evicted)
+			if from > through {
+				continue
+			}
+			if err == nil { // the file is asked for once
+				_, err = newSealedScan(h, &f, from, through, s.found[i].take).group(&x.File, number, g)
+			}
+			s.unknown[i] = cmp.Or(err, s.unknown[i])
+		}
+	}
+}
+
+// NewIDSearch prepares a search for the IDs of some events of one account, among the sealed lines of about their times.
+func NewIDSearch(events []schema.Event) *IDSearch {
+	s := &IDSearch{span: schema.NoTimes, unknown: make([]error, len(events))}
+	for i := range events {
+		e := &events[i]
+		span := schema.TimeSpan{
+			First: saturate.Sub(e.At, schema.RecallMarginMS), Last: saturate.Add(e.At, schema.RecallMarginMS),
+		}
+		if e.Basis == schema.Held {
+			span.Last = saturate.Add(span.Last, schema.MaxReserveTTL.Milliseconds())
+		}
+		s.span, s.wanted = s.span.With(span), append(s.wanted, wantedID{segment.Key([]byte(e.ID)), span})
+		s.found = append(s.found, RecalledEvent{ID: e.ID, Hash: schema.StoredBodyHash(e.Hash)})
+	}
+	return s
+}
+
+type wantedID struct {
+	key  uint64
+	span schema.TimeSpan
+}
+
+// EventLine returns the number of an event's line, or 0. For a forgotten ID it reads the index of one segment
+// after the other.
+func (h *Reader) EventLine(id string) (uint64, error) {
+	var row schema.EventRow
+	if _, err := h.Get(schema.EventKey(h.account, id), &row); err != nil || row.Seq != 0 ||
+		h.mark.Forgotten <= h.mark.Dropped {
+		return row.Seq, err
+	}
+	var found RecalledEvent
+	find := func(from, through uint64) error {
+		return newSealedScan(h, &Filter{EventID: id, SkipWrittenOff: true}, max(h.mark.Dropped, from)+1,
+			min(h.mark.Forgotten, through), found.take).run()
+	}
+	// A repricing asks for one event after another, so the last one that was found is a good guess.
+	near := h.lastFound.Load()
+	err := find(near-min(near, schema.MaxForgetLines), near+schema.MaxForgetLines)
+	if found.Seq == 0 {
+		err = find(0, AllLines)
+	}
+	if found.Seq != 0 {
+		h.lastFound.Store(found.Seq)
+	}
+	return found.Seq, err
+}
+
+// RecalledEvent is the line of an event and its body's hash. If Seq is 0, the event with this body is new.
+type RecalledEvent struct {
+	ID   string   `msgpack:"i"`
+	Hash [32]byte `msgpack:"h"`
+	Seq  uint64   `msgpack:"s,omitempty"`
+}
+
+// take notes a line that has the event's ID, unless it is a correction. It is the visit of a sealedScan.
+func (x *RecalledEvent) take(l *schema.Line, _ []byte) (more bool, err error) {
+	if l.Kind == schema.KindUsage {
+		x.Hash, x.Seq = l.Event.Hash, l.Seq
+	}
+	return x.Seq == 0, nil
+}

@@ -1,0 +1,336 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/internal/kv"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/store"
+)
+
+// List returns one page of the lines that pass any of some filters, which no line passes two of. after is exclusive,
+// and 0 at the start. A page may be short, or empty, and still have a next.
+func (h *Reader) List(filters []Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	limit = PageSize(limit)
+	return mergedPage(filters, limit, func(f *Filter) ([]schema.Line, uint64, error) {
+		if f.EventID != "" {
+			return h.eventPage(f, after, limit)
+		}
+		return h.Page(f, after, limit)
+	})
+}
+
+// eventPage is List for one event: its line and those that correct it. It does not need the
+// index.
+func (h *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	seq, err := h.EventLine(f.EventID)
+	seq = cmp.Or(seq, schema.BookingLine(f.EventID))
+	if err != nil || seq == 0 {
+		return nil, 0, err
+	}
+	seqs := []uint64{seq}
+	lower, upper := schema.PrefixRange(schema.CorrectionPrefix(h.account, seq))
+	err = h.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
+		seqs = append(seqs, binary.BigEndian.Uint64(key[len(key)-8:]))
+		return len(seqs) < MaxScan, nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	if !f.OldestFirst {
+		slices.Reverse(seqs)
+	}
+	for _, seq := range seqs {
+		if after != 0 && (seq == after || (seq < after) == f.OldestFirst) {
+			continue
+		}
+		if len(items) == limit {
+			return items, items[limit-1].Seq, nil
+		}
+		var line schema.Line
+		ok, err := h.Line(seq, &line)
+		if err != nil {
+			return nil, 0, err
+		}
+		if ok && line.Event.ID == f.EventID && f.Match(&line.Event) {
+			items = append(items, line)
+		}
+	}
+	return items, 0, nil
+}
+
+// ledgerQuery reads one page of the lines in the store. It looks for blocks in the direction of the page.
+type ledgerQuery struct {
+	r       kv.Reader
+	account string
+	f       *Filter
+	limit   int
+	visit   func(*schema.Line) error // if set, it gets the lines, which the page then lacks
+	packed  schema.PackedLine
+
+	first uint64 // the first line in the store
+	last  uint64 // the last line; 0: there is none
+	parts []kv.Iterator
+	keys  [][]byte // prefixes of the parts' keys, up to the block
+	steps int      // taken in the index
+	lines kv.Iterator
+	read  int      // lines read
+	texts [][]byte // that a wanted line has
+	line  schema.LineReader
+
+	mark    schema.LedgerMark
+	terms   []uint64    // that a wanted line's block has in its filter
+	filters kv.Iterator // nil: there are no terms
+}
+
+// open finds the end of the ledger and opens the parts of the index.
+func (q *ledgerQuery) open() error {
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, q.account))
+	err := store.Scan(q.r, lower, upper, true, func(key, _ []byte) (bool, error) {
+		q.last = binary.BigEndian.Uint64(key[len(key)-8:])
+		return false, nil
+	})
+	if err != nil || q.last == 0 {
+		q.first = 1
+		return err
+	}
+	if _, err := store.Get(q.r, schema.LedgerMarkKey(q.account), &q.mark); err != nil {
+		return err
+	}
+	q.first = q.mark.StoredAfter() + 1
+	q.texts = q.f.texts(q.account)
+	if q.lines, err = q.r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
+		return err
+	}
+	if q.terms = q.f.terms(q.account); len(q.terms) > 0 {
+		lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableFilter, q.account))
+		if q.filters, err = q.r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
+			return err
+		}
+	}
+	for _, prefix := range q.f.prefixes(q.account) {
+		lower, upper := schema.PrefixRange(prefix)
+		it, err := q.r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper})
+		if err != nil {
+			return err
+		}
+		q.parts, q.keys = append(q.parts, it), append(q.keys, prefix)
+	}
+	return nil
+}
+
+func (q *ledgerQuery) close() (err error) {
+	for _, it := range append(q.parts, q.lines, q.filters) {
+		if it != nil {
+			err = errors.Join(err, it.Close())
+		}
+	}
+	return err
+}
+
+// page reads the lines that follow a sequence number, in the page's direction.
+func (q *ledgerQuery) page(after uint64) (items []schema.Line, next uint64, err error) {
+	seq := q.start(after)
+	for seq >= q.first && seq <= q.last {
+		block, ok, err := q.find(schema.BlockOf(seq))
+		if err != nil || !ok {
+			return items, 0, err
+		}
+		if block < schema.BlockOf(q.first) {
+			break
+		}
+		if block != schema.BlockOf(seq) {
+			seq = q.entry(block)
+		}
+		if q.read >= MaxScan || q.steps >= MaxScan {
+			return items, q.before(seq), nil
+		}
+		if items, next, err = q.readBlock(seq, items); next != 0 || err != nil {
+			return items, next, err
+		}
+		if seq = schema.FirstLineOf(block + 1); !q.f.OldestFirst {
+			seq = schema.FirstLineOf(block) - 1
+		}
+	}
+	return items, 0, nil
+}
+
+// readBlock appends the wanted lines from seq to the end of its block. If the page is full before
+// that, next is where it ends.
+func (q *ledgerQuery) readBlock(seq uint64, items []schema.Line) (_ []schema.Line, next uint64, err error) {
+	block, step := schema.BlockOf(seq), q.lines.Next
+	ok := false
+	if q.f.OldestFirst {
+		ok = q.lines.SeekGE(schema.LedgerKey(q.account, seq))
+	} else {
+		ok, step = q.lines.SeekLT(schema.LedgerKey(q.account, seq+1)), q.lines.Prev
+	}
+	for ; ok; ok = step() {
+		key := q.lines.Key()
+		if at := binary.BigEndian.Uint64(key[len(key)-8:]); schema.BlockOf(at) != block || at > q.last {
+			break
+		} else if len(items) == q.limit {
+			return items, q.before(at), nil
+		}
+		q.read++
+		value, err := q.lines.ValueAndErr()
+		if err != nil {
+			return nil, 0, err
+		}
+		if items, err = q.take(value, items); err != nil {
+			return nil, 0, err
+		}
+	}
+	return items, 0, q.lines.Error()
+}
+
+// take appends a stored line if it is wanted.
+func (q *ledgerQuery) take(value []byte, items []schema.Line) ([]schema.Line, error) {
+	for _, text := range q.texts {
+		if !bytes.Contains(value, text) {
+			return items, nil
+		}
+	}
+	if q.visit != nil {
+		l, err := q.packed.Decode(value)
+		if err != nil || !q.f.Match(&l.Event) {
+			return items, err
+		}
+		return items, q.visit(l)
+	}
+	if err := q.line.Read(value); err != nil || !q.f.matchStored(&q.line) {
+		return items, err
+	}
+	var line schema.Line
+	err := schema.DecodeValue(value, &line)
+	return append(items, line), err
+}
+
+// start returns the first line of a page.
+func (q *ledgerQuery) start(after uint64) uint64 {
+	switch {
+	case q.f.OldestFirst:
+		return max(after+1, q.first)
+	case after == 0 || after > q.last:
+		return q.last
+	}
+	return after - 1
+}
+
+// before returns the line that comes before another, in the page's direction.
+func (q *ledgerQuery) before(seq uint64) uint64 {
+	if q.f.OldestFirst {
+		return seq - 1
+	}
+	return seq + 1
+}
+
+// entry returns the line of a block that the page reaches first.
+func (q *ledgerQuery) entry(block uint64) uint64 {
+	if q.f.OldestFirst {
+		return schema.FirstLineOf(block)
+	}
+	return min(q.last, schema.FirstLineOf(block)+schema.BlockLines-1)
+}
+
+// find returns the first block, from block on, that may have a wanted line.
+func (q *ledgerQuery) find(block uint64) (found uint64, ok bool, err error) {
+	for {
+		if block > schema.BlockOf(q.last) || block < schema.BlockOf(q.first) {
+			return 0, false, nil
+		}
+		began, seek := block, q.seekRows
+		if q.mark.HasFilter(schema.FirstLineOf(block)) {
+			seek = q.seekFilter
+		}
+		if block, ok, err = seek(block); err != nil || !ok {
+			return 0, false, err
+		}
+		if block, ok, err = q.inTime(block); err != nil || !ok {
+			return 0, false, err
+		}
+		if q.steps++; block == began || q.steps >= MaxScan {
+			return block, true, nil
+		}
+	}
+}
+
+// seekRows is seekFilter among the blocks that have no filter.
+func (q *ledgerQuery) seekRows(block uint64) (found uint64, ok bool, err error) {
+	for i := range q.parts {
+		if block, ok, err = q.seek(i, block); err != nil || !ok {
+			return schema.BlockOf(q.mark.Filtered), q.f.OldestFirst && q.mark.Filtered != 0, err
+		}
+	}
+	return block, true, nil
+}
+
+// seek returns the first block, from block on, under the i-th part of the filter.
+func (q *ledgerQuery) seek(i int, block uint64) (found uint64, ok bool, err error) {
+	it := q.parts[i]
+	key := binary.BigEndian.AppendUint64(slices.Clone(q.keys[i]), block)
+	if q.f.OldestFirst {
+		ok = it.SeekGE(key)
+	} else {
+		ok = it.SeekLT(schema.KeyAfter(key))
+	}
+	if ok {
+		return binary.BigEndian.Uint64(it.Key()[len(q.keys[i]):]), true, nil
+	}
+	return 0, false, it.Error()
+}
+
+// inTime returns the first block, from block on, that may have lines of the filter's span.
+func (q *ledgerQuery) inTime(block uint64) (found uint64, ok bool, err error) {
+	if q.f.From == 0 && q.f.To == 0 {
+		return block, true, nil
+	}
+	for block <= schema.BlockOf(q.last) {
+		over, err := q.outOfTime(block)
+		if err != nil {
+			return 0, false, err
+		}
+		if over < 0 {
+			return block, true, nil
+		}
+		stride := block >> (schema.BlockShift * over)
+		switch {
+		case q.f.OldestFirst:
+			block = (stride + 1) << (schema.BlockShift * over)
+		case stride == 0:
+			return 0, false, nil
+		default:
+			block = stride<<(schema.BlockShift*over) - 1
+		}
+		q.steps++
+	}
+	return block, block <= schema.BlockOf(q.last), nil
+}
+
+// outOfTime returns the level of the widest stride that contains a block and has no line of the
+// filter's span, or -1.
+func (q *ledgerQuery) outOfTime(block uint64) (int, error) {
+	for level := schema.SpanLevels - 1; level >= 0; level-- {
+		var s schema.TimeSpan
+		ok, err := store.Get(q.r, schema.TimesKey(q.account, level, block>>(schema.BlockShift*level)), &s)
+		if err != nil {
+			return 0, err
+		}
+		if ok && (q.f.From != 0 && s.Last < q.f.From || q.f.To != 0 && s.First >= q.f.To) {
+			return level, nil
+		}
+	}
+	return -1, nil
+}
+
+// MaxPage is the most items one query returns.
+const MaxPage = 1_000
+
+func PageSize(limit int) int { return min(max(limit, 1), MaxPage) }
+
+// MaxScan bounds how many stored values one filtered query reads.
+const MaxScan = 10_000

@@ -1,0 +1,197 @@
+package ledger
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// Bounds of one page of sealed lines. A page that reaches one ends early, with a cursor.
+const (
+	maxPageGroups      = 16   // row groups read, once the page has a line
+	maxEmptyPageGroups = 128  // while it has none
+	maxPageSegments    = 1024 // whose index is read
+)
+
+// sealedScan reads the lines in [from, through] that pass a filter from segments, in the filter's direction.
+type sealedScan struct {
+	h             *Reader
+	f             *Filter
+	from, through uint64
+	// visit gets each line, which is valid during the call only, and its packed part. It returns false to end the scan.
+	visit func(l *schema.Line, packed []byte) (bool, error)
+	// pause, if set, is asked before a segment or a group is read, with its first line in the scan's direction.
+	pause func(seq uint64) bool
+
+	segments, groups int // read so far
+	terms            []uint64
+	texts            [][]byte
+	packed           schema.PackedLine
+}
+
+func newSealedScan(
+	h *Reader, f *Filter, from, through uint64, visit func(*schema.Line, []byte) (bool, error),
+) *sealedScan {
+	return &sealedScan{h: h, f: f, from: from, through: through, visit: visit, texts: f.texts(h.account), terms: f.terms(h.account)}
+}
+
+func (s *sealedScan) run() error {
+	if s.from > s.through {
+		return nil
+	}
+	h, end := s.h, uint64(0)
+	err := EachSegment(h, h.account, s.through,
+		func(last *schema.Segment) (bool, error) { end = last.File.Through; return false, nil })
+	if err != nil {
+		return err
+	}
+	next, more := s.from, true // the line that the next segment must have
+	if !s.f.OldestFirst {
+		next = s.through
+	}
+	err = h.Scan(schema.SegmentKey(h.account, s.from), schema.SegmentKey(h.account, max(end, s.from)+1),
+		!s.f.OldestFirst, func(_, value []byte) (_ bool, err error) {
+			var each schema.Segment
+			if err := schema.DecodeValue(value, &each); err != nil || next < each.File.From ||
+				next > each.File.Through {
+				return false, err
+			}
+			if next = each.File.Through + 1; !s.f.OldestFirst {
+				next = each.File.From - 1
+			}
+			more, err = s.segment(&each)
+			return more, err
+		})
+	if err == nil && more && next >= s.from && next <= s.through {
+		return fmt.Errorf("%w: no segment of account %q has line %d", ErrUnreadable, h.account, next)
+	}
+	return err
+}
+
+// pauses asks pause before the lines in [from, through].
+func (s *sealedScan) pauses(from, through uint64) bool {
+	if s.f.OldestFirst {
+		return s.pause != nil && s.pause(max(from, s.from))
+	}
+	return s.pause != nil && s.pause(min(through, s.through))
+}
+
+func (s *sealedScan) segment(x *schema.Segment) (more bool, err error) {
+	h, file := s.h, &x.File
+	if !s.f.Touches(x.FirstAt, x.LastAt) {
+		return true, nil
+	}
+	if x.WrittenOff && s.f.SkipWrittenOff {
+		return true, nil
+	}
+	if x.WrittenOff {
+		return false, schema.WriteOffOf(x).Refusal()
+	}
+	if s.pauses(file.From, file.Through) {
+		return false, nil
+	}
+	s.segments++
+	groups, err := h.files.Groups(h.ctx, file)
+	filters, keys := []segment.Filter(nil), s.terms
+	switch {
+	case err != nil:
+	case s.f.EventID != "":
+		filters, err = h.files.Events(h.ctx, file)
+		keys = []uint64{segment.Key([]byte(s.f.EventID))}
+	case len(keys) > 0:
+		filters, err = h.files.Terms(h.ctx, file)
+	}
+	if err != nil {
+		return false, err
+	}
+	order := slices.Backward(groups)
+	if s.f.OldestFirst {
+		order = slices.All(groups)
+	}
+	for i, g := range order {
+		if g.Through < s.from || g.From > s.through || !s.f.Touches(g.FirstAt, g.LastAt) ||
+			filters != nil && !filters[i].MayHave(keys...) {
+			continue
+		}
+		if s.pauses(g.From, g.Through) {
+			return false, nil
+		}
+		if more, err := s.group(file, i, g); err != nil || !more {
+			return false, err
+		}
+	}
+	return true, h.ctx.Err()
+}
+
+func (s *sealedScan) group(file *segment.File, number int, g segment.Group) (more bool, err error) {
+	s.groups++
+	if s.h.read += int(g.Through - g.From + 1); s.h.maxRead > 0 && s.h.read > s.h.maxRead {
+		return false, ErrTooManyLines
+	}
+	lines, err := s.h.files.Lines(s.h.ctx, file, number)
+	if err != nil {
+		return false, err
+	}
+	from, through := max(g.From, s.from), min(g.Through, s.through)
+	for n := range through - from + 1 {
+		seq := through - n
+		if s.f.OldestFirst {
+			seq = from + n
+		}
+		id, hash, packed := lines.Line(int(seq - g.From))
+		if s.f.EventID != "" && s.f.EventID != string(id) || slices.ContainsFunc(s.texts, func(text []byte) bool { return !bytes.Contains(packed, text) }) {
+			continue
+		}
+		l, err := s.packed.Decode(packed)
+		if err != nil || l.Seq != seq {
+			return false, &segment.UnavailableError{File: *file, Err: fmt.Errorf("line %d: %w", seq, schema.ErrLine)}
+		}
+		if l.Event.ID, l.Hash = string(id), hash; !s.f.Match(&l.Event) {
+			continue
+		}
+		if more, err := s.visit(l, packed); err != nil || !more {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// ownLine returns a line of a sealedScan in memory of its own.
+func ownLine(l *schema.Line, packed []byte) (own schema.Line, err error) {
+	err = schema.DecodeValue(packed, &own)
+	own.Event.ID, own.Hash = l.Event.ID, l.Hash
+	return own, err
+}
+
+// sealedPage is page for the lines that have left the store. next is 0 at their end.
+func (h *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	from, through, cursor := h.mark.Dropped+1, h.mark.Evicted, (&ledgerQuery{f: f}).before
+	if f.OldestFirst {
+		from = max(from, after+1)
+	} else {
+		through = min(through, after-1)
+	}
+	s := newSealedScan(h, f, from, through, func(l *schema.Line, packed []byte) (bool, error) {
+		if len(items) == limit {
+			next = cursor(l.Seq)
+			return false, nil
+		}
+		own, err := ownLine(l, packed)
+		items = append(items, own)
+		return true, err
+	})
+	s.pause = func(seq uint64) bool {
+		if len(items) == limit || s.segments > maxPageSegments || s.groups >= maxEmptyPageGroups || s.groups >= maxPageGroups && len(items) > 0 {
+			next = cursor(seq)
+		}
+		return next != 0
+	}
+	err = s.run()
+	return items, next, err
+}
+
+// WriteOffsOf returns the write-offs that may have lines of a statement.
+func (l *Reader) WriteOffsOf(s *schema.StatementHead) []schema.WriteOff { return l.mark.WriteOffsOf(s) }

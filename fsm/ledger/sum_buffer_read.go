@@ -1,0 +1,99 @@
+package ledger
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/internal/kv"
+	"github.com/bursar-dev/bursar/fsm/internal/namegroup"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// Snapshot must be called while the write buffer is empty. accounts nil: all.
+func (c *SumBuffers) Snapshot(db *kv.DB, files *segment.Dir, accounts []string) *Snapshot {
+	if accounts == nil {
+		accounts = slices.Collect(maps.Keys(c.accounts))
+	}
+	s := &Snapshot{db.NewSnapshot(), files, map[string][]*bufferView{}}
+	for _, account := range accounts {
+		var views []*bufferView
+		for _, b := range c.accounts[account] {
+			views = append(views, b.view())
+		}
+		s.buffers[account] = views
+	}
+	return s
+}
+
+// bufferView is a buffer as of a commit.
+type bufferView struct {
+	bufferHead
+	names namegroup.View
+}
+
+func (b *sumBuffer) view() *bufferView { return &bufferView{b.bufferHead, b.table.View()} }
+
+func (b *bufferView) unfolded() *namegroup.Iterator {
+	it := b.names.Iterate()
+	it.SkipUntil(func(name []byte) bool { return bytes.Compare(name, b.Folded) > 0 })
+	return it
+}
+
+// cursors returns a cursor for each length of bucket in which the buffer has rows in [lower, upper).
+func (b *bufferView) cursors(lower, upper []byte) (all []*bufferCursor) {
+	open := func(kind byte, bucket int) {
+		c := &bufferCursor{head: &b.bufferHead, kind: kind, bucket: bucket}
+		isBefore := bytes.Compare(c.keyOf([]byte{kind, 0xff}), lower) < 0
+		isAfter := bytes.Compare(c.keyOf([]byte{kind, 0}), upper) >= 0
+		if isBefore || isAfter {
+			return
+		}
+		c.names = b.unfolded()
+		if c.seek(lower); c.valid() && bytes.Compare(c.key, upper) < 0 {
+			all = append(all, c)
+		}
+	}
+	open(NameOfLastCall, 0)
+	for bucket := range schema.Buckets {
+		open(NameInBuckets, bucket)
+	}
+	return all
+}
+
+// bufferCursor goes forward through a buffer's rows in one length of bucket. It may stop at a key several times.
+type bufferCursor struct {
+	head   *bufferHead
+	kind   byte // of its names
+	bucket int
+	names  *namegroup.Iterator
+	key    []byte // of the present row
+}
+
+func (c *bufferCursor) keyOf(name []byte) []byte {
+	c.key = c.head.appendKey(c.key[:0], name, c.bucket)
+	return c.key
+}
+
+func (c *bufferCursor) valid() bool { return c.names.Valid() && c.names.Name()[0] == c.kind }
+
+func (c *bufferCursor) value() []byte { return rowOfName(c.names.Name(), c.names.Value()) }
+
+func (c *bufferCursor) next() {
+	if c.names.Next(); c.valid() {
+		c.keyOf(c.names.Name())
+	}
+}
+
+func (c *bufferCursor) seek(key []byte) {
+	c.names.SkipUntil(func(name []byte) bool {
+		if name[0] != c.kind {
+			return name[0] > c.kind
+		}
+		return bytes.Compare(c.keyOf(name), key) >= 0
+	})
+	if c.valid() {
+		c.keyOf(c.names.Name())
+	}
+}

@@ -1,0 +1,143 @@
+package ledger
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/message"
+)
+
+// UnattributedPage is the sum of some of an account's unattributed events, with their corrections.
+// No entity that such an event names existed when it was accepted, so it is charged to the
+// account's root.
+type UnattributedPage struct {
+	Entities []UnattributedSum // by the entity that the events named, most events first
+	Total    UnattributedSum   // each event once; its Entity is empty
+	Next     uint64            // line after which the next page begins; 0: this is the last page
+}
+
+// UnattributedSum is a part of an UnattributedPage.
+type UnattributedSum struct {
+	Entity string // as the events named it; empty: they named none
+	Events int64
+	Usage  []schema.Quantity // ascending by capability
+}
+
+// The bounds of one page.
+const (
+	maxUnattributedLines    = 10 * MaxPage
+	maxUnattributedEntities = 1000
+)
+
+// Unattributed adds up one page of the unattributed events of [from, to), oldest first, after a line.
+func (l *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, error) {
+	total, entities := &schema.Rollup{}, map[string]*schema.Rollup{}
+	f := Filter{Unattributed: true, From: from, To: to, OldestFirst: true}
+	for read := 0; read < maxUnattributedLines && len(entities) < maxUnattributedEntities; {
+		lines, next, err := l.Page(&f, after, MaxPage)
+		if err = cmp.Or(l.ctx.Err(), err); err != nil {
+			return nil, err
+		}
+		for i := range lines {
+			e, events := &lines[i].Event, lines[i].Counts()
+			total.AddEvent(e, events)
+			named := slices.Clone(e.Entities)
+			if len(named) == 0 {
+				named = append(named, "")
+			}
+			slices.Sort(named)
+			for _, id := range slices.Compact(named) {
+				if entities[id] == nil {
+					entities[id] = &schema.Rollup{}
+				}
+				entities[id].AddEvent(e, events)
+			}
+		}
+		read += len(lines)
+		if after = next; next == 0 {
+			break
+		}
+	}
+	page := &UnattributedPage{Next: after}
+	var err error
+	if page.Total, err = unattributedSum("", total); err != nil {
+		return nil, err
+	}
+	for id := range maps.Keys(entities) {
+		s, err := unattributedSum(id, entities[id])
+		if err != nil {
+			return nil, err
+		}
+		page.Entities = append(page.Entities, s)
+	}
+	slices.SortFunc(page.Entities, byMostEvents)
+	return page, nil
+}
+
+func unattributedSum(id string, r *schema.Rollup) (UnattributedSum, error) {
+	s := UnattributedSum{Entity: id, Events: r.Events}
+	for _, c := range r.Sums {
+		amount, fits := c.Amount()
+		if !fits {
+			return s, schema.Conflict("The total of %s is too large to report. Choose a shorter time range.",
+				message.Metric(c.Capability))
+		}
+		s.Usage = append(s.Usage, schema.Quantity{Capability: c.Capability, Amount: amount})
+	}
+	return s, nil
+}
+
+// Bounds of UnknownNames.
+const (
+	unknownNamesDays    = 7
+	maxUnknownNamesRows = 100_000 // of stored sums
+)
+
+// UnknownNames adds up the events by each entity ID that they named and for which exists returns false, most events
+// first. It reads the stored sums of the whole days that [from, to) touches, the latest first, within its bounds.
+func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (all []UnattributedSum, err error) {
+	names, rows := map[string]*Sum{}, 0
+	into := func(k SumKey) (SumTarget, error) {
+		rows++
+		if rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
+			return nil, ErrEnough
+		}
+		isKey := strings.HasPrefix(k.Value, schema.KeyIDPrefix) // a key may be gone, but was not misspelled
+		if isKey || exists(k.Value) {
+			return nil, nil
+		}
+		if names[k.Value] == nil {
+			names[k.Value] = new(Sum)
+		}
+		return names[k.Value], nil
+	}
+	for days := 0; days < unknownNamesDays && to > from && err == nil; days++ {
+		day, _ := schema.BucketDay.Period(l.zone, to-1)
+		err = l.AddSums(SumRange{
+			Bucket: schema.BucketDay, From: day, To: to, Dimension: SumByEntity, PerBucket: true,
+		}, into)
+		to = day
+	}
+	if err != nil && !errors.Is(err, ErrEnough) {
+		return nil, err
+	}
+	for name, sum := range names {
+		s, err := unattributedSum(name, &sum.r)
+		if err != nil {
+			return nil, err
+		}
+		if s.Events > 0 {
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, byMostEvents)
+	return all, nil
+}
+
+func byMostEvents(a, b UnattributedSum) int {
+	return cmp.Or(cmp.Compare(b.Events, a.Events), cmp.Compare(a.Entity, b.Entity))
+}

@@ -1,0 +1,315 @@
+package ledger
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// A count reads stored sums where they can tell, and lines for the rest:
+//
+//	stored sums   an entity; a member or a provider, in any entity but a key; a tag in the whole account
+//	lines         a tag below the root; a scope; the odd minutes of a period; the time before an entity joined its customer
+
+// BackfillSlack is how much earlier than its own time a line can have been settled, by the log's
+// clock. An event's time may be up to MaxFuture ahead of the clock of the node that accepted it,
+// and that clock may be off by as much again.
+const BackfillSlack = 2 * int64(schema.MaxFuture/time.Millisecond)
+
+// maxIndexedValues is for how many values the index finds the lines of each sooner than one pass reads those of all.
+const maxIndexedValues = 16
+
+// errLongCount says that a count has read as many lines as it may.
+var errLongCount = errors.New("the count needs too many lines")
+
+// usageCounter adds up BackfillSums at one index of an account's ledger.
+type usageCounter struct {
+	*Reader
+	names    *Names
+	placedAt map[schema.EntityID]int64 // by customer and entity; see withinSince
+	maxLines int                       // 0: any number
+	lines    int
+}
+
+// sumGroup names the sums that one reading serves. They differ in their subject's value, capability and models.
+type sumGroup struct {
+	schema.Interval
+	entity, subjectName, within, scope string
+}
+
+// UsageCount fills in the amounts of some BackfillSums from an account's ledger.
+type UsageCount struct {
+	counter usageCounter
+	groups  map[sumGroup]SpenderSums
+}
+
+// NewUsageCount marks some sums as Unfinished, and prepares their count. maxLines bounds the lines that the count
+// reads; 0 is no bound. withinSince returns a time from which all of an entity's lines have a customer in their chains.
+func NewUsageCount(
+	sums []schema.BackfillSum, maxLines int, withinSince func(entity, customer string) int64,
+) *UsageCount {
+	c := &UsageCount{
+		usageCounter{placedAt: map[schema.EntityID]int64{}, maxLines: maxLines}, map[sumGroup]SpenderSums{},
+	}
+	for i := range sums {
+		s := &sums[i]
+		s.Unfinished = true
+		g := sumGroup{
+			schema.Interval{Start: s.Start, End: s.End}, s.Entity, s.Spender().SubjectName(), s.Within, s.Key().Scope,
+		}
+		if c.groups[g] == nil {
+			c.groups[g] = SpenderSums{}
+			c.counter.placedAt[schema.EntityID{Account: s.Within, ID: s.Entity}] = withinSince(s.Entity, s.Within)
+		}
+		sp := s.Spender().Folded()
+		c.groups[g][sp] = append(c.groups[g][sp], s)
+	}
+	return c
+}
+
+// Run fills in the amounts. After an error, the sums that it has not completed stay Unfinished. A sum's Subject without
+// a value stands for all values: found then gets a sum for each value that has lines.
+func (c *UsageCount) Run(l *Reader, names *Names) (found []*schema.BackfillSum, err error) {
+	c.counter.Reader = l
+	c.counter.names = names
+	for g, members := range c.groups {
+		r := &groupReading{usageCounter: &c.counter, sumGroup: g, sums: members}
+		r.template = members[schema.Spender{Entity: g.entity, Subject: g.subjectName + ":"}]
+		err = errors.Join(r.read(), names.Err())
+		found = append(found, r.found...)
+		if err != nil {
+			return found, err
+		}
+		r.finish()
+	}
+	return found, nil
+}
+
+// groupReading adds up the sums of one group.
+type groupReading struct {
+	*usageCounter
+	sumGroup
+	sums      SpenderSums
+	template  []*schema.BackfillSum // of all values, or nil
+	found     []*schema.BackfillSum // the copies of template
+	lostUntil int64                 // the latest time of lines that were needed and are gone, or 0
+}
+
+func (r *groupReading) finish() {
+	for _, sums := range r.sums {
+		for _, sum := range sums {
+			sum.Unfinished = false
+			if r.lostUntil != 0 {
+				sum.From = r.lostUntil + 1
+			}
+		}
+	}
+}
+
+// sumsOf returns the sums of a Spender.Subject.
+func (r *groupReading) sumsOf(subject string) []*schema.BackfillSum {
+	sp := schema.Spender{Entity: r.entity, Subject: subject}.Folded()
+	if r.sums[sp] == nil && sp.SubjectName() == r.subjectName {
+		for _, each := range r.template {
+			sum := new(*each)
+			sum.Subject = sp.Subject
+			r.sums[sp] = append(r.sums[sp], sum)
+			r.found = append(r.found, sum)
+		}
+	}
+	return r.sums[sp]
+}
+
+func (r *groupReading) read() error {
+	whole := schema.Interval{Start: r.Start, End: min(r.End, period.MaxTime)}
+	stored, isExact, err := r.storedRange()
+	if err != nil {
+		return err
+	}
+	_, firstHour := schema.BucketHour.Period(r.zone,
+		min(whole.End, max(r.Start, r.placedAt[schema.EntityID{Account: r.within, ID: r.entity}]))-1)
+	lastHour, _ := schema.BucketHour.Period(r.zone, whole.End)
+	if !isExact || firstHour >= lastHour {
+		return r.readLines(stored, whole)
+	}
+	err = r.eachSum(stored, schema.Interval{Start: firstHour, End: lastHour}, func(subject, model string) SumTarget {
+		return &sumsOfModel{r.sumsOf(subject), model}
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.readLines(stored, schema.Interval{Start: whole.Start, End: firstHour}); err != nil {
+		return err
+	}
+	return r.readLines(stored, schema.Interval{Start: lastHour, End: whole.End})
+}
+
+// storedRange returns stored sums that include all lines of the group. isExact says that they include no others.
+func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) {
+	isRoot := r.entity == r.account
+	isBrokenDown := false
+	if r.subjectName == schema.SubjectMember || r.subjectName == schema.SubjectProvider {
+		isBrokenDown, err = r.HasBrokenDown(r.Start)
+		isBrokenDown = isBrokenDown && schema.HasBreakdowns(r.entity)
+	}
+	switch {
+	case r.subjectName == schema.SubjectProvider && isBrokenDown:
+		stored, isExact = SumRange{Dimension: SumByProvider, Place: r.entity}, true
+	case r.subjectName == "" || r.subjectName == schema.SubjectProvider:
+		return SumRange{Dimension: SumByEntity, Values: []string{r.entity}}, r.subjectName == "" && r.scope == "", err
+	case r.subjectName == schema.SubjectMember && isBrokenDown && !isRoot:
+		stored, isExact = SumRange{Dimension: SumByMemberWithin, Place: r.entity}, true
+	case r.subjectName == schema.SubjectMember:
+		stored, isExact = SumRange{Dimension: SumByMember}, isRoot
+	default:
+		stored, isExact = SumRange{Dimension: SumBySubject, Prefix: r.subjectName + ":"}, isRoot
+	}
+	if r.template != nil {
+		return stored, isExact, err
+	}
+	for sp := range r.sums {
+		_, value, _ := strings.Cut(sp.Subject, ":")
+		for _, form := range r.names.Stored(r.subjectName, value) {
+			stored.Values = append(stored.Values, stored.Prefix+form)
+		}
+	}
+	slices.Sort(stored.Values)
+	stored.Values = slices.Compact(stored.Values)
+	return stored, isExact, err
+}
+
+// eachSum adds the stored sums of some whole hours to what into returns for their Spender.Subject and model.
+func (r *groupReading) eachSum(
+	stored SumRange, hours schema.Interval, into func(subject, model string) SumTarget,
+) (err error) {
+	EachSpan(hours.Start, hours.End, r.zone, func(bucket schema.Bucket, from, to int64) {
+		if err != nil {
+			return
+		}
+		stored.Bucket = bucket
+		stored.From = from
+		stored.To = to
+		err = r.AddSums(stored, func(k SumKey) (SumTarget, error) {
+			if stored.Dimension == SumByEntity {
+				return into("", k.Model), nil
+			}
+			value := r.names.Name(r.subjectName, strings.TrimPrefix(k.Value, stored.Prefix))
+			return into(schema.FoldedSubject(r.subjectName+":"+value), k.Model), nil
+		})
+	})
+	return err
+}
+
+// readLines adds the lines of a time, as far as the stored sums of its hours show that there are any.
+func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
+	if of.Start >= of.End {
+		return nil
+	}
+	var hours schema.Interval
+	hours.Start, _ = schema.BucketHour.Period(r.zone, of.Start)
+	_, hours.End = schema.BucketHour.Period(r.zone, of.End-1)
+	hasLines := map[string]bool{}
+	err := r.eachSum(stored, hours, func(subject, _ string) SumTarget {
+		hasLines[subject] = true
+		return nil
+	})
+	if err != nil || len(hasLines) == 0 {
+		return err
+	}
+	if lost := r.mark.LostUntil(); lost >= of.Start {
+		r.lostUntil = max(r.lostUntil, min(lost, of.End-1))
+	}
+	for _, f := range r.filtersFor(slices.Collect(maps.Keys(hasLines)), of) {
+		if err := r.Each(&f, 0, AllLines, func(l *schema.Line) error { return r.addLine(l.Event) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// filtersFor returns filters that together find each line of some subjects once.
+func (r *groupReading) filtersFor(subjects []string, of schema.Interval) (all []Filter) {
+	whole := Filter{Entity: r.entity, From: of.Start, To: of.End, SkipWrittenOff: true}
+	if subjects[0] == "" || r.subjectName == schema.SubjectProvider || len(subjects) > maxIndexedValues {
+		return []Filter{whole}
+	}
+	for _, subject := range subjects {
+		f := whole
+		if member, isMember := strings.CutPrefix(subject, schema.SubjectMember+":"); isMember {
+			f.Member = member
+		} else {
+			f.Subject = subject
+		}
+		all = append(all, r.names.Filters(f)...)
+	}
+	return all
+}
+
+func (r *groupReading) addLine(e schema.Event) error {
+	r.lines++
+	if r.maxLines > 0 && r.lines > r.maxLines {
+		return errLongCount
+	}
+	subjects := []string{""}
+	if r.subjectName != "" {
+		r.names.Reveal(&e)
+		subjects = e.CountedSubjects()
+	}
+	for _, subject := range subjects {
+		for _, sum := range r.sumsOf(subject) {
+			sum.Amount = saturate.Add(sum.Amount, sum.AmountOf(&e))
+		}
+	}
+	return nil
+}
+
+// sumsOfModel is a SumTarget for the stored sums of one spender and model.
+type sumsOfModel struct {
+	sums  []*schema.BackfillSum
+	model string
+}
+
+// Merge implements SumTarget.
+func (t *sumsOfModel) Merge(stored *Sum) {
+	usage := make([]schema.Quantity, stored.Capabilities())
+	for i := range usage {
+		amount := stored.Amount(i)
+		usage[i] = amount.Quantity
+		if amount.TooLarge {
+			usage[i].Amount = schema.MaxAmount
+		}
+	}
+	for _, sum := range t.sums {
+		if len(sum.Models) == 0 || sum.Models.Has(t.model) {
+			sum.Amount = saturate.Add(sum.Amount, sum.AmountIn(usage))
+		}
+	}
+}
+
+// SpenderSums has the sums that are being added up, by Spender.Folded.
+type SpenderSums map[schema.Spender][]*schema.BackfillSum
+
+// Add adds the event of a stored line.
+func (all SpenderSums) Add(names *Names, e schema.Event) {
+	names.Reveal(&e)
+	e.EachSpender(true, func(sp schema.Spender) {
+		for _, sum := range all[sp.Folded()] {
+			sum.Amount = saturate.Add(sum.Amount, sum.AmountOf(&e))
+		}
+	})
+}
+
+// AddToEachInChain is SpenderSums.Add for sums of entities. An entity that a chain has twice counts twice.
+func (all SpenderSums) AddToEachInChain(e *schema.Event) {
+	for _, id := range e.Chain {
+		for _, sum := range all[schema.Spender{Entity: id}] {
+			sum.Amount = saturate.Add(sum.Amount, sum.AmountOf(e))
+		}
+	}
+}

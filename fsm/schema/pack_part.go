@@ -1,0 +1,256 @@
+package schema
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
+)
+
+// A packed part, and the packed body of a Reconcile:
+//
+//	part     node, with partFenced | boot | release floor | blocks of events, each after its length in bytes (see pack_event.go)
+//	         | releases: sequence, budget, amount, flags, generation, and with releaseEnds: reservation, account,
+//	           and with releaseExpired: expiry
+//	         | asks: budget, least need, all need, want | exits: budget, generation
+//	         | only if there are any, holds: reservation, account, expiry, amounts: budget, total, own
+//	         | only if a hold has a caller, for each hold: caller, step, change, after, undoes
+//	body     id | at | leader | actor: type, id, name, ip | parts, each after its length in bytes
+//
+// A part is complete in itself, so a leader copies the bytes that a node has sent into its entry.
+
+const (
+	releaseFinal byte = 1 << iota
+	releaseEnds
+	releaseExpired
+	releaseLapses
+)
+
+// partFenced is a bit above the node's number.
+const partFenced = 1 << 16
+
+// The fewest bytes that elements of lists take.
+const (
+	minBlockBytes   = 1 + 3 + minEventBytes
+	minReleaseBytes = 6
+	minAskBytes     = 5
+	minExitBytes    = 3
+	minHoldBytes    = 4
+	minAmountBytes  = 4
+	MinPartBytes    = 8
+)
+
+// maxBlockEvents is how many events of a part go into one block.
+const maxBlockEvents = 1024
+
+// PackedPart is a part in the form in which the log has it.
+type PackedPart []byte
+
+// Pack packs a part.
+func (p *Part) Pack() PackedPart { return AppendPart(make([]byte, 0, 256), p) }
+
+func AppendPart(b []byte, p *Part) []byte {
+	node := uint64(p.Node)
+	if p.Fenced {
+		node |= partFenced
+	}
+	b = binary.AppendUvarint(b, node)
+	b = binary.AppendUvarint(b, p.Boot)
+	b = binary.AppendUvarint(b, p.ReleaseFloor)
+	b = appendBlocks(b, p.Events)
+	b = binary.AppendUvarint(b, uint64(len(p.Releases)))
+	for i := range p.Releases {
+		b = appendRelease(b, &p.Releases[i])
+	}
+	b = binary.AppendUvarint(b, uint64(len(p.Asks)))
+	for i := range p.Asks {
+		a := &p.Asks[i]
+		b = appendBudgetKey(b, a.Budget)
+		b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, a.NeedMin), a.NeedSum), a.Want)
+	}
+	b = binary.AppendUvarint(b, uint64(len(p.Exits)))
+	for i := range p.Exits {
+		b = binary.AppendUvarint(appendBudgetKey(b, p.Exits[i].Budget), uint64(p.Exits[i].Gen))
+	}
+	return appendHolds(b, p.Holds)
+}
+
+func appendRelease(b []byte, r *Release) []byte {
+	b = appendBudgetKey(binary.AppendUvarint(b, r.Seq), r.Budget)
+	var flags byte
+	if r.Final {
+		flags = releaseFinal
+	}
+	if r.Ends != "" {
+		flags |= releaseEnds
+	}
+	if r.Expired != 0 {
+		flags |= releaseExpired
+	}
+	if r.Lapses {
+		flags |= releaseLapses
+	}
+	b = binary.AppendUvarint(append(binary.AppendVarint(b, r.Amount), flags), uint64(r.Gen))
+	if r.Ends != "" {
+		b = AppendString(AppendString(b, r.Ends), r.Account)
+	}
+	if r.Expired != 0 {
+		b = binary.AppendVarint(b, r.Expired)
+	}
+	return b
+}
+
+func hasCaller(h Hold) bool { return h.Caller != "" }
+
+func appendHolds(b []byte, holds []Hold) []byte {
+	if len(holds) == 0 {
+		return b
+	}
+	b = binary.AppendUvarint(b, uint64(len(holds)))
+	for i := range holds {
+		h := &holds[i]
+		b = binary.AppendVarint(AppendString(AppendString(b, h.Reservation), h.Account), h.Expires)
+		b = binary.AppendUvarint(b, uint64(len(h.Amounts)))
+		for _, a := range h.Amounts {
+			b = binary.AppendVarint(binary.AppendVarint(appendBudgetKey(b, a.Budget), a.Total), a.Own)
+		}
+	}
+	if !slices.ContainsFunc(holds, hasCaller) {
+		return b
+	}
+	for i := range holds {
+		h := &holds[i]
+		b = binary.AppendUvarint(AppendString(b, h.Caller), uint64(h.Step))
+		b = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(b, h.Change), h.After), h.Undoes)
+	}
+	return b
+}
+
+func (u *Unpacker) holds() []Hold {
+	if u.left() == 0 {
+		return nil
+	}
+	holds := make([]Hold, u.Count(minHoldBytes))
+	u.Must(len(holds) > 0)
+	for i := range holds {
+		holds[i] = Hold{Reservation: u.String(), Account: u.String(), Expires: u.Varint()}
+		for n := u.Count(minAmountBytes); n > 0; n-- {
+			holds[i].Amounts = append(holds[i].Amounts, HoldAmount{
+				Budget: u.budgetKey(), Total: u.Varint(), Own: u.Varint(),
+			})
+		}
+	}
+	if u.left() == 0 {
+		return holds
+	}
+	for i := range holds {
+		h := &holds[i]
+		h.Caller, h.Step, h.Change, h.After, h.Undoes = u.String(), uint32(u.Number(32)), u.uvarint(), u.uvarint(), u.uvarint()
+	}
+	u.Must(slices.ContainsFunc(holds, hasCaller))
+	return holds
+}
+
+func (u *Unpacker) release() Release {
+	r := Release{Seq: u.uvarint(), Budget: u.budgetKey(), Amount: u.Varint()}
+	flags := u.flags(releaseFinal | releaseEnds | releaseExpired | releaseLapses)
+	r.Final, r.Gen = flags&releaseFinal != 0, uint32(u.Number(32))
+	if flags&releaseEnds != 0 {
+		r.Ends, r.Account = u.String(), u.String()
+		u.Must(r.Ends != "")
+	}
+	if r.Lapses = flags&releaseLapses != 0; flags&releaseExpired != 0 {
+		r.Expired = u.Varint()
+		u.Must(r.Expired != 0)
+	}
+	return r
+}
+
+// appendBlocks packs events, maxBlockEvents at a time.
+func appendBlocks(b []byte, events []Event) []byte {
+	b = binary.AppendUvarint(b, uint64((len(events)+maxBlockEvents-1)/maxBlockEvents))
+	for len(events) > 0 {
+		n := min(len(events), maxBlockEvents)
+		pointers := make([]*Event, n)
+		for i := range pointers {
+			pointers[i] = &events[i]
+		}
+		packBlock(pointers, func(block []byte) { b = append(binary.AppendUvarint(b, uint64(len(block))), block...) })
+		events = events[n:]
+	}
+	return b
+}
+
+func appendBudgetKey(b []byte, k lease.BudgetKey) []byte {
+	return binary.AppendVarint(binary.AppendUvarint(b, k.Assignment), k.Start)
+}
+
+func (u *Unpacker) budgetKey() lease.BudgetKey {
+	return lease.BudgetKey{Assignment: u.uvarint(), Start: u.Varint()}
+}
+
+// Unpack unpacks a part. The error is an *Error with CodeCorrupt.
+func (b PackedPart) Unpack() (*Part, error) {
+	u := &Unpacker{B: b, Text: string(b)}
+	p := new(Part)
+	UnpackPart(u, &UnpackMemory{}, p)
+	if !u.Done() {
+		return nil, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
+	}
+	return p, nil
+}
+
+// Head returns the node of a part, whether the part has events, and whether it is empty. It reads
+// no further than that. The error is an *Error with CodeCorrupt.
+func (b PackedPart) Head() (node lease.NodeNum, events, empty bool, err error) {
+	u := &Unpacker{B: b}
+	node = lease.NodeNum(u.Number(17) &^ partFenced)
+	u.uvarint()
+	u.uvarint()
+	rest := u.B[u.Pos:]
+	if u.bad || len(rest) < 4 {
+		return 0, false, false, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
+	}
+	return node, rest[0] != 0, len(rest) == 4 && string(rest) == "\x00\x00\x00\x00", nil
+}
+
+// UnpackPart reads a part that ends where u ends, and sets every field of p.
+func UnpackPart(u *Unpacker, m *UnpackMemory, p *Part) {
+	node := u.Number(17)
+	p.Node, p.Fenced = lease.NodeNum(node&^partFenced), node&partFenced != 0
+	p.Boot = u.uvarint()
+	p.ReleaseFloor = u.uvarint()
+	p.Events = nil
+	for n := u.Count(minBlockBytes); n > 0 && !u.bad; n-- {
+		block := u.Within()
+		events := unpackBlock(&block, m)
+		u.Must(block.Done())
+		if p.Events == nil {
+			p.Events = events
+		} else {
+			p.Events = append(p.Events, events...) // events has no spare capacity, so append copies it
+		}
+	}
+	p.Releases = m.releases.Take(u.Count(minReleaseBytes))
+	for i := range p.Releases {
+		p.Releases[i] = u.release()
+	}
+	p.Asks = m.asks.Take(u.Count(minAskBytes))
+	for i := range p.Asks {
+		p.Asks[i] = Ask{Budget: u.budgetKey(), NeedMin: u.Varint(), NeedSum: u.Varint(), Want: u.Varint()}
+	}
+	p.Exits = m.exits.Take(u.Count(minExitBytes))
+	for i := range p.Exits {
+		p.Exits[i] = Exit{Budget: u.budgetKey(), Gen: uint32(u.Number(32))}
+	}
+	p.Holds = u.holds()
+}
+
+// Within reads a length and returns an unpacker for that many bytes.
+func (u *Unpacker) Within() Unpacker {
+	n := u.Count(1)
+	inner := Unpacker{B: u.B[:u.Pos+n], Pos: u.Pos, Text: u.Text, bad: u.bad}
+	u.Pos += n
+	return inner
+}
