@@ -40,6 +40,9 @@ func observingEntities(ctx context.Context, admin *client.Admin, account string)
 		if err != nil {
 			return nil, err
 		}
+		if e.ObserveSince == nil { // a node of an earlier release ignores the filter
+			break
+		}
 		if !e.Archived {
 			all = append(all, e)
 		}
