@@ -6,21 +6,25 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Account is a tenant. Its id is also the id of its root entity.
+// Account is one tenant of a cluster. The account's ID is also the ID of the root of the account's entity tree.
+// CreatedAt and UpdatedAt are Unix milliseconds, like every time in this package.
 type Account struct {
-	ID        string `msgpack:"id"`
-	Name      string `msgpack:"name"`
-	Frozen    bool   `msgpack:"frozen,omitempty"`
-	Timezone  string `msgpack:"timezone,omitempty"` // in which its usage is summed; an IANA name, empty is UTC
-	CreatedAt int64  `msgpack:"created_at"`         // Unix milliseconds, like every time in this package
+	ID     string `msgpack:"id"`
+	Name   string `msgpack:"name"`
+	Frozen bool   `msgpack:"frozen,omitempty"`
+	// Timezone is the IANA name of the time zone in which the account's usage is summed. Empty means UTC.
+	Timezone  string `msgpack:"timezone,omitempty"`
+	CreatedAt int64  `msgpack:"created_at"`
 	UpdatedAt int64  `msgpack:"updated_at"`
 
-	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any
+	// Pseudonyms says which names the account stores as pseudonyms. It is nil if the account never used pseudonyms.
+	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"`
 
-	// AlignBudgets counts only under replay.ProtectionsNeedPolicies.
+	// AlignBudgets makes budgets follow the account's time zone. The field matters only for old log entries, which are
+	// applied under the rule replay.ProtectionsNeedPolicies.
 	AlignBudgets bool `msgpack:"align_budgets,omitempty"`
 
-	// RefuseUnknownEntities has nodes refuse a check that names no existing entity.
+	// RefuseUnknownEntities makes nodes refuse a call whose check names no existing entity.
 	RefuseUnknownEntities bool `msgpack:"refuse_unknown_entities,omitempty"`
 }
 
@@ -32,40 +36,46 @@ func (a *Account) Zone() string {
 	return a.Timezone
 }
 
-// Token is a stored access token. Of its secret, only a digest exists.
+// Token is a stored access token. Only the SHA-256 digest of the token's secret is stored. The ID is "tok_" followed by
+// a ULID.
 type Token struct {
-	ID        string   `msgpack:"id"` // "tok_" and a ULID
-	Name      string   `msgpack:"name"`
-	Role      Role     `msgpack:"role"`
-	Account   string   `msgpack:"account,omitempty"` // empty: all accounts
-	Digest    [32]byte `msgpack:"digest"`            // SHA-256 of the secret
+	ID   string `msgpack:"id"`
+	Name string `msgpack:"name"`
+	Role Role   `msgpack:"role"`
+	// Account is the only account in which the token is valid. Empty means all accounts.
+	Account   string   `msgpack:"account,omitempty"`
+	Digest    [32]byte `msgpack:"digest"`
 	ExpiresAt int64    `msgpack:"expires_at,omitempty"`
 	CreatedAt int64    `msgpack:"created_at"`
-	Member    string   `msgpack:"member,omitempty"` // who made it, himself or by a token of his; empty: no member
+	// Member is the member who created the token, directly or through another token. It is empty if no member did.
+	Member string `msgpack:"member,omitempty"`
 }
 
-// EndsWithMaker reports whether a token lasts only as long as the access of the member who made it. A service token runs an
-// application for others, as a shared API key does.
-func (k *Token) EndsWithMaker() bool { return k.Member != "" && k.Role != RoleService }
+// EndsWithMaker reports whether the token stops working when the member who created the token loses access. A service
+// token keeps working, because an application uses it on behalf of other people, like a shared API key.
+func (t *Token) EndsWithMaker() bool { return t.Member != "" && t.Role != RoleService }
 
-// Master reports whether the token can do everything, in every account, at a time.
-func (k *Token) Master(now int64) bool {
-	return k.Role == RoleRoot && k.Account == "" && (k.ExpiresAt == 0 || k.ExpiresAt > now)
+// Master reports whether the token is a root token for all accounts that has not expired at the time now.
+func (t *Token) Master(now int64) bool {
+	return t.Role == RoleRoot && t.Account == "" && (t.ExpiresAt == 0 || t.ExpiresAt > now)
 }
 
-// Role is what a token may do.
+// Role determines which requests an access token may make.
 type Role string
 
-// The roles.
+// The roles of access tokens. A root token may use both the control plane and the data plane. An admin token may use
+// the control plane, and an auditor token may only read the control plane. A service token may use the data plane. A
+// backup token may only take backups.
 const (
-	RoleRoot    Role = "root"    // everything, both planes
-	RoleAdmin   Role = "admin"   // the control plane
-	RoleAuditor Role = "auditor" // reads of the control plane
-	RoleService Role = "service" // the data plane
-	RoleBackup  Role = "backup"  // taking backups, and nothing else
+	RoleRoot    Role = "root"
+	RoleAdmin   Role = "admin"
+	RoleAuditor Role = "auditor"
+	RoleService Role = "service"
+	RoleBackup  Role = "backup"
 )
 
-// Deletion records the closing of an account, and is its tombstone in the end. It is replaced, never changed.
+// Deletion records the progress of deleting an account, and remains as a tombstone once the account's data is purged. A
+// Deletion is never modified in place; each step stores a new copy.
 type Deletion struct {
 	Account   string        `msgpack:"a"`
 	Stage     DeletionStage `msgpack:"s"`
@@ -73,39 +83,40 @@ type Deletion struct {
 	PurgeAt   int64         `msgpack:"p"`
 	PurgedAt  int64         `msgpack:"e,omitempty"`
 
-	// While purging: the name of the rule that is next, and the last key that it has seen.
+	// Rule and After say where an unfinished purge resumes. Rule names the next purge rule to run, and After is the
+	// last store key that the rule has visited.
 	Rule  string `msgpack:"r,omitempty"`
 	After []byte `msgpack:"k,omitempty"`
 
-	Scrub uint64 `msgpack:"x,omitempty"` // the entry that requested the scrub of its bytes; see Scrubs
-	// Archived says that an archive is known to have had files of the account, and ArchiveCleared that the
-	// leader has deleted all that it found there.
+	// Scrub is the index of the log entry that asked the nodes to remove the purged account's bytes from their disks.
+	Scrub uint64 `msgpack:"x,omitempty"`
+	// Archived is true if the archive is known to have held files of the account. ArchiveCleared is true once the
+	// leader has deleted all of the account's files that the leader found in the archive.
 	Archived       bool `msgpack:"h,omitempty"`
 	ArchiveCleared bool `msgpack:"c,omitempty"`
-	// SealedRows keeps state.sealedRows from falling when the newest file of rows was the account's.
+	// SealedRows preserves the counter that numbers the files of sealed rows. Without this copy, the counter would fall
+	// back after a restart if the newest file belonged to the purged account.
 	SealedRows uint64 `msgpack:"n,omitempty"`
 
-	GraceMS int64 `msgpack:"g,omitempty"` // the length of the grace period, once a restore has begun it again
+	// GraceMS is the length of the grace period before the purge, in milliseconds. It is zero until a restore from a
+	// backup restarts the grace period.
+	GraceMS int64 `msgpack:"g,omitempty"`
 }
 
-func (d *Deletion) Document() any { return deletionDocument{Timestamp(d.PurgeAt)} }
-
-// Gone says what has become of an account whose purge has begun.
+// Gone returns the message that tells a user that the account was deleted and cannot be restored. The message applies
+// once the purge of the account has begun.
 func (d *Deletion) Gone() *message.Text {
-	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly) // for the former words
+	// The day is no longer shown, but remains the second argument for the message's former wording.
+	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly)
 	return message.New("The account %[1]q was deleted on %[3]s, and its data cannot be restored.", d.Account, day, message.Time(d.DeletedAt))
 }
 
-// DeletionStage is how far the closing of an account has come.
+// DeletionStage says how far the deletion of an account has progressed.
 type DeletionStage string
 
-// The stages, in order.
+// The stages of an account's deletion, in the order in which they occur.
 const (
 	DeletionScheduled DeletionStage = "scheduled"
 	DeletionPurging   DeletionStage = "purging"
 	DeletionPurged    DeletionStage = "purged"
 )
-
-type deletionDocument struct {
-	PurgeAt string `json:"purge_at"`
-}

@@ -1,31 +1,35 @@
 package schema
 
-// Alert is one alert of an account.
+// Alert records an occurrence in an account that people may want to hear about, such as an exhausted budget. The log
+// entry that causes the occurrence also creates the alert, so every replica has the alert exactly once despite retries,
+// restarts and elections. Package fsm/notice decides who is notified.
 type Alert struct {
-	Seq     uint64 `msgpack:"n"` // counts the account's alerts
+	// Seq is the alert's sequence number within the account.
+	Seq     uint64 `msgpack:"n"`
 	Event   string `msgpack:"e"`
 	At      int64  `msgpack:"t"`
 	Account string `msgpack:"a"`
-	Entity  string `msgpack:"i"` // where it happened; the root entity if it concerns the whole account
+	// Entity is the entity that the alert concerns. An alert about the whole account names the root entity.
+	Entity string `msgpack:"i"`
 
-	Budget *BudgetAlert `msgpack:"b,omitempty"` // with events of a budget
+	// Budget describes the budget in an alert about a budget. It is nil in other alerts.
+	Budget *BudgetAlert `msgpack:"b,omitempty"`
 
-	Target  string `msgpack:"o,omitempty"` // id of the key, the request, the member and so on
-	Details []byte `msgpack:"d,omitempty"` // a JSON object in the form of the API, without secrets
+	// Target is the ID of the resource that the alert is about, such as a key, a request or a member.
+	Target string `msgpack:"o,omitempty"`
+	// Details is a JSON object in the format of the API. The object contains no secrets.
+	Details []byte `msgpack:"d,omitempty"`
 
-	Pseudonyms bool `msgpack:"p,omitempty"` // it has them in the place of names; see Names.Alert
+	// Pseudonyms is true if the alert stores pseudonyms in place of names. ledger.Names.Alert restores the names.
+	Pseudonyms bool `msgpack:"p,omitempty"`
 }
 
-// IsCustomersSpike reports whether an alert tells a vendor what one of its customers has cost today.
+// IsCustomersSpike reports whether the alert tells a vendor about a spike in one customer's cost today.
 func (a *Alert) IsCustomersSpike() bool {
 	return a.Event == EventSpike && a.Target == a.Entity && a.Entity != a.Account
 }
 
-// An alert says that something happened that people may want to hear of. It is decided in the entry
-// that makes it happen, so there is one on every replica, whatever is retried, restarted or elected.
-// Package fsm/notice says who is told.
-
-// The events of alerts. Modules add alerts with Txn.Alert.
+// These constants are the kinds of alert, which Alert.Event stores. Modules create alerts with fsm.Txn.Alert.
 const (
 	EventThreshold     = "budget.threshold_reached"
 	EventExhausted     = "budget.exhausted"
@@ -74,7 +78,8 @@ const (
 	EventPeriodClosed = "credit.period_closed"
 )
 
-// BudgetAlert is what an alert says of a budget, as the entry left it.
+// BudgetAlert describes the budget that an alert is about, as the budget stood after the log entry that caused the
+// alert.
 type BudgetAlert struct {
 	Assignment  string      `msgpack:"a"`
 	Capability  string      `msgpack:"c"`
@@ -86,10 +91,15 @@ type BudgetAlert struct {
 	Enforcement Enforcement `msgpack:"h"`
 	Limit       int64       `msgpack:"l"`
 	Used        int64       `msgpack:"u"`
-	Threshold   int         `msgpack:"t,omitempty"` // percent; the highest that was reached
-	Also        []int       `msgpack:"o,omitempty"` // lower ones that were reached in the same entry, ascending
-	Start       int64       `msgpack:"f"`
-	End         int64       `msgpack:"e"`           // Forever: never
-	ExhaustedAt int64       `msgpack:"x,omitempty"` // when the limit is reached at the present pace
-	HasBookings bool        `msgpack:"b,omitempty"` // see Budget.Booked
+	// Threshold is the highest alert threshold that the usage reached, in percent of the limit.
+	Threshold int `msgpack:"t,omitempty"`
+	// Also lists the lower alert thresholds that the same log entry reached, in ascending order.
+	Also []int `msgpack:"o,omitempty"`
+	// Start and End bound the budget's period. End is Forever if the budget never resets.
+	Start int64 `msgpack:"f"`
+	End   int64 `msgpack:"e"`
+	// ExhaustedAt is the time at which the usage will reach the limit if spending continues at the present pace.
+	ExhaustedAt int64 `msgpack:"x,omitempty"`
+	// HasBookings is true if Used includes vendors' bills or manual ledger entries; see lease.Budget.Booked.
+	HasBookings bool `msgpack:"b,omitempty"`
 }

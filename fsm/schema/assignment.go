@@ -1,19 +1,117 @@
 package schema
 
 import (
-	"slices"
-
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
-// What users call a budget is an Assignment, which has the fields that they set. A Budget is one period
-// of an Assignment, with what has been used and leased in it. lease/budget.go has that type, and the formula of its limit.
+// AssignmentIDPrefix begins every assignment ID that the control plane generates.
+const AssignmentIDPrefix = "asg_"
 
-// Enforcement says what an assignment does at its limit.
+// Assignment is a limit as users configure it, such as $20 a day for one entity. Users call an assignment a budget. In
+// the code, a lease.Budget is one period of an assignment, with the amounts used and leased in that period.
+//
+// An assignment is identified by its account, entity, subject, capability, scope, models, cadence and policy. A write
+// with the same identity replaces the stored assignment, and keeps the ID and Num.
+type Assignment struct {
+	// ID is the assignment's public identifier: "asg_" followed by a ULID.
+	ID string `msgpack:"id"`
+	// Num identifies the assignment in budget keys. The state machine assigns the number and never reuses a number.
+	Num     uint64 `msgpack:"num"`
+	Account string `msgpack:"account"`
+	// Entity is the entity whose calls count against the limit. Calls of the entity's descendants count too.
+	Entity string `msgpack:"entity"`
+	// Capability is the metric that the assignment limits, such as usd.
+	Capability string `msgpack:"capability"`
+	// Scope lists entity IDs, sorted and unique. Only calls that are also charged to all of these entities count.
+	Scope   []string `msgpack:"scope,omitempty"`
+	Cadence Cadence  `msgpack:"cadence"`
+	// Limit is the configured limit for each period, without temporary raises. It is ignored if Unlimited is true.
+	Limit int64 `msgpack:"limit"`
+	// Unlimited is true if the assignment only counts usage and has no limit.
+	Unlimited   bool        `msgpack:"unlimited,omitempty"`
+	Enforcement Enforcement `msgpack:"enforcement"`
+	Mode        Mode        `msgpack:"mode"`
+	// Thresholds lists the percentages of the limit at which alerts are sent, in ascending order.
+	Thresholds []int `msgpack:"thresholds,omitempty"`
+	// Backfill is true if the first period also counts usage from before the assignment was created.
+	Backfill bool `msgpack:"backfill,omitempty"`
+	// CarryMax is the largest unused amount that a period carries over to the next; see fsm/budget_carry_over.go.
+	CarryMax int64 `msgpack:"carry_max,omitempty"`
+	// CarryDebt is true if usage beyond the limit is deducted from the next period's limit.
+	CarryDebt bool `msgpack:"carry_debt,omitempty"`
+	// Raises lists the temporary changes of the limit that have not ended, oldest first.
+	Raises []Raise `msgpack:"raises,omitempty"`
+	// Policy is the ID of the policy that created the assignment. It is empty if the assignment belongs to no policy.
+	Policy string `msgpack:"policy,omitempty"`
+	// Models restricts the assignment to calls of the listed models. An empty list means that all models count.
+	Models Models `msgpack:"models,omitempty"`
+	// Subject restricts the assignment to the entity's calls that carry one tag value, such as one end user. The format
+	// is that of Spender.Subject.
+	Subject string `msgpack:"subject,omitempty"`
+	// Default is the ID of the default budget from which the assignment takes its terms. It is empty if the assignment
+	// was set individually.
+	Default string `msgpack:"default,omitempty"`
+	// Guarantee is true if amounts allocated from this budget are reserved, so that other calls cannot spend them.
+	Guarantee bool `msgpack:"guarantee,omitempty"`
+	// NoGuarantee is true if guaranteed allocations were turned off. While both Guarantee and NoGuarantee are false, as
+	// in older records, the first allocation decides the setting. A write that sets neither keeps the stored setting.
+	NoGuarantee bool `msgpack:"no_guarantee,omitempty"`
+	// SharesCredits is true for a credit balance that has ever had an allocation, and for the hidden assignment of that
+	// balance's unallocated rest. It is false in older records. See fsm/budget_allocation_balance.go.
+	SharesCredits bool `msgpack:"shares_credits,omitempty"`
+	// RestOf is nonzero only in the hidden assignment that limits the unallocated rest of a pool, which is a budget
+	// that is divided into allocations. The value is the pool's Num. See fsm/budget_allocation_guarantee.go.
+	RestOf uint64 `msgpack:"rest_of,omitempty"`
+	// LowBalance is the credit balance at which the alert credit.low is sent. Zero turns the alert off.
+	LowBalance int64 `msgpack:"low_balance,omitempty"`
+	// OfView is true if the assignment was last written through an embedded view, which a vendor's customer uses. It is
+	// false in older records.
+	OfView bool `msgpack:"of_view,omitempty"`
+	// OfOperator is true if the cluster's operator set the assignment to cap an account's calls to a shared provider.
+	// See fsm/budget_provider.go.
+	OfOperator bool `msgpack:"of_operator,omitempty"`
+	// BirthFrom is the time after which every node starts each new period with a lease on part of the limit, without a
+	// log entry. BirthFrom is initially the time of creation. BirthFrom moves forward when the assignment changes from
+	// soft to hard or from unlimited to limited, because only then does the assignment begin to need leases.
+	BirthFrom int64 `msgpack:"birth_from"`
+	CreatedAt int64 `msgpack:"created_at"`
+	UpdatedAt int64 `msgpack:"updated_at"`
+
+	// BackfillWithin names the customer whose ledger lines the backfill of earlier usage counts. It is empty if all
+	// lines count, and in older records.
+	BackfillWithin string `msgpack:"backfill_within,omitempty"`
+	// Count says how far the backfill of earlier usage has progressed; see fsm/budget_count.go. It is zero in older
+	// records.
+	Count BackfillState `msgpack:"count,omitempty"`
+	// CountsFrom is nonzero if the backfill needed ledger lines that no longer existed. The backfilled usage is then
+	// complete only from this time on.
+	CountsFrom int64 `msgpack:"counts_from,omitempty"`
+}
+
+// Spender returns the entity, or the tag value at an entity, whose usage the assignment limits.
+func (a *Assignment) Spender() Spender { return Spender{a.Entity, a.Subject} }
+
+// Leased reports whether nodes need a lease to spend from the assignment, which is the case only for a hard limit. Soft
+// and unlimited budgets never refuse a call, so a node needs no lease to allow a call.
+func (a *Assignment) Leased() bool { return a.Enforcement == Hard && !a.Unlimited }
+
+// Carries reports whether the assignment carries unused amounts or debt over from one period to the next.
+func (a *Assignment) Carries() bool { return a.CarryMax > 0 || a.CarryDebt }
+
+// StopsAllByDefault reports whether the assignment comes from a default budget, allows nothing and never resets. Such
+// an assignment blocks the customers who have no plan. The argument is the present limit, including any credits.
+func (a *Assignment) StopsAllByDefault(limit int64) bool {
+	return a.Default != "" && limit == 0 && a.Cadence.Every == EveryNever
+}
+
+// AwaitsCredits reports whether the assignment has a limit of zero and never resets, so that only credit grants can
+// give the assignment anything to spend.
+func (a *Assignment) AwaitsCredits() bool { return a.IsLifetime() && !a.Unlimited && a.Limit == 0 }
+
+// Enforcement says whether an assignment refuses calls once the usage reaches the limit.
 type Enforcement string
 
-// The enforcements.
 const (
 	// Hard refuses calls at the limit.
 	Hard Enforcement = "hard"
@@ -21,139 +119,24 @@ const (
 	Soft Enforcement = "soft"
 )
 
-// Mode says where an assignment's limit comes from.
+// Mode says whether an assignment's limit is independent, or is allocated from the limit of an ancestor entity.
 type Mode string
 
-// The modes.
 const (
-	// Cap is a limit of its own, whatever the ancestors' limits are.
+	// Cap is an independent limit, which may be larger or smaller than the limits of ancestor entities.
 	Cap Mode = "cap"
-	// Allocated is a share of the nearest ancestor's assignment with the same capability, scope and cadence, or of
-	// a nearer balance of credits.
+	// Allocated is a share of a pool. The pool is the nearest ancestor's assignment with the same capability, scope and
+	// cadence, or a credit balance if the balance is nearer.
 	Allocated Mode = "allocated"
 )
-
-// Assignment gives an entity a budget for each period. Its identity is (account, entity, subject,
-// capability, scope, models, cadence, policy). A PUT with the same identity keeps ID and Num.
-type Assignment struct {
-	// ID is the public identifier: "asg_" and a ULID.
-	ID string `msgpack:"id"`
-	// Num identifies the assignment in budget keys. The state machine gives it out, and never reuses a number.
-	Num uint64 `msgpack:"num"`
-	// Account is the tenant that owns the assignment.
-	Account string `msgpack:"account"`
-	// Entity is the entity whose calls count, including the calls of its descendants.
-	Entity string `msgpack:"entity"`
-	// Capability is the metric that is counted, such as usd.
-	Capability string `msgpack:"capability"`
-	// Scope restricts the assignment to calls that are also charged to all of these entities. It is sorted, and has no
-	// repeats.
-	Scope []string `msgpack:"scope,omitempty"`
-	// Cadence says when a new period begins.
-	Cadence Cadence `msgpack:"cadence"`
-	// Limit is the limit as it was written, without Raises. It means nothing if Unlimited is true.
-	Limit int64 `msgpack:"limit"`
-	// Unlimited is true if the assignment only counts usage.
-	Unlimited bool `msgpack:"unlimited,omitempty"`
-	// Enforcement says what happens at the limit.
-	Enforcement Enforcement `msgpack:"enforcement"`
-	// Mode says whether the limit is a share of an ancestor's limit.
-	Mode Mode `msgpack:"mode"`
-	// Thresholds lists the percentages of the limit at which alerts are sent, ascending.
-	Thresholds []int `msgpack:"thresholds,omitempty"`
-	// Backfill is true if the first period has also counted the usage from before the assignment was made.
-	Backfill bool `msgpack:"backfill,omitempty"`
-	// CarryMax is the most that a period carries over to the next; see budget_carry_over.go.
-	CarryMax int64 `msgpack:"carry_max,omitempty"`
-	// CarryDebt is true if usage beyond the limit is taken off the next period.
-	CarryDebt bool `msgpack:"carry_debt,omitempty"`
-	// Raises lists the temporary changes of the limit that have not ended, oldest first.
-	Raises []Raise `msgpack:"raises,omitempty"`
-	// Policy is the policy that the assignment belongs to, or empty.
-	Policy string `msgpack:"policy,omitempty"`
-	// Models restricts the assignment to calls of some models. If it is empty, all models count.
-	Models Models `msgpack:"models,omitempty"`
-	// Subject restricts the assignment to the entity's calls with one value of a subject, such as one end user; see
-	// Spender.
-	Subject string `msgpack:"subject,omitempty"`
-	// Default is the default that the assignment follows. It is empty if the assignment was set for this spender alone.
-	Default string `msgpack:"default,omitempty"`
-	// Guarantee is true if the amounts that are allocated from the assignment are kept for those allocations.
-	Guarantee bool `msgpack:"guarantee,omitempty"`
-	// NoGuarantee is true if the guarantee is turned off. With neither, the first allocation decides, and a write keeps
-	// what is stored. It is zero in older records.
-	NoGuarantee bool `msgpack:"no_guarantee,omitempty"`
-	// SharesCredits is true of a balance that has had an allocation, and of its rest; see budget_allocation_balance.go.
-	// It is zero in older records.
-	SharesCredits bool `msgpack:"shares_credits,omitempty"`
-	// RestOf is set in the hidden assignment for the unallocated rest of a pool. It is the pool's Num; see
-	// budget_allocation_guarantee.go.
-	RestOf uint64 `msgpack:"rest_of,omitempty"`
-	// LowBalance is the balance of credits at which the alert credit.low is sent. 0 turns that alert off.
-	LowBalance int64 `msgpack:"low_balance,omitempty"`
-	// OfView is true if an embedded view wrote the assignment last. It is zero in older records.
-	OfView bool `msgpack:"of_view,omitempty"`
-	// OfOperator is true of a cap that an operator has set at a shared provider; see budget_provider.go.
-	OfOperator bool `msgpack:"of_operator,omitempty"`
-	// BirthFrom is the time after which each new period begins with a slice for every node, without a log entry. At
-	// first it is the time of creation. It moves forward when a change makes the assignment leased: from soft to hard,
-	// or from unlimited to limited.
-	BirthFrom int64 `msgpack:"birth_from"`
-	// CreatedAt and UpdatedAt are times in Unix milliseconds.
-	CreatedAt int64 `msgpack:"created_at"`
-	UpdatedAt int64 `msgpack:"updated_at"`
-
-	// BackfillWithin is the customer to whose ledger lines the backfill is restricted. If it is empty, all
-	// lines have counted. It is zero in older records.
-	BackfillWithin string `msgpack:"backfill_within,omitempty"`
-	// Count says how far the backfill has come; see budget_count.go. It is zero in older records.
-	Count BackfillState `msgpack:"count,omitempty"`
-	// CountsFrom is the time from which the backfill is complete, if it has needed earlier lines that were gone.
-	CountsFrom int64 `msgpack:"counts_from,omitempty"`
-}
-
-// Carries reports whether a period carries anything over to the next.
-func (a *Assignment) Carries() bool { return a.CarryMax > 0 || a.CarryDebt }
-
-// CarriesAs reports whether both assignments have the same rules for carry-over.
-func (a *Assignment) CarriesAs(other *Assignment) bool {
-	return a.CarryMax == other.CarryMax && a.CarryDebt == other.CarryDebt
-}
-
-// Leased reports whether the assignment's budgets are handed out as leases, which only hard limits are. Soft and
-// unlimited budgets never refuse a call, so a node needs no lease to allow one.
-func (a *Assignment) Leased() bool { return a.Enforcement == Hard && !a.Unlimited }
-
-// Spender returns the entity, or the subject's value, that the assignment limits.
-func (a *Assignment) Spender() Spender { return Spender{a.Entity, a.Subject} }
-
-// CountsCallsOf reports whether the assignment's models and scope include every call that other counts.
-func (a *Assignment) CountsCallsOf(other *Assignment) bool {
-	hasModels := len(a.Models) == 0 || slices.Equal(a.Models, other.Models)
-	hasScope := len(a.Scope) == 0 || slices.Equal(a.Scope, other.Scope)
-	return hasModels && hasScope
-}
-
-// StopsAllByDefault reports whether the assignment comes from a default, allows nothing and never resets. Such an
-// assignment blocks the customers who have no plan. limit is the present limit, with any credits.
-func (a *Assignment) StopsAllByDefault(limit int64) bool {
-	return a.Default != "" && limit == 0 && a.Cadence.Every == EveryNever
-}
-
-// LimitsAs reports whether both assignments agree in all the terms that a default can set.
-func (a *Assignment) LimitsAs(other *Assignment) bool {
-	sameLimit := a.Limit == other.Limit && a.Unlimited == other.Unlimited && a.Enforcement == other.Enforcement
-	sameAlerts := slices.Equal(a.Thresholds, other.Thresholds) && a.LowBalance == other.LowBalance
-	return sameLimit && sameAlerts && a.CarriesAs(other)
-}
 
 // Cadence says when a budget resets.
 type Cadence = period.Cadence
 
-// Every is the length of a cadence's periods.
+// Every is the unit of time after which a budget resets, such as a day or a month.
 type Every = period.Every
 
-// The cadences.
+// These constants are the units of time after which a budget can reset.
 const (
 	EveryMinute  = period.EveryMinute
 	EveryHour    = period.EveryHour
@@ -165,17 +148,20 @@ const (
 	EveryNever   = period.EveryNever
 )
 
-// The lengths of an hour and a day, in milliseconds.
+// HourMS and DayMS are the lengths of an hour and a day, in milliseconds.
 const (
 	HourMS = period.HourMS
 	DayMS  = period.DayMS
 )
 
-// Forever is the end of a period that never ends.
+// MsPerDay is the length of a day in milliseconds.
+const MsPerDay = 24 * HourMS
+
+// Forever is the end time of a period that never ends.
 const Forever = period.Forever
 
-// ValidateCadence returns an *Error if a cadence's periods cannot be computed. The error's field names begin with
-// prefix.
+// ValidateCadence returns an *Error if the periods of a cadence cannot be computed. The field names in the error begin
+// with prefix.
 func ValidateCadence(prefix string, c Cadence) error {
 	var f Faults
 	f.Cadence(prefix, c)
@@ -185,12 +171,13 @@ func ValidateCadence(prefix string, c Cadence) error {
 	return nil
 }
 
-// Cadence checks when budgets reset.
+// Cadence records a validation fault for each invalid field of a budget's reset schedule.
 func (f *Faults) Cadence(prefix string, c Cadence) {
 	c.Check(func(field, format string, args ...any) { f.Add(FieldBelow(prefix, field), format, args...) })
 }
 
-// CarryOver checks what a budget carries over to its next period.
+// CarryOver records a validation fault if an assignment's carry-over is out of range, or cannot apply to the
+// assignment.
 func (f *Faults) CarryOver(field string, a *Assignment) {
 	if a.CarryMax < 0 || a.CarryMax > MaxAmount {
 		f.Add(field+".max", "The maximum carry-over is negative or too large. Enter 0 or more, up to %[2]d of the metric's smallest unit.", a.CarryMax, MaxAmount)
@@ -206,7 +193,7 @@ func (f *Faults) CarryOver(field string, a *Assignment) {
 	}
 }
 
-// Thresholds checks at which percentages of a budget there are alerts.
+// Thresholds records a validation fault if a budget's alert thresholds are too many, out of range or not ascending.
 func (f *Faults) Thresholds(field string, percents []int) {
 	if len(percents) > MaxThresholds {
 		f.Add(field, "There are %d alert thresholds. Keep at most %d.", len(percents), MaxThresholds)
@@ -223,6 +210,3 @@ func (f *Faults) Thresholds(field string, percents []int) {
 		}
 	}
 }
-
-// AssignmentIDPrefix is the start of every assignment id that the control plane makes.
-const AssignmentIDPrefix = "asg_"

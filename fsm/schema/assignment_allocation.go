@@ -1,49 +1,38 @@
 package schema
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Meter is what an assignment measures, without the entity.
-type Meter struct {
-	capability string
-	scope      string // ids, each ended by a NUL
-	cadence    Cadence
-	policy     string
-	models     string
-}
+// A pool is an assignment that is divided into allocations. A pool that guarantees its allocations has a "rest": a
+// hidden assignment with a hard limit, which only calls without an allocation match. fsm/budget_allocation_guarantee.go
+// maintains the rest, and gives the formulas for the rest's limit and usage.
 
-func (a *Assignment) Meter() Meter {
-	return NewMeter(a.Capability, a.Scope, a.Cadence, a.Policy, a.Models)
-}
+// RestSuffix is appended to a pool's ID to form the ID of the hidden assignment for the pool's unallocated rest.
+const RestSuffix = ":unallocated"
 
-func NewMeter(capability string, scope []string, c Cadence, policy string, models Models) Meter {
-	m := Meter{capability: capability, cadence: c, policy: policy, models: models.Key()}
-	if len(scope) > 0 {
-		m.scope = strings.Join(scope, "\x00") + "\x00"
+// ConfiguredID returns the ID by which users know the assignment. For the hidden assignment of a pool's unallocated
+// rest, ConfiguredID returns the pool's ID.
+func (a *Assignment) ConfiguredID() string {
+	if a.RestOf == 0 {
+		return a.ID
 	}
-	return m
+	return strings.TrimSuffix(a.ID, RestSuffix)
 }
 
-// MeasuresSame reports whether a and b have the same meter.
-func (a *Assignment) MeasuresSame(b *Assignment) bool {
-	return a.Capability == b.Capability && a.Cadence == b.Cadence && slices.Equal(a.Scope, b.Scope) && a.Policy == b.Policy &&
-		slices.Equal(a.Models, b.Models)
-}
-
-// HasGuaranteeSetting reports whether the guarantee was ever turned on or off.
+// HasGuaranteeSetting reports whether guaranteed allocations were ever turned on or off for the assignment.
 func (a *Assignment) HasGuaranteeSetting() bool { return a.Guarantee || a.NoGuarantee }
 
-// SetGuarantee turns the guarantee on or off. A budget without a hard limit has none.
+// SetGuarantee turns guaranteed allocations on or off. The guarantee stays off for a budget without a hard limit.
 func (a *Assignment) SetGuarantee(on bool) {
 	a.Guarantee = on && a.Leased()
 	a.NoGuarantee = !a.Guarantee
 }
 
-// KeepDivisionOf gives a budget what the stored one knows of its allocations, as far as its write does not say.
+// KeepDivisionOf copies the allocation settings from the stored assignment that this assignment replaces. SharesCredits
+// is always copied. The guarantee is copied only if the new assignment does not turn the guarantee on or off.
 func (a *Assignment) KeepDivisionOf(old *Assignment) {
 	a.SharesCredits = old.SharesCredits
 	if old.HasGuaranteeSetting() && !a.HasGuaranteeSetting() {
@@ -51,7 +40,8 @@ func (a *Assignment) KeepDivisionOf(old *Assignment) {
 	}
 }
 
-// GuaranteeFault says why an assignment cannot guarantee allocations, or returns nil.
+// GuaranteeFault explains why the assignment may not guarantee allocations. It returns nil if the guarantee is valid or
+// off.
 func (a *Assignment) GuaranteeFault() *message.Text {
 	switch {
 	case !a.Guarantee:
@@ -61,32 +51,4 @@ func (a *Assignment) GuaranteeFault() *message.Text {
 		return message.New("This budget is for a person or a tag, so it cannot be divided into allocations. Turn off guaranteed allocations.")
 	}
 	return nil
-}
-
-// A pool that guarantees its allocations has a rest: a hard assignment that the state machine keeps beside
-// it, and that only calls without one of the pool's allocations match. Nodes lease it like any other. In
-// each period
-//
-//	rest.Limit = pool.Limit − Σ allocation.Limit                 with raises and what was carried over
-//	rest.Used  = pool.Used − Σ min(allocation.Used, its Limit)   what no allocation covers; at least 0
-//
-// so the rest has room for what the pool has left, less what the allocations have left. With a pool of 100
-// that has used 30, and an allocation of 60 that has used 10, the rest has used 20 of 40.
-//
-// An entry that changes one of these limits, or which allocations there are, counts the rest anew at its
-// end. A charge updates it by its difference. All calls still match the pool, so its limit holds whatever
-// the rest says.
-//
-// A rest is in no entity's list of assignments and in no index by id, so lists do not show it. Its raises
-// mirror those of the pool and the allocations, so that nodes can derive its future periods.
-
-// RestSuffix follows the pool's id in the id of its rest.
-const RestSuffix = ":unallocated"
-
-// ConfiguredID returns the id under which users know the assignment: for a rest, its pool's.
-func (a *Assignment) ConfiguredID() string {
-	if a.RestOf == 0 {
-		return a.ID
-	}
-	return strings.TrimSuffix(a.ID, RestSuffix)
 }

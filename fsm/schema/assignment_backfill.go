@@ -7,39 +7,65 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// BackfillState says how far a budget has counted the usage from before it was made.
+// BackfillState says how far a new budget has come in counting the usage from before the budget was created.
 type BackfillState int
 
-// IsUnfinished reports whether a budget still lacks its earlier usage.
-func (c BackfillState) IsUnfinished() bool { return c == BackfillDue || c == BackfillRunning }
+// The states of a backfill, in the order in which a new budget passes through them.
+const (
+	// BackfillNone means that the budget counts no earlier usage, or was created before cluster version 13.
+	BackfillNone BackfillState = iota
+	// BackfillDue means that the budget's calls must wait until the earlier usage has been summed.
+	BackfillDue
+	// BackfillRunning means that summing the earlier usage takes longer than a call may wait. The budget limits only
+	// new usage while the leader finishes the sum.
+	BackfillRunning
+	// BackfillDone means that the budget includes the earlier usage.
+	BackfillDone
+)
 
-// BackfillSum is what a budget's calls have used of a capability in [Start, End), in the lines up to History.Through.
+// IsUnfinished reports whether the budget is still waiting for the sum of the usage from before its creation.
+func (s BackfillState) IsUnfinished() bool { return s == BackfillDue || s == BackfillRunning }
+
+// KeepCountOf copies the backfill's settings and progress from the stored assignment that this assignment replaces.
+func (a *Assignment) KeepCountOf(old *Assignment) {
+	a.Backfill = old.Backfill
+	a.BackfillWithin = old.BackfillWithin
+	a.Count = old.Count
+	a.CountsFrom = old.CountsFrom
+}
+
+// BackfillSum is the earlier usage with which a new budget starts. Amount is the usage of one capability by the
+// budget's calls during [Start, End), summed over the ledger lines up to SealedLines.Through.
 type BackfillSum struct {
-	Entity     string   `msgpack:"e"`
-	Capability string   `msgpack:"c"`
-	Start      int64    `msgpack:"s"`
-	End        int64    `msgpack:"n"`
-	Amount     int64    `msgpack:"a"`
-	Within     string   `msgpack:"w,omitempty"` // only lines that also have this entity count
-	Subject    string   `msgpack:"u,omitempty"`
-	Models     Models   `msgpack:"m,omitempty"`
-	Scope      []string `msgpack:"p,omitempty"`
+	Entity     string `msgpack:"e"`
+	Capability string `msgpack:"c"`
+	Start      int64  `msgpack:"s"`
+	End        int64  `msgpack:"n"`
+	Amount     int64  `msgpack:"a"`
+	// Within restricts the sum to ledger lines that are also charged to this entity. Empty means no restriction.
+	Within  string   `msgpack:"w,omitempty"`
+	Subject string   `msgpack:"u,omitempty"`
+	Models  Models   `msgpack:"m,omitempty"`
+	Scope   []string `msgpack:"p,omitempty"`
 
-	// From is the time from which Amount is complete, if lines before that were needed and are gone.
+	// From is nonzero if the sum needed ledger lines that no longer exist. Amount then covers only usage since From.
 	From int64 `msgpack:"f,omitempty"`
-	// Unfinished says that the proposer has run out of time. Amount then means nothing.
+	// Unfinished is true if the proposing node ran out of time while summing. Amount is then meaningless.
 	Unfinished bool `msgpack:"x,omitempty"`
 }
 
+// Spender returns the entity, or the tag value at an entity, whose usage is summed.
 func (s *BackfillSum) Spender() Spender { return Spender{s.Entity, s.Subject} }
 
+// Key returns a comparable value that identifies which usage the sum covers.
 func (s *BackfillSum) Key() BackfillKey {
 	return BackfillKey{
 		s.Spender(), s.Capability, s.Within, s.Models.Key(), strings.Join(s.Scope, "\x00"), s.Start, s.End,
 	}
 }
 
-// AmountOf returns what an event of the sum's spender adds. A call with parts counts under the model of each part.
+// AmountOf returns the amount that an event adds to the sum. The caller must already know that the event belongs to the
+// sum's spender. If a call has several parts, each part counts under the part's own model.
 func (s *BackfillSum) AmountOf(e *Event) (amount int64) {
 	isOfCustomer := s.Within == "" || slices.Contains(e.Chain, s.Within)
 	isOutOfScope := slices.ContainsFunc(s.Scope, func(id string) bool { return !slices.Contains(e.Chain, id) })
@@ -57,11 +83,8 @@ func (s *BackfillSum) AmountOf(e *Event) (amount int64) {
 	return amount
 }
 
-// HasBookings reports whether the sum includes vendors' bills. A provider's budget counts only calls.
-func (s *BackfillSum) HasBookings() bool {
-	return HoldsAMonth(s.Start, s.End) && s.Spender().SubjectName() != SubjectProvider
-}
-
+// AmountIn returns the amount of the sum's capability in a usage list. Vendors' bills count only if HasBookings is
+// true.
 func (s *BackfillSum) AmountIn(usage []Quantity) int64 {
 	if !s.HasBookings() {
 		return AmountInPeriod(usage, s.Capability, 0, 0)
@@ -69,33 +92,31 @@ func (s *BackfillSum) AmountIn(usage []Quantity) int64 {
 	return AmountInPeriod(usage, s.Capability, s.Start, s.End)
 }
 
-// SealedLines is what a command carries of sealed lines.
-type SealedLines struct {
-	Through uint64        `msgpack:"t"`           // the proposer has looked at the lines up to this one
-	Lines   [][]byte      `msgpack:"l,omitempty"` // as they are stored
-	Used    []BackfillSum `msgpack:"u,omitempty"`
+// HasBookings reports whether the sum includes vendors' bills as well as calls. Bills count only in a period of at
+// least a month, and never in a provider's budget.
+func (s *BackfillSum) HasBookings() bool {
+	return HoldsAMonth(s.Start, s.End) && s.Spender().SubjectName() != SubjectProvider
 }
 
-// The states of a count, in their order.
-const (
-	// BackfillNone is the state of a budget that starts at zero, or that was made before cluster version 13.
-	BackfillNone BackfillState = iota
-	// BackfillDue makes the budget's calls wait for the sum.
-	BackfillDue
-	// BackfillRunning says that the sum takes longer than a call may wait. The budget limits new usage, and the leader goes on.
-	BackfillRunning
-	// BackfillDone says that the budget has its earlier usage.
-	BackfillDone
-)
-
-// BackfillKey identifies a BackfillSum.
+// BackfillKey identifies the usage that a BackfillSum covers, in a form that can be a map key.
 type BackfillKey struct {
 	Spender
 	capability, within, models, Scope string
 	start, end                        int64
 }
 
-// EachSpender visits those whose budgets may count an event, which must have names in place of pseudonyms.
+// SealedLines carries data from sealed ledger lines inside a command. Sealed lines have moved from the store to segment
+// files, which the state machine never reads while it applies a command.
+type SealedLines struct {
+	// Through is the sequence number of the last ledger line that the proposing node examined.
+	Through uint64 `msgpack:"t"`
+	// Lines holds the ledger lines that the command needs, in their stored encoding.
+	Lines [][]byte      `msgpack:"l,omitempty"`
+	Used  []BackfillSum `msgpack:"u,omitempty"`
+}
+
+// EachSpender calls visit for each spender whose budgets may count the event: each entity of the event's chain and, if
+// withSubjects is true, each tag value at each entity. The event must contain real names, not pseudonyms.
 func (e *Event) EachSpender(withSubjects bool, visit func(Spender)) {
 	var subjects []string
 	if withSubjects {
@@ -112,7 +133,8 @@ func (e *Event) EachSpender(withSubjects bool, visit func(Spender)) {
 	}
 }
 
-// CountedSubjects returns each Spender.Subject of an event. A call has its provider's tag only while providers have budgets.
+// CountedSubjects returns the event's tags, member and provider in the "name:value" format of Spender.Subject. A call
+// is tagged with its provider only while providers have budgets, so the provider is otherwise taken from the metadata.
 func (e *Event) CountedSubjects() (all []string) {
 	for pair := range e.Subjects.Pairs() {
 		all = append(all, NormalSubject(string(pair)))
@@ -124,15 +146,4 @@ func (e *Event) CountedSubjects() (all []string) {
 		all = append(all, SubjectProvider+":"+provider)
 	}
 	return all
-}
-
-// Folded returns a spender in the form that all spellings of its subject share.
-func (sp Spender) Folded() Spender { return Spender{sp.Entity, FoldedSubject(sp.Subject)} }
-
-// KeepCountOf gives the new terms of a budget what its old terms say about its count.
-func (a *Assignment) KeepCountOf(old *Assignment) {
-	a.Backfill = old.Backfill
-	a.BackfillWithin = old.BackfillWithin
-	a.Count = old.Count
-	a.CountsFrom = old.CountsFrom
 }

@@ -2,76 +2,56 @@ package schema
 
 import (
 	"slices"
+	"strings"
 
-	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// IsLifetime reports whether a budget never resets. One with an unknown zone is left for validation to refuse.
-func (a *Assignment) IsLifetime() bool {
-	if a.Cadence.Every != EveryNever {
-		return false
+// Meter identifies what an assignment measures, regardless of the entity. Meters are comparable with ==.
+type Meter struct {
+	capability string
+	// scope holds the IDs of the scope's entities, each followed by a NUL byte.
+	scope   string
+	cadence Cadence
+	policy  string
+	models  string
+}
+
+// NewMeter returns the Meter of an assignment that has the given capability, scope, cadence, policy and models.
+func NewMeter(capability string, scope []string, c Cadence, policy string, models Models) Meter {
+	m := Meter{capability: capability, cadence: c, policy: policy, models: models.Key()}
+	if len(scope) > 0 {
+		m.scope = strings.Join(scope, "\x00") + "\x00"
 	}
-	_, err := period.Location(a.Cadence.Normal().Timezone)
-	return err == nil
+	return m
 }
 
-// DiffersAtMostInZone reports whether a budget that never resets counts what another does.
-func (a *Assignment) DiffersAtMostInZone(o *Assignment) bool {
-	return o.Cadence.Every == EveryNever && a.Capability == o.Capability && slices.Equal(a.Scope, o.Scope) && slices.Equal(a.Models, o.Models)
+// Meter returns the assignment's capability, scope, cadence, policy and models as one comparable value.
+func (a *Assignment) Meter() Meter {
+	return NewMeter(a.Capability, a.Scope, a.Cadence, a.Policy, a.Models)
 }
 
-// takeZone gives a budget the zone of the stored budget that it means, and reports whether there is one. Of stored twins
-// it means the one with its own zone, so that each can still be changed.
-func (a *Assignment) takeZone(stored []*Assignment) bool {
-	stored = slices.DeleteFunc(slices.Clone(stored), func(o *Assignment) bool { return !a.DiffersAtMostInZone(o) })
-	if len(stored) > 0 && !slices.ContainsFunc(stored, func(o *Assignment) bool { return o.Cadence == a.Cadence }) {
-		a.Cadence.Timezone = stored[0].Cadence.Timezone
-	}
-	return len(stored) > 0
+// MeasuresSame reports whether two assignments have the same capability, scope, cadence, policy and models.
+func (a *Assignment) MeasuresSame(b *Assignment) bool {
+	return a.Capability == b.Capability && a.Cadence == b.Cadence && slices.Equal(a.Scope, b.Scope) && a.Policy == b.Policy &&
+		slices.Equal(a.Models, b.Models)
 }
 
-// DropZone is DropZones for one budget.
-func (a *Assignment) DropZone(stored ...[]*Assignment) {
-	if a.IsLifetime() && !slices.ContainsFunc(stored, a.takeZone) {
-		a.Cadence.Timezone = "UTC"
-	}
-}
-
-// Alike reports whether two budgets count the same usage over the same periods, whichever policies they belong to.
+// Alike reports whether two assignments count the same usage over the same periods, ignoring their policies.
 func (a *Assignment) Alike(b *Assignment) bool {
 	return a.Capability == b.Capability && a.Cadence.Normal() == b.Cadence.Normal() && slices.Equal(a.Scope, b.Scope) && slices.Equal(a.Models, b.Models)
 }
 
-// WithTermsOf returns a copy of an assignment with the policy and the terms of a policy's budget.
-func (a Assignment) WithTermsOf(budget *Assignment) *Assignment {
-	a.Policy = budget.Policy
-	a.Limit, a.Unlimited, a.Enforcement, a.Thresholds = budget.Limit, budget.Unlimited, budget.Enforcement, budget.Thresholds
-	a.CarryMax, a.CarryDebt = budget.CarryMax, budget.CarryDebt
-	return &a
+// CountsCallsOf reports whether this assignment's models and scope cover every call that the other assignment counts.
+func (a *Assignment) CountsCallsOf(other *Assignment) bool {
+	hasModels := len(a.Models) == 0 || slices.Equal(a.Models, other.Models)
+	hasScope := len(a.Scope) == 0 || slices.Equal(a.Scope, other.Scope)
+	return hasModels && hasScope
 }
 
-// DiffersAtMostInDay reports whether two budgets count the same usage over periods of one length.
-func (a *Assignment) DiffersAtMostInDay(b *Assignment) bool {
-	countsSame := a.Capability == b.Capability && slices.Equal(a.Scope, b.Scope) && slices.Equal(a.Models, b.Models)
-	return countsSame && plan.SameLength(a.Cadence.Normal(), b.Cadence.Normal())
-}
-
-// TakesBillingDay reports whether b, one of all budgets of a default or a policy, leaves its day to the customer. Two
-// that differ only in their days do not, or they would become one.
-func (b *Assignment) TakesBillingDay(all []Assignment) bool {
-	if b.Cadence.Every != EveryMonth || b.Cadence.Anchored {
-		return false
-	}
-	return !slices.ContainsFunc(all, func(o Assignment) bool { return b.DiffersAtMostInDay(&o) && !b.Alike(&o) })
-}
-
-// CarriedUsageID is the id of the negative raise that stands for what a member has used before a move.
-const CarriedUsageID = "rse_moved"
-
-// CountsLike reports whether two budgets of a member count the same usage.
+// CountsLike reports whether two budgets of a member count the same capability and the same models.
 func (a *Assignment) CountsLike(b *Assignment) bool {
 	return a.Capability == b.Capability && slices.Equal(a.Models, b.Models)
 }
@@ -81,40 +61,94 @@ func (a *Assignment) HasPeriodsLike(b *Assignment) bool {
 	return a.CountsLike(b) && a.Cadence.Every == b.Cadence.Every && a.Cadence.Count == b.Cadence.Count
 }
 
-// MovedUsage returns what earlier moves have brought into a period of a budget.
-func (a *Assignment) MovedUsage(start int64) int64 {
-	for _, g := range a.Raises {
-		if g.ID == CarriedUsageID && start < g.Until {
-			return -g.Amount
-		}
-	}
-	return 0
+// LimitsAs reports whether two assignments have the same limit, enforcement, alerts and carry-over. These are all the
+// terms that a default budget can set.
+func (a *Assignment) LimitsAs(other *Assignment) bool {
+	sameLimit := a.Limit == other.Limit && a.Unlimited == other.Unlimited && a.Enforcement == other.Enforcement
+	sameAlerts := slices.Equal(a.Thresholds, other.Thresholds) && a.LowBalance == other.LowBalance
+	return sameLimit && sameAlerts && a.CarriesAs(other)
 }
 
-// LimitWithoutMoves returns the limit of a period as a member knows it: not lowered by the usage that moves have brought.
-func (a *Assignment) LimitWithoutMoves(b *lease.Budget) int64 {
-	if moved := a.MovedUsage(b.Key.Start); moved > 0 {
-		return lease.Ceiling(a.Limit, saturate.Add(b.Raised, moved), b.Carried)
-	}
-	return b.Limit
+// CarriesAs reports whether both assignments have the same rules for carry-over.
+func (a *Assignment) CarriesAs(other *Assignment) bool {
+	return a.CarryMax == other.CarryMax && a.CarryDebt == other.CarryDebt
 }
 
-// AwaitsCredits reports whether a budget is of no use without credit grants.
-func (a *Assignment) AwaitsCredits() bool { return a.IsLifetime() && !a.Unlimited && a.Limit == 0 }
+// WithTermsOf returns a copy of the assignment that takes its policy, limit, enforcement, alert thresholds and
+// carry-over from one of a policy's budgets.
+func (a Assignment) WithTermsOf(budget *Assignment) *Assignment {
+	a.Policy = budget.Policy
+	a.Limit, a.Unlimited, a.Enforcement, a.Thresholds = budget.Limit, budget.Unlimited, budget.Enforcement, budget.Thresholds
+	a.CarryMax, a.CarryDebt = budget.CarryMax, budget.CarryDebt
+	return &a
+}
 
-func (g Raise) IsOfView() bool { return g.OfView }
-
-// Exceeds reports whether a budget, with the raises of views, may admit what a ceiling refuses. ceiling may be nil.
+// Exceeds reports whether the assignment may allow calls that ceiling, a limit set by the vendor, would refuse. Raises
+// made through an embedded view count toward the assignment's limit. A nil ceiling is never exceeded.
 func (a *Assignment) Exceeds(ceiling *Assignment) bool {
 	if ceiling == nil || !ceiling.Leased() {
 		return false
 	}
 	limit := a.Limit
-	for _, g := range a.Raises {
-		if g.OfView {
-			limit = saturate.Add(limit, max(0, g.Amount)) // a cut may end sooner
+	for _, raise := range a.Raises {
+		if raise.OfView {
+			// A negative raise is ignored, because it may end before the positive raises do.
+			limit = saturate.Add(limit, max(0, raise.Amount))
 		}
 	}
 	forgetsDebt := ceiling.CarryDebt && !a.CarryDebt
 	return !a.Leased() || limit > ceiling.Limit || a.CarryMax > ceiling.CarryMax || forgetsDebt
+}
+
+// IsLifetime reports whether the budget never resets. It returns false if the budget's time zone is unknown, so that
+// validation still sees the zone and refuses the budget.
+func (a *Assignment) IsLifetime() bool {
+	if a.Cadence.Every != EveryNever {
+		return false
+	}
+	_, err := period.Location(a.Cadence.Normal().Timezone)
+	return err == nil
+}
+
+// DiffersAtMostInZone reports whether another budget never resets and counts the same capability, scope and models as
+// this budget. The caller must already know that this budget never resets.
+func (a *Assignment) DiffersAtMostInZone(other *Assignment) bool {
+	return other.Cadence.Every == EveryNever && a.Capability == other.Capability && slices.Equal(a.Scope, other.Scope) && slices.Equal(a.Models, other.Models)
+}
+
+// DropZone replaces the time zone of a budget that never resets, because a zone is meaningless there but is part of the
+// budget's identity. The budget takes the zone of the stored budget that it will replace, or UTC if there is no such
+// budget. The groups of stored budgets are searched in order. fsm.DropZones does the same for a list of budgets.
+func (a *Assignment) DropZone(stored ...[]*Assignment) {
+	if a.IsLifetime() && !slices.ContainsFunc(stored, a.takeZone) {
+		a.Cadence.Timezone = "UTC"
+	}
+}
+
+// takeZone copies the time zone from the first stored budget that differs from this budget at most in the zone, and
+// reports whether such a budget exists. If one of those stored budgets already has the same zone, the zone is kept, so
+// that each of several such budgets can still be edited.
+func (a *Assignment) takeZone(stored []*Assignment) bool {
+	stored = slices.DeleteFunc(slices.Clone(stored), func(o *Assignment) bool { return !a.DiffersAtMostInZone(o) })
+	if len(stored) > 0 && !slices.ContainsFunc(stored, func(o *Assignment) bool { return o.Cadence == a.Cadence }) {
+		a.Cadence.Timezone = stored[0].Cadence.Timezone
+	}
+	return len(stored) > 0
+}
+
+// DiffersAtMostInDay reports whether two budgets count the same usage over periods of the same length, even if the
+// periods start on different days.
+func (a *Assignment) DiffersAtMostInDay(b *Assignment) bool {
+	countsSame := a.Capability == b.Capability && slices.Equal(a.Scope, b.Scope) && slices.Equal(a.Models, b.Models)
+	return countsSame && plan.SameLength(a.Cadence.Normal(), b.Cadence.Normal())
+}
+
+// TakesBillingDay reports whether the budget resets on the customer's billing day, as a monthly budget without a fixed
+// start does. The argument lists all budgets of the same default or policy. Two budgets in that list that differ only
+// in their reset day keep their own days, because the two would otherwise become identical.
+func (a *Assignment) TakesBillingDay(all []Assignment) bool {
+	if a.Cadence.Every != EveryMonth || a.Cadence.Anchored {
+		return false
+	}
+	return !slices.ContainsFunc(all, func(o Assignment) bool { return a.DiffersAtMostInDay(&o) && !a.Alike(&o) })
 }

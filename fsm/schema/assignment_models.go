@@ -10,17 +10,17 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// Limits of the models of one budget.
+// MaxModels limits the number of model patterns in one budget, and MaxModelPatternBytes limits the length of a pattern.
 const (
 	MaxModels            = 32
 	MaxModelPatternBytes = 256
 )
 
-// Models are the names and patterns of the models that a budget counts: in lower case, sorted, without
-// repeats. Empty: every call.
+// Models lists the names and patterns of the models that a budget counts. The list is in lower case, sorted and free of
+// duplicates. An empty list means that the budget counts every call.
 type Models []string
 
-// NewModels returns a list in the form of Models.
+// NewModels converts a list of model patterns to lower case, sorts the list and removes duplicates.
 func NewModels(list []string) (m Models) {
 	for _, pattern := range list {
 		m = append(m, modelname.Fold(pattern))
@@ -29,14 +29,45 @@ func NewModels(list []string) (m Models) {
 	return slices.Compact(m)
 }
 
-// Has reports whether a model is listed. Neither a provider's prefix nor a version or date gets a call around
-// the budget. Nor does the region or the maker in us.anthropic.claude-opus-5: the response may lack them, and
-// a call that is charged to a budget must have been checked against it. An MCP tool is listed only under its
-// whole name, so that a budget for o* does not count mcp/github/open_issue.
-// A stand-in is no name of a call's model.
+// Key joins the model patterns into one string, for use in comparisons and map keys.
+func (m Models) Key() string { return strings.Join(m, "\x00") }
+
+// Has reports whether the list covers a model. A provider's prefix, a version or a date in the model's name does not
+// let a call evade the budget. Neither does the region or maker in us.anthropic.claude-opus-5: the response may omit
+// those parts, and a call that is charged to a budget must have been checked against that budget.
+//
+// An MCP tool matches only by its whole name, so a budget for o* does not count mcp/github/open_issue. A stand-in,
+// which names a related model only to supply a fallback price, never matches.
 func (m Models) Has(name string) bool { return !modelname.IsStandIn(name) && m.covers(name) }
 
-// covers is Has as cluster version 7 has it, which knows no stand-ins.
+// Lists reports whether the list covers a call's model under the model's own name, the name of the model that served
+// the call, or a name by which the call is priced.
+func (m Models) Lists(model string, c *Conditions) bool {
+	return m.Has(model) || m.Has(c.Served) || slices.ContainsFunc(c.PriceAs, m.Has)
+}
+
+// ListsAt returns a function that behaves as Models.Lists did at the given cluster version, for applying old log
+// entries.
+func (m Models) ListsAt(v Version) func(model string, c *Conditions) bool {
+	if !v.Old(replay.ModelListsIgnoreStandIns) {
+		return m.Lists
+	}
+	has := func(name string) bool {
+		if !v.Old(replay.ModelListsMatchExactly) {
+			return m.covers(name)
+		}
+		if _, isTool := modelname.Tool(name); isTool && !v.Old(replay.ToolsAreModels) {
+			return m.match(name)
+		}
+		return m.hasModel(name)
+	}
+	return func(model string, c *Conditions) bool {
+		return has(model) || has(c.Served) || slices.ContainsFunc(c.PriceAs, has)
+	}
+}
+
+// covers reports whether the list covers a model, without the test that excludes the names of fallback prices. Cluster
+// version 7 matched models in this way.
 func (m Models) covers(name string) bool {
 	if _, ok := modelname.Tool(name); ok {
 		return m.match(name)
@@ -49,7 +80,8 @@ func (m Models) covers(name string) bool {
 	return false
 }
 
-// hasModel is the rule of the cluster versions before 7, by which their corrections are applied.
+// hasModel reports whether the list covers a model by the rule of cluster versions before 7. Ledger corrections written
+// at those versions are still applied by that rule.
 func (m Models) hasModel(name string) bool {
 	for ; name != ""; name = modelname.Shorter(name) {
 		if m.match(name) || m.match(modelname.Undated(name)) {
@@ -68,12 +100,7 @@ func (m Models) match(name string) bool {
 	return false
 }
 
-func WithoutProvider(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
-
-// Key returns m as a text that can be compared.
-func (m Models) Key() string { return strings.Join(m, "\x00") }
-
-// Models checks the models of a budget.
+// Models records a validation fault if a budget lists too many models, or lists an invalid model name or pattern.
 func (f *Faults) Models(field string, m Models) {
 	if len(m) > MaxModels {
 		f.Add(field, "The list has %d models. List at most %d, or use patterns such as claude-opus-*.", len(m),
@@ -91,12 +118,16 @@ func (f *Faults) Models(field string, m Models) {
 	}
 }
 
-// Share returns how much of a capability an event has used of the models for which listed says so. The
-// usage that belongs to no part counts under the event's own model.
+// WithoutProvider returns the part of a model's name after the last slash, which drops any provider prefix.
+func WithoutProvider(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
+
+// Share returns the event's usage of a capability, counting only the models for which listed returns true. Usage that
+// belongs to none of the call's parts counts under the event's own model.
 func (e *Event) Share(capability string, listed func(model string, c *Conditions) bool) (sum int64) {
 	own, rest := e.Whole(), AmountOf(e.Usage, capability)
 	if parts := e.Parts(); len(parts) > 0 && parts[0].Model == own.Model {
-		own.Conditions = parts[0].Conditions // JoinParts has moved them there
+		// JoinParts has moved the event's own pricing conditions to the first part.
+		own.Conditions = parts[0].Conditions
 	}
 	for _, p := range e.Parts() {
 		amount := AmountOf(p.Usage, capability)
@@ -108,28 +139,4 @@ func (e *Event) Share(capability string, listed func(model string, c *Conditions
 		sum = saturate.Add(sum, rest)
 	}
 	return sum
-}
-
-// Lists reports whether a model is listed under its own name or under one by which it is priced.
-func (m Models) Lists(model string, c *Conditions) bool {
-	return m.Has(model) || m.Has(c.Served) || slices.ContainsFunc(c.PriceAs, m.Has)
-}
-
-// ListsAt returns Lists as a cluster version has it.
-func (m Models) ListsAt(v Version) func(model string, c *Conditions) bool {
-	if !v.Old(replay.ModelListsIgnoreStandIns) {
-		return m.Lists
-	}
-	has := func(name string) bool {
-		if !v.Old(replay.ModelListsMatchExactly) {
-			return m.covers(name)
-		}
-		if _, isTool := modelname.Tool(name); isTool && !v.Old(replay.ToolsAreModels) {
-			return m.match(name)
-		}
-		return m.hasModel(name)
-	}
-	return func(model string, c *Conditions) bool {
-		return has(model) || has(c.Served) || slices.ContainsFunc(c.PriceAs, has)
-	}
 }

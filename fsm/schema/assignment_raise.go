@@ -6,53 +6,56 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// Raise is one raise of an assignment.
-type Raise struct {
-	ID        string `msgpack:"i"` // "rse_" and a ULID, unless the caller has chosen it
-	Amount    int64  `msgpack:"a"` // negative: it tightens the limit
-	Until     int64  `msgpack:"u"`
-	Reason    string `msgpack:"r,omitempty"`
-	Request   string `msgpack:"q,omitempty"` // the request that it answers
-	CreatedAt int64  `msgpack:"c"`
-
-	Unasked bool `msgpack:"n,omitempty"` // an approver has given it without a request
-	OfView  bool `msgpack:"v,omitempty"` // an embedded view has made it
-}
-
-// Approved reports whether a raise was made by the right to approve requests, and not by the right to set budgets.
-func (g *Raise) Approved() bool { return g.Request != "" || g.Unasked }
-
-func (g *Raise) Check(now int64, amounts AmountWriter) *Error {
-	var f Faults
-	f.ID("id", "raise's ID", g.ID)
-	if g.Amount == 0 || g.Amount < -MaxAmount || g.Amount > MaxAmount {
-		f.Add("amount", "The amount is 0 or too large. Enter a positive amount to raise the limit, or a negative amount to lower it. The largest change allowed is %[3]s.", g.Amount, MaxAmount, amounts.Text(MaxAmount, ""))
-	}
-	if g.Until <= now || g.Until > MaxCommandTime {
-		f.Add("until", "The raise must end after the current time, which is %[3]s. Choose a later time. For a permanent raise, change the limit itself.", Timestamp(g.Until), Timestamp(now), message.Time(now))
-	}
-	f.Text("reason", "reason", g.Reason, MaxReasonBytes)
-	return f.Err()
-}
-
-// RaiseReceipt is what is remembered of a raise.
-type RaiseReceipt struct {
-	Amount    int64    `msgpack:"a"`
-	Until     int64    `msgpack:"u"`
-	Reason    [32]byte `msgpack:"r"` // its SHA-256, so that no text outlives the raise
-	CreatedAt int64    `msgpack:"c"`
-}
-
 const (
-	// MaxRaises is how many raises one assignment may have at a time.
+	// MaxRaises is the largest number of temporary raises that one assignment may have at a time.
 	MaxRaises = 16
-	// MaxReasonBytes bounds the reason of a raise.
+	// MaxReasonBytes limits the length of the reason that is given for a raise.
 	MaxReasonBytes = 1_000
-	// MaxEndsPerEntry bounds how many raises end in one entry. Those that are left end in the next.
+	// MaxEndsPerEntry limits how many raises one log entry ends. The next entry ends the remaining raises.
 	MaxEndsPerEntry = 64
 )
 
-// RaisedIn returns the sum of the raises that count in a period that begins at start.
+// Raise is a temporary change of an assignment's limit, which ends at the time Until.
+type Raise struct {
+	// ID is "rse_" followed by a ULID, unless the caller chose the ID.
+	ID string `msgpack:"i"`
+	// Amount is added to the limit. A negative amount lowers the limit.
+	Amount int64  `msgpack:"a"`
+	Until  int64  `msgpack:"u"`
+	Reason string `msgpack:"r,omitempty"`
+	// Request is the ID of the budget request whose approval created the raise. It is empty if there was no request.
+	Request   string `msgpack:"q,omitempty"`
+	CreatedAt int64  `msgpack:"c"`
+
+	// Unasked is true if an approver granted the raise without a request.
+	Unasked bool `msgpack:"n,omitempty"`
+	// OfView is true if the raise was made through an embedded view, which a vendor's customer uses.
+	OfView bool `msgpack:"v,omitempty"`
+}
+
+// Approved reports whether the raise was made with the permission to approve requests, rather than with the permission
+// to set budgets.
+func (r *Raise) Approved() bool { return r.Request != "" || r.Unasked }
+
+// IsOfView reports whether the raise was made through an embedded view.
+func (r Raise) IsOfView() bool { return r.OfView }
+
+// Check validates a new raise's ID, amount, end time and reason. It returns nil if the raise is valid.
+func (r *Raise) Check(now int64, amounts AmountWriter) *Error {
+	var f Faults
+	f.ID("id", "raise's ID", r.ID)
+	if r.Amount == 0 || r.Amount < -MaxAmount || r.Amount > MaxAmount {
+		f.Add("amount", "The amount is 0 or too large. Enter a positive amount to raise the limit, or a negative amount to lower it. The largest change allowed is %[3]s.", r.Amount, MaxAmount, amounts.Text(MaxAmount, ""))
+	}
+	if r.Until <= now || r.Until > MaxCommandTime {
+		f.Add("until", "The raise must end after the current time, which is %[3]s. Choose a later time. For a permanent raise, change the limit itself.", Timestamp(r.Until), Timestamp(now), message.Time(now))
+	}
+	f.Text("reason", "reason", r.Reason, MaxReasonBytes)
+	return f.Err()
+}
+
+// RaisedIn returns the sum of the raises that count in the period that begins at start. A raise counts in every period
+// that begins before the raise ends.
 func RaisedIn(raises []Raise, start int64) (sum int64) {
 	for i := range raises {
 		if start < raises[i].Until {
@@ -62,8 +65,40 @@ func RaisedIn(raises []Raise, start int64) (sum int64) {
 	return sum
 }
 
-// LimitAt returns the assignment's limit with the raises that there are at a time, without what was
-// carried over.
+// LimitAt returns the assignment's limit plus the raises that have not ended at the given time. The result excludes
+// amounts carried over from an earlier period.
 func (a *Assignment) LimitAt(at int64) int64 {
 	return lease.Ceiling(a.Limit, RaisedIn(a.Raises, at), 0)
+}
+
+// RaiseReceipt records the terms of a raise whose ID the caller chose, so that a retry does not raise the limit twice.
+type RaiseReceipt struct {
+	Amount int64 `msgpack:"a"`
+	Until  int64 `msgpack:"u"`
+	// Reason is the SHA-256 digest of the raise's reason, so that the text itself does not outlive the raise.
+	Reason    [32]byte `msgpack:"r"`
+	CreatedAt int64    `msgpack:"c"`
+}
+
+// CarriedUsageID is the ID of the negative raise that deducts, from a member's new budget, the amount that the member
+// had used before moving to another team.
+const CarriedUsageID = "rse_moved"
+
+// MovedUsage returns the usage that a member brought from other teams into the period that begins at start.
+func (a *Assignment) MovedUsage(start int64) int64 {
+	for _, raise := range a.Raises {
+		if raise.ID == CarriedUsageID && start < raise.Until {
+			return -raise.Amount
+		}
+	}
+	return 0
+}
+
+// LimitWithoutMoves returns a period's limit as the member sees the limit: without the deduction for usage that the
+// member brought from other teams.
+func (a *Assignment) LimitWithoutMoves(b *lease.Budget) int64 {
+	if moved := a.MovedUsage(b.Key.Start); moved > 0 {
+		return lease.Ceiling(a.Limit, saturate.Add(b.Raised, moved), b.Carried)
+	}
+	return b.Limit
 }

@@ -5,10 +5,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
-// CreditRow is the stored form of a budget's Credits. It is not part of the budget's own row, which every event
-// writes. It outlives the assignment, because the books of past months must not change.
+// CreditRow is the stored form of a budget's prepaid credits. The credits are stored apart from the budget's own
+// record, which every event rewrites. A CreditRow outlives its assignment, because the accounting of past months must
+// not change.
 type CreditRow struct {
-	Num        uint64         `msgpack:"n,omitempty"` // 0: the assignment was deleted
+	// Num is the assignment's number. Zero means that the assignment was deleted.
+	Num        uint64         `msgpack:"n,omitempty"`
 	Assignment string         `msgpack:"i"`
 	Entity     string         `msgpack:"e"`
 	Subject    string         `msgpack:"s,omitempty"`
@@ -16,35 +18,41 @@ type CreditRow struct {
 	Credits    credit.Credits `msgpack:"c"`
 }
 
-// CreditDebit is a debit that was made.
+// CreditDebit records one debit that was taken from a credit balance.
 type CreditDebit struct {
 	credit.DebitTerms
-	Seq       uint64 `msgpack:"n"` // counts the assignment's debits
+	// Seq is the debit's sequence number within the assignment.
+	Seq       uint64 `msgpack:"n"`
 	CreatedAt int64  `msgpack:"t"`
 }
 
-// LeftBudget is the last period of a policy's budget that was deleted.
+// LeftBudget records the usage in the last period of a policy's budget that was deleted. The record keeps an entity
+// that leaves a plan and returns from getting the limit twice. End is the time at which the period ends.
 type LeftBudget struct {
 	Capability string  `msgpack:"c"`
 	Cadence    Cadence `msgpack:"p"`
 	Models     Models  `msgpack:"m,omitempty"`
-	End        int64   `msgpack:"e"` // of the period
+	End        int64   `msgpack:"e"`
 	Used       int64   `msgpack:"u"`
 }
 
-// IsPeriodOf reports whether l is the period of an Alike budget that ends at a time.
+// IsPeriodOf reports whether the recorded period ends at the given time, and counted the same usage at the same cadence
+// as the given assignment.
 func (l *LeftBudget) IsPeriodOf(a *Assignment, end int64) bool {
 	return l.End == end && a.Alike(&Assignment{Capability: l.Capability, Cadence: l.Cadence, Models: l.Models})
 }
 
-// ResumedUsage is what an assignment began with. No ledger line has charged it to that assignment, so verification needs it.
+// ResumedUsage is the usage with which an assignment began, in the period that begins at Start. No ledger line charged
+// this usage to the assignment, so the verifier needs this record to recompute the budget.
 type ResumedUsage struct {
-	Start int64 `msgpack:"s"` // of the period
+	Start int64 `msgpack:"s"`
 	Used  int64 `msgpack:"u"`
 }
 
-// Succession says which periods a budget has replaced. It is never changed.
+// Succession records that one budget period has replaced other periods, as when a customer's billing day changes. Usage
+// that names a replaced period counts in the new period. A Succession is never modified.
 type Succession struct {
-	To   lease.BudgetKey   `msgpack:"t"`
-	From []lease.BudgetKey `msgpack:"f"` // oldest first
+	To lease.BudgetKey `msgpack:"t"`
+	// From lists the replaced periods, oldest first.
+	From []lease.BudgetKey `msgpack:"f"`
 }

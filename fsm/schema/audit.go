@@ -11,28 +11,43 @@ import (
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
-// AuditEntry records one accepted change of the configuration, or a Note.
+// AuditEntry records one accepted change of the configuration, or an fsm.Note, such as a refused request. Each entry is
+// part of the cluster's hash chain, and an account's entries are also part of that account's own hash chain.
 type AuditEntry struct {
-	Seq     uint64 `msgpack:"seq"`
-	At      int64  `msgpack:"at"` // Unix milliseconds
-	Actor   Actor  `msgpack:"actor"`
-	Action  string `msgpack:"action"` // "assignment.put", "entity.move", …
+	Seq   uint64 `msgpack:"seq"`
+	At    int64  `msgpack:"at"`
+	Actor Actor  `msgpack:"actor"`
+	// Action names the kind of change, such as "assignment.put" or "entity.move".
+	Action  string `msgpack:"action"`
 	Account string `msgpack:"account,omitempty"`
 	Target  string `msgpack:"target"`
-	// From and To are JSON documents in the form of the API, without secrets, as jsonescape.Plain
-	// writes them.
-	From   []byte   `msgpack:"from,omitempty"`
-	To     []byte   `msgpack:"to,omitempty"`
-	Reason string   `msgpack:"reason,omitempty"` // why it was refused; empty: it was not
-	Count  uint64   `msgpack:"count"`            // how many equal attempts it stands for
-	Index  uint64   `msgpack:"index"`
-	Hash   [32]byte `msgpack:"hash"` // see chain
+	// From and To describe the target before and after the change. Both are JSON documents in the format of the API,
+	// without secrets, and escaped as jsonescape.Plain escapes them.
+	From []byte `msgpack:"from,omitempty"`
+	To   []byte `msgpack:"to,omitempty"`
+	// Reason says why the request was refused. It is empty if the request was accepted.
+	Reason string `msgpack:"reason,omitempty"`
+	// Count is the number of identical attempts that the audit entry represents.
+	Count uint64 `msgpack:"count"`
+	Index uint64 `msgpack:"index"`
+	// Hash links the entry into the cluster's hash chain; see ChainAuditEntry.
+	Hash [32]byte `msgpack:"hash"`
 
-	AccountSeq  uint64   `msgpack:"account_seq,omitempty"` // its number among the account's entries
+	// AccountSeq and AccountHash are the entry's sequence number and hash in the account's own hash chain.
+	AccountSeq  uint64   `msgpack:"account_seq,omitempty"`
 	AccountHash [32]byte `msgpack:"account_hash,omitempty"`
 }
 
-// Text returns the part of the hashed array that both chains have.
+// Outcome returns OutcomeRefused if the audit entry records a refused request, and OutcomeOK otherwise.
+func (e *AuditEntry) Outcome() string {
+	if e.Reason != "" {
+		return OutcomeRefused
+	}
+	return OutcomeOK
+}
+
+// Text returns the entry's fields as the tail of the JSON array that ChainAuditEntry hashes. The cluster's hash chain
+// and the account's hash chain cover the same text.
 func (e *AuditEntry) Text() []byte {
 	if e.Legacy() {
 		current := e.Current()
@@ -60,15 +75,93 @@ func (e *AuditEntry) Text() []byte {
 	return append(strconv.AppendUint(append(b, ','), e.Index, 10), ']')
 }
 
-// Outcome says whether the entry is about something that was done or refused.
-func (e *AuditEntry) Outcome() string {
-	if e.Reason != "" {
-		return OutcomeRefused
+// Follows reports whether the audit entry correctly continues its account's hash chain, whose last entry so far is end.
+// The argument text must be the result of AuditEntry.Text.
+func (e *AuditEntry) Follows(end TrailEnd, text []byte) bool {
+	if e.Account == "" {
+		return e.AccountSeq == 0
 	}
-	return OutcomeOK
+	// An entry of the first release joins its account's chain only at an upgrade; see chainLegacyAudit in fsm.
+	if e.Legacy() && e.AccountSeq == 0 {
+		return end.Seq == 0
+	}
+	return e.AccountSeq == end.Seq+1 && e.AccountHash == ChainAuditEntry(end.Hash, e.AccountSeq, text)
 }
 
-// The actions of the audit trail.
+// Changes reports whether the audit entry records an accepted change to one of the targets, or an accepted change whose
+// documents contain one of the JSON strings in mentions.
+func (e *AuditEntry) Changes(targets []string, mentions [][]byte) bool {
+	if e.Outcome() == OutcomeRefused {
+		return false
+	}
+	// An erasure does not list the resources that it changed, so an erasure counts as a change of every resource.
+	if e.Action == ActionErase {
+		return true
+	}
+	isMentioned := func(text []byte) bool { return bytes.Contains(e.From, text) || bytes.Contains(e.To, text) }
+	return slices.Contains(targets, e.Target) || slices.ContainsFunc(mentions, isMentioned)
+}
+
+// ChangesShared reports whether the audit entry records an accepted change to a resource that all accounts share.
+func (e *AuditEntry) ChangesShared() bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(e.Action, prefix) }
+	return e.Account == "" && e.Reason == "" && slices.ContainsFunc(sharedActions, begins)
+}
+
+// sharedActions lists the prefixes of the audit actions that change cluster-wide resources. The cluster's other audit
+// entries, such as sign-ins, are not shared, because they may concern the people of any account.
+var sharedActions = []string{
+	"provider.", "price", "mcp_server.", "guardrail.", "sink.", "cost_report.", "capability.", "entity_type.",
+	"node.", "cluster.", "backup.", "token.", "signer.",
+}
+
+// Legacy reports whether the first release wrote the audit entry. That release recorded no counts, agents or refusals.
+func (e *AuditEntry) Legacy() bool { return e.Count == 0 && e.Actor.Agent == "" && e.Reason == "" }
+
+// LegacyHash returns the hash that the first release gave an audit entry in the cluster's hash chain. The argument is
+// the hash of the previous entry.
+func (e *AuditEntry) LegacyHash(before [32]byte) [32]byte {
+	b := AppendNumber(AppendNumber(before[:], e.Seq), uint64(e.At))
+	for _, s := range []string{e.Actor.Type, e.Actor.ID, e.Actor.Name, e.Actor.IP, e.Action, e.Account, e.Target} {
+		b = AppendText(b, s)
+	}
+	return sha256.Sum256(AppendNumber(AppendText(AppendText(b, e.From), e.To), e.Index))
+}
+
+// Current returns the audit entry in today's format, which the API shows and the account's hash chain covers. An entry
+// of the first release gets a count of 1, and loses the needless escapes in its JSON documents.
+func (e AuditEntry) Current() AuditEntry {
+	if e.Legacy() {
+		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
+	}
+	return e
+}
+
+// ChainAuditEntry returns the hash of an audit entry. The hash is the SHA-256 of a JSON array that holds the previous
+// entry's hash in hex (empty for the first entry), the sequence number and the entry's text. docs/audit.md specifies
+// the format, because outside auditors must compute the same hash from the API's responses.
+func ChainAuditEntry(before [32]byte, seq uint64, text []byte) [32]byte {
+	b := append(make([]byte, 0, 100+len(text)), `["`...)
+	if before != ([32]byte{}) {
+		b = hex.AppendEncode(b, before[:])
+	}
+	b = append(strconv.AppendUint(append(b, `",`...), seq, 10), text...)
+	return sha256.Sum256(b)
+}
+
+// TrailEnd holds the sequence number and the hash of the last entry in an account's audit hash chain.
+type TrailEnd struct {
+	Seq  uint64
+	Hash [32]byte
+}
+
+// The outcome of an audit entry says whether the request was accepted or refused.
+const (
+	OutcomeOK      = "ok"
+	OutcomeRefused = "refused"
+)
+
+// These constants name the kinds of change that the audit trail records in AuditEntry.Action.
 const (
 	ActionAccountPut       = "account.put"
 	ActionAccountFreeze    = "account.freeze"
@@ -96,7 +189,8 @@ const (
 	ActionRefreshPut       = "price_refresh.put"
 	ActionOverrideDelete   = "price_override.delete"
 	ActionCatalogPut       = "price_catalog.put"
-	ActionLedgerPrefix     = "ledger." // followed by the kind of the correction
+	// ActionLedgerPrefix begins the action of a ledger correction. The kind of the correction follows the prefix.
+	ActionLedgerPrefix     = "ledger."
 	ActionFinalize         = "statement.finalize"
 	ActionInvoicePut       = "invoice.put"
 	ActionNodeAdmit        = "node.admit"
@@ -112,112 +206,42 @@ const (
 	ActionClusterEndDoubt  = "cluster.end_doubt"
 )
 
-// Actor is the person or program that asked for a change. It goes into the audit trail.
+// ActionErase is the audit action that records the erasure of a person's data.
+const ActionErase = "person.erase"
+
+// Actor is the person or program that requested a change. The audit trail records the actor with the change.
 type Actor struct {
-	Type  string `msgpack:"t"` // one of the constants below
-	ID    string `msgpack:"i"` // of the token, member, key or provider; name of the node
-	Name  string `msgpack:"n,omitempty"`
-	IP    string `msgpack:"p,omitempty"`
-	Agent string `msgpack:"g,omitempty"` // the program that the request came from, as it calls itself; at most MaxAgentBytes
-	// Basis is when the actor's rights were last changed, as the node saw it that judged them. If they have
-	// changed since, the command is refused. So nothing that somebody asked for takes effect after the
-	// change that took his right away. Zero: nobody was judged.
+	// Type is the kind of actor, such as fsm.ActorToken or fsm.ActorMember.
+	Type string `msgpack:"t"`
+	// ID is the ID of the token, member, key or identity provider, or the name of the node.
+	ID   string `msgpack:"i"`
+	Name string `msgpack:"n,omitempty"`
+	IP   string `msgpack:"p,omitempty"`
+	// Agent is the name that the requesting program gave for itself. The name is at most MaxAgentBytes long.
+	Agent string `msgpack:"g,omitempty"`
+	// Basis is the time of the last change to the actor's permissions, as seen by the node that authorized the request.
+	// The command is refused if the permissions have changed since, so no request takes effect after the permission was
+	// revoked. Zero means that no permissions were checked.
 	Basis int64 `msgpack:"b,omitempty"`
-	// Revision is what the actor has read to make the command. If that has changed since, the command is refused.
+	// Revision names the resources that the actor read to build the command. The command is refused if one of those
+	// resources has changed since.
 	Revision *Revision `msgpack:"r,omitempty"`
-	// Operates says that the actor operates the cluster. Entries from before cluster version 13 lack it.
+	// Operates is true if the actor is an operator of the cluster. Log entries before cluster version 13 never set it.
 	Operates bool `msgpack:"o,omitempty"`
 }
 
-// TrailEnd is the last entry of an account's own chain.
-type TrailEnd struct {
-	Seq  uint64
-	Hash [32]byte
-}
-
-// ChainAuditEntry returns the hash of an entry: SHA-256 of a JSON array with the hash of the entry before (hex,
-// empty for the first), the entry's number, and its text. docs/audit.md describes it to outsiders, who
-// have to compute the same from the API's answer.
-func ChainAuditEntry(before [32]byte, seq uint64, text []byte) [32]byte {
-	b := append(make([]byte, 0, 100+len(text)), `["`...)
-	if before != ([32]byte{}) {
-		b = hex.AppendEncode(b, before[:])
-	}
-	b = append(strconv.AppendUint(append(b, `",`...), seq, 10), text...)
-	return sha256.Sum256(b)
-}
-
-// The outcomes of what is on the trail.
-const (
-	OutcomeOK      = "ok"
-	OutcomeRefused = "refused"
-)
-
-// sharedActions begin the actions that change the cluster. Its other entries, such as sign-ins, may be about any account's people.
-var sharedActions = []string{
-	"provider.", "price", "mcp_server.", "guardrail.", "sink.", "cost_report.", "capability.", "entity_type.",
-	"node.", "cluster.", "backup.", "token.", "signer.",
-}
-
-// ChangesShared reports whether an entry is a change of what all accounts share.
-func (e *AuditEntry) ChangesShared() bool {
-	begins := func(prefix string) bool { return strings.HasPrefix(e.Action, prefix) }
-	return e.Account == "" && e.Reason == "" && slices.ContainsFunc(sharedActions, begins)
-}
-
-// Follows reports whether the entry is the next one of its account's chain.
-func (e *AuditEntry) Follows(end TrailEnd, text []byte) bool {
-	if e.Account == "" {
-		return e.AccountSeq == 0
-	}
-	if e.Legacy() && e.AccountSeq == 0 { // see chainLegacyAudit
-		return end.Seq == 0
-	}
-	return e.AccountSeq == end.Seq+1 && e.AccountHash == ChainAuditEntry(end.Hash, e.AccountSeq, text)
-}
-
-// Revision names what an edit has read, and when.
+// Revision names the resources that an edit read and the log index of the read, so that a concurrent change is
+// detected.
 type Revision struct {
-	Index   uint64   `msgpack:"i"`           // that was applied before the reading began
-	Account string   `msgpack:"a,omitempty"` // empty: the resources are the cluster's
-	Targets []string `msgpack:"t,omitempty"` // ids of the resources, as the trail has them
+	// Index is the last log index that had been applied before the edit began to read.
+	Index uint64 `msgpack:"i"`
+	// Account is the account that owns the resources. It is empty if the resources belong to the cluster.
+	Account string `msgpack:"a,omitempty"`
+	// Targets lists the IDs of the resources, as AuditEntry.Target records them.
+	Targets []string `msgpack:"t,omitempty"`
 
-	// Mentions are ids whose mention in a change of anything counts, too. A sign-up is a change of its entity, but it
-	// names the policy whose bindings it changes.
+	// Mentions lists IDs that make the edit stale if a change of any resource mentions one of them. For example, a
+	// customer's sign-up is audited as a change of the entity, but mentions the policy whose bindings the sign-up
+	// changes.
 	Mentions []string `msgpack:"m,omitempty"`
 }
-
-// Changes reports whether an entry is a change of one of the targets, or a change with one of the JSON strings.
-func (e *AuditEntry) Changes(targets []string, mentions [][]byte) bool {
-	if e.Outcome() == OutcomeRefused {
-		return false
-	}
-	if e.Action == ActionErase { // it does not list what it has changed
-		return true
-	}
-	isMentioned := func(text []byte) bool { return bytes.Contains(e.From, text) || bytes.Contains(e.To, text) }
-	return slices.Contains(targets, e.Target) || slices.ContainsFunc(mentions, isMentioned)
-}
-
-// Legacy reports whether the first release wrote the entry. It had no counts, agents or refusals.
-func (e *AuditEntry) Legacy() bool { return e.Count == 0 && e.Actor.Agent == "" && e.Reason == "" }
-
-// LegacyHash returns the hash of a legacy entry in the cluster's chain.
-func (e *AuditEntry) LegacyHash(before [32]byte) [32]byte {
-	b := AppendNumber(AppendNumber(before[:], e.Seq), uint64(e.At))
-	for _, s := range []string{e.Actor.Type, e.Actor.ID, e.Actor.Name, e.Actor.IP, e.Action, e.Account, e.Target} {
-		b = AppendText(b, s)
-	}
-	return sha256.Sum256(AppendNumber(AppendText(AppendText(b, e.From), e.To), e.Index))
-}
-
-// Current returns the entry as the API shows it and as its account's chain covers it. A legacy entry
-// stands for one attempt, and its documents have needless escapes.
-func (e AuditEntry) Current() AuditEntry {
-	if e.Legacy() {
-		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
-	}
-	return e
-}
-
-const ActionErase = "person.erase"

@@ -7,8 +7,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
-// The audit trail keeps a document of each thing before and after a change: JSON in the form of the
-// API, without secrets. The bytes are part of the replicated state.
+// An audit entry describes a resource before and after a change by two documents. A document is JSON in the format of
+// the API, without secrets. The encoded documents are part of the replicated state, so all replicas must write the same
+// bytes.
 
 type accountDocument struct {
 	ID        string `json:"id"`
@@ -24,6 +25,7 @@ type accountDocument struct {
 	RefuseUnknownEntities bool `json:"refuse_unknown_entities,omitempty"`
 }
 
+// Document returns the account as the audit trail records it.
 func (a *Account) Document() any {
 	return accountDocument{
 		ID: a.ID, Name: a.Name, Frozen: a.Frozen, Timezone: a.Zone(), CreatedAt: Timestamp(a.CreatedAt),
@@ -32,12 +34,20 @@ func (a *Account) Document() any {
 	}
 }
 
+type deletionDocument struct {
+	PurgeAt string `json:"purge_at"`
+}
+
+// Document returns an account's deletion as the audit trail records it.
+func (d *Deletion) Document() any { return deletionDocument{Timestamp(d.PurgeAt)} }
+
 type entityTypeDocument struct {
 	ID      string   `json:"id"`
 	Name    string   `json:"name"`
 	Parents []string `json:"parents"`
 }
 
+// Document returns the entity type as the audit trail records it.
 func (e *EntityType) Document() any {
 	return entityTypeDocument{ID: e.ID, Name: e.Name, Parents: list(e.Parents)}
 }
@@ -51,10 +61,12 @@ type capabilityDocument struct {
 	FeatureRates map[string]string `json:"feature_rates,omitempty"`
 }
 
+// Document returns the capability as the audit trail records it.
 func (c *Capability) Document() any {
 	return capabilityDocument{ID: c.ID, Unit: c.Unit, Decimals: c.Decimals, FromCost: c.FromCost.String(), FeatureRates: c.Features.Now().Texts()}
 }
 
+// EntityDocument is the JSON form of an entity in the audit trail.
 type EntityDocument struct {
 	ID         string            `json:"id"`
 	Type       string            `json:"type"`
@@ -68,6 +80,7 @@ type EntityDocument struct {
 	UpdatedAt  string            `json:"updated_at"`
 }
 
+// Document returns the entity as the audit trail records it.
 func (e *Entity) Document() any {
 	return EntityDocument{
 		ID: e.ID, Type: e.Type, Parent: e.Parent, Name: e.Name, Metadata: e.Metadata, Observe: e.Observe.Observes(),
@@ -76,6 +89,7 @@ func (e *Entity) Document() any {
 	}
 }
 
+// CadenceDocument is the JSON form of a budget's reset schedule in the audit trail.
 type CadenceDocument struct {
 	Every    Every  `json:"every"`
 	Count    int32  `json:"count,omitempty"`
@@ -83,6 +97,7 @@ type CadenceDocument struct {
 	Anchor   string `json:"anchor,omitempty"`
 }
 
+// CadenceDocumentOf returns a budget's reset schedule as the audit trail records it.
 func CadenceDocumentOf(c Cadence) CadenceDocument {
 	d := CadenceDocument{Every: c.Every, Count: c.Count, Timezone: c.Timezone}
 	if c.Anchored {
@@ -113,12 +128,7 @@ type assignmentDocument struct {
 	UpdatedAt   string          `json:"updated_at"`
 }
 
-// CarryDocument is a carry-over in the audit trail.
-type CarryDocument struct {
-	Max  int64 `json:"max"`
-	Debt bool  `json:"debt"`
-}
-
+// Document returns the assignment as the audit trail records it.
 func (a *Assignment) Document() any {
 	d := assignmentDocument{
 		ID: a.ID, Entity: a.Entity, Capability: a.Capability, Cadence: CadenceDocumentOf(a.Cadence),
@@ -133,7 +143,13 @@ func (a *Assignment) Document() any {
 	return d
 }
 
-// CarryDocument returns nil if nothing carries over.
+// CarryDocument is the JSON form of a budget's carry-over settings in the audit trail.
+type CarryDocument struct {
+	Max  int64 `json:"max"`
+	Debt bool  `json:"debt"`
+}
+
+// CarryDocument returns the assignment's carry-over settings for the audit trail, or nil if carry-over is off.
 func (a *Assignment) CarryDocument() *CarryDocument {
 	if !a.Carries() {
 		return nil
@@ -150,10 +166,11 @@ type raiseDocument struct {
 	CreatedAt string `json:"created_at"`
 }
 
-func (g *Raise) Document() any {
+// Document returns the raise as the audit trail records it.
+func (r *Raise) Document() any {
 	return raiseDocument{
-		ID: g.ID, Amount: g.Amount, Until: Timestamp(g.Until), Reason: g.Reason, Request: g.Request,
-		CreatedAt: Timestamp(g.CreatedAt),
+		ID: r.ID, Amount: r.Amount, Until: Timestamp(r.Until), Reason: r.Reason, Request: r.Request,
+		CreatedAt: Timestamp(r.CreatedAt),
 	}
 }
 
@@ -166,14 +183,15 @@ type tokenDocument struct {
 	CreatedAt string  `json:"created_at"`
 }
 
-// Document leaves out the digest. It is not the secret, but secrets are compared with it.
-func (k *Token) Document() any {
-	d := tokenDocument{ID: k.ID, Name: k.Name, Role: k.Role, CreatedAt: Timestamp(k.CreatedAt)}
-	if k.Account != "" {
-		d.Account = &k.Account
+// Document returns the token as the audit trail records it. The digest of the secret is omitted, because authentication
+// compares secrets with that digest.
+func (t *Token) Document() any {
+	d := tokenDocument{ID: t.ID, Name: t.Name, Role: t.Role, CreatedAt: Timestamp(t.CreatedAt)}
+	if t.Account != "" {
+		d.Account = &t.Account
 	}
-	if k.ExpiresAt != 0 {
-		at := Timestamp(k.ExpiresAt)
+	if t.ExpiresAt != 0 {
+		at := Timestamp(t.ExpiresAt)
 		d.ExpiresAt = &at
 	}
 	return d
@@ -186,11 +204,13 @@ type nodeDocument struct {
 	AdmittedAt string `json:"admitted_at"`
 	RemovedAt  string `json:"removed_at,omitempty"`
 
-	SegmentsLost int    `json:"segments_lost,omitempty"` // see RemoveNode
+	// SegmentsLost and ReplacedBy are copied from the command fsm.RemoveNode.
+	SegmentsLost int    `json:"segments_lost,omitempty"`
 	ReplacedBy   string `json:"replaced_by,omitempty"`
 	Removing     bool   `json:"removing,omitempty"`
 }
 
+// Document returns the node as the audit trail records it.
 func (n *Node) Document() nodeDocument {
 	d := nodeDocument{ID: n.Name, Num: uint16(n.Num), Addr: n.Addr, AdmittedAt: Timestamp(n.AdmittedAt)}
 	if n.RemovedAt != 0 {
@@ -200,36 +220,40 @@ func (n *Node) Document() nodeDocument {
 	return d
 }
 
-// ForfeitDocument is the "to" of a node.forfeit or node.free_leases: how much of the node's leases was given up, and in
-// how many budgets.
+// ForfeitDocument describes the result of the audit actions node.forfeit and node.free_leases: how much of a node's
+// leases was given up, and in how many budgets.
 type ForfeitDocument struct {
 	ID      string `json:"id"`
 	Charge  bool   `json:"charge"`
 	Budgets int    `json:"budgets"`
 
-	// By capability.
+	// Charged and Freed map each capability to the leased amount that was charged as usage or returned to the budgets.
 	Charged map[string]int64 `json:"charged,omitempty"`
 	Freed   map[string]int64 `json:"freed,omitempty"`
 }
 
-// RestoreDocument is the "from" and "to" of a cluster.restore.
+// RestoreDocument describes the cluster before or after a restore from a backup, for the audit action cluster.restore.
+// ID is the cluster's ID. At is the time of the backup in the first document, and the time of the restore in the
+// second.
 type RestoreDocument struct {
-	ID         string `json:"id"` // id of the cluster
-	At         string `json:"at"` // time of the backup, or of the restore
-	Nodes      int    `json:"nodes"`
-	InDoubt    string `json:"in_doubt,omitempty"` // what happened to the leases of the earlier nodes
+	ID    string `json:"id"`
+	At    string `json:"at"`
+	Nodes int    `json:"nodes"`
+	// InDoubt says what the restore did with the leases that the nodes of the old cluster held.
+	InDoubt    string `json:"in_doubt,omitempty"`
 	DoubtUntil string `json:"doubt_until,omitempty"`
 }
 
-// EndDoubtDocument is the "to" of a cluster.end_doubt.
+// EndDoubtDocument describes the result of the audit action cluster.end_doubt, which frees the leases from before a
+// restore. Budgets is the number of budgets in which leases were freed.
 type EndDoubtDocument struct {
-	Budgets int `json:"budgets"` // in which leases were freed
+	Budgets int `json:"budgets"`
 }
 
-// Timestamp writes Unix milliseconds as RFC 3339 in UTC.
+// Timestamp formats a time in Unix milliseconds as RFC 3339 in UTC.
 func Timestamp(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 
-// list turns a nil list into an empty one, as the API writes it.
+// list replaces a nil slice with an empty slice, so that JSON shows [] as the API does, and not null.
 func list[T any](l []T) []T {
 	if l == nil {
 		return []T{}
@@ -237,17 +261,19 @@ func list[T any](l []T) []T {
 	return l
 }
 
-// SecretURL is a URL that may hold a token, as a field of an audit document of type map[string]any.
-// The trail has only its mask.
+// SecretURL marks a URL that may contain a token, as a value in an audit document of type map[string]any. MaskURLs
+// masks the URL before the audit trail stores the document.
 type SecretURL struct {
-	URL    string
-	Sealed string // the whole URL in encrypted form, if URL is a mask already; it is only compared
+	URL string
+	// Sealed is the encrypted full URL, if URL is already masked. Sealed is used only to detect that the URL changed.
+	Sealed string
 }
 
-// MarshalJSON writes the URL whole, for replay.AuditKeepsURLs.
+// MarshalJSON writes the URL unmasked, as old log entries require under the rule replay.AuditKeepsURLs.
 func (u SecretURL) MarshalJSON() ([]byte, error) { return json.Marshal(u.URL) }
 
-// MaskURLs changes the documents of one entry in place. Two masks may look alike, so a new url adds the field url_changed.
+// MaskURLs masks each SecretURL in the two documents of an audit entry, in place. Different URLs may have the same
+// mask, so a changed URL also adds a field such as url_changed to the second document.
 func MaskURLs(from, to any) {
 	before, _ := from.(map[string]any)
 	after, _ := to.(map[string]any)

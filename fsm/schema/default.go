@@ -3,40 +3,53 @@ package schema
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
-// Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
-// pass through Under. It is never changed in place. budget_default_apply.go says how they get them.
-type Default struct {
-	Account   string       `msgpack:"account"`
-	ID        string       `msgpack:"id"`
-	Under     string       `msgpack:"under"`
-	Type      string       `msgpack:"type,omitempty"`
-	Subject   string       `msgpack:"subject,omitempty"`   // its name; exactly one of Type and Subject is set
-	Budgets   []Assignment `msgpack:"budgets"`             // without entity and id
-	Max       int          `msgpack:"max,omitempty"`       // values of the subject
-	IdleDays  int          `msgpack:"idle_days,omitempty"` // after which a value is forgotten
-	CreatedAt int64        `msgpack:"created_at"`
-	UpdatedAt int64        `msgpack:"updated_at"`
+// These constants bound default budgets, and give the values of Default.Max and Default.IdleDays where those are unset.
+// MaxDefaults limits the number of defaults under one entity.
+const (
+	MaxDefaults       = 1_000
+	MaxDefaultBudgets = 16
+	MaxValues         = 10_000_000
+	MaxIdleDays       = 3_650
+	DefaultMaxValues  = 100_000
+	DefaultIdleDays   = 35
+)
 
-	// ApprovalLimits say how much leads may add to each of its budgets in a period. They ascend by
-	// capability.
+// Default is a template that gives each of many spenders the same budgets. The spenders are either all entities of one
+// type below the entity Under, or all values of one tag in calls that are charged to Under. A Default is never modified
+// in place. fsm/budget_default_apply.go creates the spenders' assignments.
+type Default struct {
+	Account string `msgpack:"account"`
+	ID      string `msgpack:"id"`
+	Under   string `msgpack:"under"`
+	Type    string `msgpack:"type,omitempty"`
+	// Subject is the name of the tag whose values get the budgets. Exactly one of Type and Subject is set.
+	Subject string `msgpack:"subject,omitempty"`
+	// Budgets holds the assignments that each spender gets, with the entity and the ID left empty.
+	Budgets []Assignment `msgpack:"budgets"`
+	// Max is the largest number of tag values that get budgets.
+	Max int `msgpack:"max,omitempty"`
+	// IdleDays is the number of days without a call after which a tag value is forgotten.
+	IdleDays  int   `msgpack:"idle_days,omitempty"`
+	CreatedAt int64 `msgpack:"created_at"`
+	UpdatedAt int64 `msgpack:"updated_at"`
+
+	// ApprovalLimits says how much team leads may add to each budget in one period. The list is sorted by capability.
 	ApprovalLimits []Quantity `msgpack:"approval_limits,omitempty"`
 
-	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"` // ascending by entity and budget
+	// TeamLimits overrides the limits for the members of some teams. The list is sorted by entity, then by budget.
+	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"`
 
-	// CustomerManaged lets embedded views change it and go beyond it; see embed_ceiling.go.
+	// CustomerManaged lets a vendor's customer change the default, and exceed the default's limits, through an embedded
+	// view. See fsm/embed_ceiling.go.
 	CustomerManaged bool `msgpack:"customer_managed,omitempty"`
 
-	// Backfill has its new budgets begin with their period's usage; see budget_default_backfill.go.
+	// Backfill makes each new budget start with the usage so far in its period; see fsm/budget_default_backfill.go.
 	Backfill bool `msgpack:"backfill,omitempty"`
 }
 
-func (d *Default) CoversSame(o *Default) bool {
-	return d.Under == o.Under && d.Type == o.Type && d.Subject == o.Subject
-}
-
+// Normalize fills in the default's unset fields, and clears the fields of each budget that a default cannot set.
 func (d *Default) Normalize() {
 	d.Under = cmp.Or(d.Under, d.Account)
 	if d.Subject != "" {
@@ -54,44 +67,72 @@ func (d *Default) Normalize() {
 	}
 }
 
-func (d *Default) Equal(o *Default) bool {
-	return d.CoversSame(o) && d.CustomerManaged == o.CustomerManaged && d.Backfill == o.Backfill && d.Max == o.Max &&
-		d.IdleDays == o.IdleDays &&
-		slices.Equal(d.ApprovalLimits, o.ApprovalLimits) && slices.Equal(d.TeamLimits, o.TeamLimits) &&
-		slices.EqualFunc(d.Budgets, o.Budgets,
+// CoversSame reports whether two defaults apply to the same spenders: the same entity type or tag under the same
+// entity.
+func (d *Default) CoversSame(other *Default) bool {
+	return d.Under == other.Under && d.Type == other.Type && d.Subject == other.Subject
+}
+
+// Equal reports whether two defaults have the same spenders, budgets and settings. IDs and timestamps are ignored.
+func (d *Default) Equal(other *Default) bool {
+	return d.CoversSame(other) && d.CustomerManaged == other.CustomerManaged && d.Backfill == other.Backfill && d.Max == other.Max &&
+		d.IdleDays == other.IdleDays &&
+		slices.Equal(d.ApprovalLimits, other.ApprovalLimits) && slices.Equal(d.TeamLimits, other.TeamLimits) &&
+		slices.EqualFunc(d.Budgets, other.Budgets,
 			func(a, b Assignment) bool { return a.MeasuresSame(&b) && a.LimitsAs(&b) })
 }
 
-func (d *Default) Document() any {
-	doc := defaultDocument{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays, ApprovalLimits: map[string]int64{}}
-	for _, q := range d.ApprovalLimits {
-		doc.ApprovalLimits[q.Capability] = q.Amount
+// GaveAlready reports whether the stored default already gave the spenders of its replacement, next, a hard limit that
+// measures the same usage as budget. If budget has a limit of zero, the stored limit must be zero too. The receiver may
+// be nil.
+func (d *Default) GaveAlready(next *Default, budget *Assignment) bool {
+	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
+		return false
 	}
-	for _, b := range d.Budgets {
-		x := defaultBudgetDocument{
-			Capability: b.Capability, Cadence: CadenceDocumentOf(b.Cadence), Models: b.Models,
-			Enforcement: b.Enforcement, Thresholds: list(b.Thresholds), LowBalance: b.LowBalance,
-		}
-		x.CarryOver = b.CarryDocument()
-		if !b.Unlimited {
-			x.Limit = &b.Limit
-		}
-		doc.Budgets = append(doc.Budgets, x)
-	}
-	doc.TeamLimits, doc.CustomerManaged = d.teamLimitDocuments(), d.CustomerManaged
-	doc.Backfill = d.Backfill
-	return doc
+	return slices.ContainsFunc(d.Budgets,
+		func(o Assignment) bool {
+			return o.MeasuresSame(budget) && o.Leased() && (o.Limit == 0 || budget.Limit > 0)
+		})
 }
 
-// Limits of defaults, and what they have unless they say otherwise.
-const (
-	MaxDefaults       = 1_000 // under one entity
-	MaxDefaultBudgets = 16
-	MaxValues         = 10_000_000
-	MaxIdleDays       = 3_650
-	DefaultMaxValues  = 100_000
-	DefaultIdleDays   = 35
-)
+// CheckCustomerManaged records a validation fault for each setting that a customer-managed default must not have: team
+// limits, approval limits and budgets that never reset.
+func (d *Default) CheckCustomerManaged(f *Faults) {
+	if !d.CustomerManaged {
+		return
+	}
+	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
+		f.Add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
+	}
+	for i := range d.Budgets {
+		// Credits could be granted to a budget that never resets, and only the vendor may control credits.
+		if d.Budgets[i].IsLifetime() {
+			f.Add(ItemField("budgets", i)+".cadence",
+				"A default budget that the customer manages must reset. Choose a period, such as a month.")
+		}
+	}
+}
+
+// TeamLimit overrides the limit of one of a default's budgets for the members of a team and of the teams below that
+// team.
+type TeamLimit struct {
+	// Entity is the ID of the team, project or org whose members get the limit.
+	Entity string `msgpack:"e"`
+	// Budget is the index of the overridden budget in Default.Budgets.
+	Budget    int   `msgpack:"b"`
+	Limit     int64 `msgpack:"l"`
+	Unlimited bool  `msgpack:"u,omitempty"`
+}
+
+// BudgetOf returns a copy of the default's budget that a team limit overrides, with the team's limit applied.
+func (d *Default) BudgetOf(l TeamLimit) *Assignment {
+	b := d.Budgets[l.Budget]
+	b.Limit, b.Unlimited = l.Limit, l.Unlimited
+	if b.Unlimited {
+		b.Limit, b.CarryMax, b.CarryDebt = 0, 0, false
+	}
+	return &b
+}
 
 type defaultDocument struct {
 	ID       string                  `json:"id"`
@@ -119,35 +160,34 @@ type defaultBudgetDocument struct {
 	CarryOver   *CarryDocument  `json:"carry_over,omitempty"`
 }
 
-// TeamLimit is the limit that one budget of a default has for the members of a team, and of the teams below it.
-type TeamLimit struct {
-	Entity    string `msgpack:"e"` // a team, a project or an org
-	Budget    int    `msgpack:"b"` // index in Default.Budgets
-	Limit     int64  `msgpack:"l"`
-	Unlimited bool   `msgpack:"u,omitempty"`
-}
-
-// MemberEmail returns the email of a spender that is a member.
-func (sp Spender) MemberEmail() (email string, isMember bool) {
-	return strings.CutPrefix(sp.Subject, SubjectMember+":")
-}
-
-// BudgetOf returns the default's budget with one of its team limits.
-func (d *Default) BudgetOf(l TeamLimit) *Assignment {
-	b := d.Budgets[l.Budget]
-	b.Limit, b.Unlimited = l.Limit, l.Unlimited
-	if b.Unlimited {
-		b.Limit, b.CarryMax, b.CarryDebt = 0, 0, false
-	}
-	return &b
-}
-
 type teamLimitDocument struct {
 	Entity     string          `json:"entity"`
 	Capability string          `json:"capability"`
 	Limit      *int64          `json:"limit"`
 	Cadence    CadenceDocument `json:"cadence"`
 	Models     []string        `json:"models,omitempty"`
+}
+
+// Document returns the default as the audit trail records it.
+func (d *Default) Document() any {
+	doc := defaultDocument{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays, ApprovalLimits: map[string]int64{}}
+	for _, q := range d.ApprovalLimits {
+		doc.ApprovalLimits[q.Capability] = q.Amount
+	}
+	for _, b := range d.Budgets {
+		x := defaultBudgetDocument{
+			Capability: b.Capability, Cadence: CadenceDocumentOf(b.Cadence), Models: b.Models,
+			Enforcement: b.Enforcement, Thresholds: list(b.Thresholds), LowBalance: b.LowBalance,
+		}
+		x.CarryOver = b.CarryDocument()
+		if !b.Unlimited {
+			x.Limit = &b.Limit
+		}
+		doc.Budgets = append(doc.Budgets, x)
+	}
+	doc.TeamLimits, doc.CustomerManaged = d.teamLimitDocuments(), d.CustomerManaged
+	doc.Backfill = d.Backfill
+	return doc
 }
 
 func (d *Default) teamLimitDocuments() (all []teamLimitDocument) {
@@ -162,29 +202,4 @@ func (d *Default) teamLimitDocuments() (all []teamLimitDocument) {
 		all = append(all, x)
 	}
 	return all
-}
-
-// GaveAlready reports whether the default, which may be nil, has given the spenders of next a limit like b.
-func (d *Default) GaveAlready(next *Default, b *Assignment) bool {
-	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
-		return false
-	}
-	return slices.ContainsFunc(d.Budgets,
-		func(o Assignment) bool { return o.MeasuresSame(b) && o.Leased() && (o.Limit == 0 || b.Limit > 0) })
-}
-
-// CheckCustomerManaged refuses what a customer must not decide.
-func (d *Default) CheckCustomerManaged(f *Faults) {
-	if !d.CustomerManaged {
-		return
-	}
-	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
-		f.Add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
-	}
-	for i := range d.Budgets {
-		if d.Budgets[i].IsLifetime() { // credits could be granted to it
-			f.Add(ItemField("budgets", i)+".cadence",
-				"A default budget that the customer manages must reset. Choose a period, such as a month.")
-		}
-	}
 }

@@ -11,24 +11,32 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// PriceVersion is one version of the price book.
-type PriceVersion struct {
-	Version uint64 `msgpack:"v"` // 1, 2, 3 …
-	// EffectiveAt is the earliest time of an event that the version prices. Zero: it counts from
-	// the beginning of time, as the first version does unless the import says otherwise.
-	EffectiveAt int64    `msgpack:"e"`
-	CreatedAt   int64    `msgpack:"c"`
-	Digest      [32]byte `msgpack:"d"` // SHA-256 of the encoded map, so equal maps have equal digests
-	Models      int      `msgpack:"m"`
+// The price book has three layers: overrides, imported prices and the built-in catalog. Each import is a numbered
+// PriceVersion. Each change of the other two layers is a numbered PriceRevision, so that such a change neither copies
+// the imported prices nor shifts the version numbers. A ledger line stores one version and one revision, which together
+// with the line's time identify the prices that the line was charged at.
 
-	// How many of the models are known to be from the operator, and from the refresh.
+// PriceVersion describes one import of model prices. Versions are numbered from 1.
+type PriceVersion struct {
+	Version uint64 `msgpack:"v"`
+	// EffectiveAt is the earliest event time to which these prices apply. Zero means that the prices apply to all
+	// earlier events too, as the first import does unless the import names a time.
+	EffectiveAt int64 `msgpack:"e"`
+	CreatedAt   int64 `msgpack:"c"`
+	// Digest is the SHA-256 of the encoded price map, so equal price maps have equal digests.
+	Digest [32]byte `msgpack:"d"`
+	Models int      `msgpack:"m"`
+
+	// Own counts the models whose prices are known to come from the operator. Refreshed counts the models whose prices
+	// are known to come from the automatic refresh.
 	Own       int `msgpack:"o,omitempty"`
 	Refreshed int `msgpack:"r,omitempty"`
 
-	// Announces says that it has a schedule that the version before lacks.
+	// Announces is true if this import schedules a price change that the previous import did not schedule.
 	Announces bool `msgpack:"a,omitempty"`
 }
 
+// Document returns the price import as the audit trail records it.
 func (v *PriceVersion) Document() *PricesDocument {
 	d := &PricesDocument{Version: v.Version, Digest: hex.EncodeToString(v.Digest[:]), Models: v.Models}
 	if v.EffectiveAt != 0 {
@@ -38,38 +46,19 @@ func (v *PriceVersion) Document() *PricesDocument {
 	return d
 }
 
-// PricesDocument is a version of the price book in the audit trail: which version it is and what it
-// changed, without the map.
+// PricesDocument is the JSON form of a price import in the audit trail. The document identifies the import and
+// summarizes the changes, but omits the prices. A null EffectiveAt means that the prices apply from the beginning of
+// time.
 type PricesDocument struct {
-	Version     uint64         `json:"version"`
-	EffectiveAt *string        `json:"effective_at"` // null: from the beginning of time
-	Digest      string         `json:"digest"`
-	Models      int            `json:"models"`
-	Changes     *PricesChanges `json:"changes,omitempty"` // compared with the version that was in force at that time
+	Version     uint64  `json:"version"`
+	EffectiveAt *string `json:"effective_at"`
+	Digest      string  `json:"digest"`
+	Models      int     `json:"models"`
+	// Changes compares the import with the imported prices that were in force at that time.
+	Changes *PricesChanges `json:"changes,omitempty"`
 }
 
-// PricesChanges counts the models whose prices differ, and names some of them.
-type PricesChanges struct {
-	Added   ChangedModels `json:"added"`
-	Changed ChangedModels `json:"changed"`
-	Removed ChangedModels `json:"removed"`
-}
-
-type ChangedModels struct {
-	Count int      `json:"count"`
-	First []string `json:"first"` // by name, at most MaxChangedNames of them
-}
-
-// MaxChangedNames bounds the names in an audit entry.
-const MaxChangedNames = 20
-
-func (c *ChangedModels) add(name string) {
-	if c.Count++; len(c.First) < MaxChangedNames {
-		c.First = append(c.First, name)
-	}
-}
-
-// Compare notes the differences between two maps. Both are sorted by name.
+// Compare sets Changes to the differences between two price lists. Both lists must be sorted by model name.
 func (d *PricesDocument) Compare(old, new []price.Entry) {
 	c := &PricesChanges{}
 	c.Added.First, c.Changed.First, c.Removed.First = []string{}, []string{}, []string{}
@@ -91,108 +80,78 @@ func (d *PricesDocument) Compare(old, new []price.Entry) {
 	d.Changes = c
 }
 
-// PriceEdition says what the price book has during a time.
+// PricesChanges summarizes which models a price import added, changed and removed.
+type PricesChanges struct {
+	Added   ChangedModels `json:"added"`
+	Changed ChangedModels `json:"changed"`
+	Removed ChangedModels `json:"removed"`
+}
+
+// MaxChangedNames limits how many added, changed or removed models the audit entry of a price import lists by name.
+const MaxChangedNames = 20
+
+// ChangedModels counts the models that a price import changed in one way, and names the first few.
+type ChangedModels struct {
+	Count int `json:"count"`
+	// First lists the first model names in sorted order, up to MaxChangedNames.
+	First []string `json:"first"`
+}
+
+func (c *ChangedModels) add(name string) {
+	if c.Count++; len(c.First) < MaxChangedNames {
+		c.First = append(c.First, name)
+	}
+}
+
+// PriceEdition identifies the prices that are in force during a span of time, by one import and one revision.
 type PriceEdition struct {
-	Version  uint64 // of the imported layer; 0: there is none
-	Revision uint64 // the latest one; 0 under replay.NoPriceRevisions
-	// Unix milliseconds, [From, Until). A revision counts if it is effective at From.
+	// Version is the number of the price import in force. Zero means that no import is in force.
+	Version uint64
+	// Revision is the number of the latest price revision. It is zero under the old rule replay.NoPriceRevisions.
+	Revision uint64
+	// From and Until bound the span [From, Until), in Unix milliseconds. A price revision applies to the span if the
+	// revision is effective at From.
 	From, Until int64
 }
 
-// FirstRevision is the revision in which there is no override and no catalog.
+// FirstRevision is the number of the price book's initial revision, which has no overrides and no catalog.
 const FirstRevision = 1
 
-// PriceRevision is one change of the overrides, of the catalog or of a setting. It never changes.
+// PriceRevision is one change of the price book: a new built-in catalog, a change of one model's override, or a
+// setting. Stored revisions are numbered from 2, and are never modified.
 type PriceRevision struct {
-	Revision    uint64 `msgpack:"r"` // 2, 3, 4 …
-	EffectiveAt int64  `msgpack:"e"` // zero: from the beginning of time
-	CreatedAt   int64  `msgpack:"c"`
-	// Digest covers this revision and all before it.
+	Revision uint64 `msgpack:"r"`
+	// EffectiveAt is the earliest event time to which the change applies. Zero means the beginning of time.
+	EffectiveAt int64 `msgpack:"e"`
+	CreatedAt   int64 `msgpack:"c"`
+	// Digest is a hash over this price revision and all earlier revisions.
 	Digest [32]byte `msgpack:"d"`
 
-	Catalog  *PriceCatalog `msgpack:"k,omitempty"` // a new catalog, or else:
-	Model    string        `msgpack:"m,omitempty"`
-	Override *price.Entry  `msgpack:"o,omitempty"` // nil: the model's override ends
+	// Catalog is non-nil if the revision installs a new built-in catalog.
+	Catalog *PriceCatalog `msgpack:"k,omitempty"`
+	// Model names the model whose price override the revision changes. A nil Override ends the model's override.
+	Model    string       `msgpack:"m,omitempty"`
+	Override *price.Entry `msgpack:"o,omitempty"`
 
-	Setting *PriceSetting `msgpack:"s,omitempty"` // in place of the others
+	// Setting is non-nil if the revision changes a setting. Catalog, Model and Override are then unset.
+	Setting *PriceSetting `msgpack:"s,omitempty"`
 
-	// ExactNames: the editions that end with this revision follow price.Book.ExactNamesFirst. Only older ones do not.
+	// ExactNames is true if model names are looked up by price.Book.ExactNamesFirst while this revision is the latest.
+	// It is false only in revisions from older releases.
 	ExactNames bool `msgpack:"x,omitempty"`
-	// VendorRules is the same for price.Book.WithVendorRules. The rules count as part of the catalog.
+	// VendorRules is true if the vendors' pricing rules apply while this revision is the latest; see
+	// price.Book.WithVendorRules. Those rules count as part of the built-in catalog.
 	VendorRules bool `msgpack:"v,omitempty"`
-	// AllVendorRules is false in the revisions of cluster version 12, which follow price.Book.WithFewerVendorRules.
+	// AllVendorRules is false in price revisions from cluster version 12, which apply only the rules of
+	// price.Book.WithFewerVendorRules.
 	AllVendorRules bool `msgpack:"w,omitempty"`
 }
 
-// PriceCatalog describes a built-in catalog. Its text stays on disk.
-type PriceCatalog struct {
-	Serial uint64   `msgpack:"s"` // a newer catalog has a higher one
-	Source string   `msgpack:"o"`
-	Digest [32]byte `msgpack:"d"` // SHA-256 of the text
-	Models int      `msgpack:"m"` // 0: the cluster does without the catalog
-}
-
-// RevisionList has the revisions after the first, ascending. It only grows, so a copy of the slice
-// may be read without a lock.
-type RevisionList []PriceRevision
-
-// Span returns the time around at in which the same revisions are effective.
-func (l RevisionList) Span(at int64) (from, until int64) {
-	from, until = math.MinInt64, Forever
-	for i := range l {
-		switch e := l[i].EffectiveAt; {
-		case e == 0:
-		case e <= at:
-			from = max(from, e)
-		default:
-			until = min(until, e)
-		}
-	}
-	return from, until
-}
-
-// At returns the revisions that count at a time: that of the catalog or nil, and those of the
-// overrides by model. Of two for the same thing the later revision counts.
-func (l RevisionList) At(at int64) (catalog *PriceRevision, overrides map[string]*PriceRevision) {
-	overrides = map[string]*PriceRevision{}
-	for i := range l {
-		switch r := &l[i]; {
-		case r.EffectiveAt != 0 && r.EffectiveAt > at, r.Setting != nil:
-		case r.Catalog != nil:
-			catalog = r
-		case r.Override != nil:
-			overrides[r.Model] = r
-		default:
-			delete(overrides, r.Model)
-		}
-	}
-	return catalog, overrides
-}
-
-// LatestOverride returns the last revision that sets or ends a model's override, or nil.
-func (l RevisionList) LatestOverride(model string) *PriceRevision {
-	for i := range slices.Backward(l) {
-		if l[i].Catalog == nil && l[i].Setting == nil && l[i].Model == model {
-			return &l[i]
-		}
-	}
-	return nil
-}
-
-// LatestCatalog returns the last revision of the catalog, or nil. No earlier one has a higher serial.
-func (l RevisionList) LatestCatalog() *PriceRevision {
-	for i := range slices.Backward(l) {
-		if l[i].Catalog != nil {
-			return &l[i]
-		}
-	}
-	return nil
-}
-
-// revisionDocument is an override or a catalog in the audit trail.
+// revisionDocument is the JSON form of a price override or a catalog in the audit trail. A null EffectiveAt means that
+// the change applies from the beginning of time.
 type revisionDocument struct {
 	Revision    uint64          `json:"revision"`
-	EffectiveAt *string         `json:"effective_at"` // null: from the beginning of time
+	EffectiveAt *string         `json:"effective_at"`
 	Prices      json.RawMessage `json:"prices,omitempty"`
 	Serial      uint64          `json:"serial,omitempty"`
 	Source      string          `json:"source,omitempty"`
@@ -200,7 +159,8 @@ type revisionDocument struct {
 	Models      int             `json:"models,omitempty"`
 }
 
-// Document returns nil if r is nil, or takes something away.
+// Document returns the price revision as the audit trail records it. Document returns nil if the revision is nil, or if
+// the revision removes an override, the catalog or a setting.
 func (r *PriceRevision) Document() any {
 	if r != nil && r.Setting != nil {
 		return r.Setting.document()
@@ -220,28 +180,111 @@ func (r *PriceRevision) Document() any {
 	return d
 }
 
-// PriceSetting is one setting of the price book: a discount, or the address from which prices are refreshed.
-type PriceSetting struct {
-	Discount   *price.Discount `msgpack:"d,omitempty"`
-	RefreshURL *string         `msgpack:"u,omitempty"` // of a price map that the leader merges daily; empty: none
+// PriceCatalog describes a catalog of built-in prices. The catalog's text is stored separately and stays on disk.
+type PriceCatalog struct {
+	// Serial orders the built-in catalogs: a newer catalog has a higher serial number.
+	Serial uint64 `msgpack:"s"`
+	Source string `msgpack:"o"`
+	// Digest is the SHA-256 of the catalog's text.
+	Digest [32]byte `msgpack:"d"`
+	// Models is the number of models in the catalog. Zero means that the cluster uses no built-in prices.
+	Models int `msgpack:"m"`
+}
 
-	// Now makes a revision even if RefreshURL stays, which starts a refresh.
+// PriceSetting is one setting of the price book: either a discount, or the URL from which prices are refreshed.
+type PriceSetting struct {
+	Discount *price.Discount `msgpack:"d,omitempty"`
+	// RefreshURL points to the URL of a price map that the leader merges daily. An empty URL turns the refresh off.
+	RefreshURL *string `msgpack:"u,omitempty"`
+
+	// Now forces a new price revision even if RefreshURL is unchanged. The new revision starts a refresh of the prices.
 	Now bool `msgpack:"n,omitempty"`
 }
 
-// LatestSetting returns the last revision that sets the same thing as c, or nil.
-func (l RevisionList) LatestSetting(c PriceSetting) *PriceRevision {
+// document returns the price setting as the audit trail records it, or nil if the setting is turned off.
+func (s *PriceSetting) document() any {
+	switch {
+	case s.Discount != nil && s.Discount.Percent.Coef != 0:
+		return map[string]string{"percent": s.Discount.Percent.String()}
+	case s.RefreshURL != nil && *s.RefreshURL != "":
+		return map[string]any{"url": SecretURL{URL: *s.RefreshURL}}
+	}
+	return nil
+}
+
+// RevisionList holds the price revisions after FirstRevision, in ascending order. The list is append-only, so a copy of
+// the slice may be read without a lock.
+type RevisionList []PriceRevision
+
+// Span returns the longest interval [from, until) around the given time in which no further price revision takes
+// effect.
+func (l RevisionList) Span(at int64) (from, until int64) {
+	from, until = math.MinInt64, Forever
+	for i := range l {
+		switch e := l[i].EffectiveAt; {
+		case e == 0:
+		case e <= at:
+			from = max(from, e)
+		default:
+			until = min(until, e)
+		}
+	}
+	return from, until
+}
+
+// At returns the price revisions in force at the given time: the catalog's revision, which may be nil, and each model's
+// override. If two revisions change the catalog or the same model, the later revision wins.
+func (l RevisionList) At(at int64) (catalog *PriceRevision, overrides map[string]*PriceRevision) {
+	overrides = map[string]*PriceRevision{}
+	for i := range l {
+		switch r := &l[i]; {
+		case r.EffectiveAt != 0 && r.EffectiveAt > at, r.Setting != nil:
+		case r.Catalog != nil:
+			catalog = r
+		case r.Override != nil:
+			overrides[r.Model] = r
+		default:
+			delete(overrides, r.Model)
+		}
+	}
+	return catalog, overrides
+}
+
+// LatestOverride returns the last revision that sets or ends a model's price override, or nil if there is none.
+func (l RevisionList) LatestOverride(model string) *PriceRevision {
 	for i := range slices.Backward(l) {
-		switch s := l[i].Setting; {
-		case s == nil:
-		case s.RefreshURL != nil && c.RefreshURL != nil, s.Discount != nil && c.Discount != nil && s.Discount.Name == c.Discount.Name:
+		if l[i].Catalog == nil && l[i].Setting == nil && l[i].Model == model {
 			return &l[i]
 		}
 	}
 	return nil
 }
 
-// Discounts returns those that count at a time, by name.
+// LatestCatalog returns the last revision that installs a built-in catalog, or nil if there is none. No earlier catalog
+// has a higher serial number.
+func (l RevisionList) LatestCatalog() *PriceRevision {
+	for i := range slices.Backward(l) {
+		if l[i].Catalog != nil {
+			return &l[i]
+		}
+	}
+	return nil
+}
+
+// LatestSetting returns the last revision that changes the same setting as the argument: the refresh URL, or the
+// discount with the same name. It returns nil if there is no such revision.
+func (l RevisionList) LatestSetting(like PriceSetting) *PriceRevision {
+	for i := range slices.Backward(l) {
+		switch s := l[i].Setting; {
+		case s == nil:
+		case s.RefreshURL != nil && like.RefreshURL != nil, s.Discount != nil && like.Discount != nil && s.Discount.Name == like.Discount.Name:
+			return &l[i]
+		}
+	}
+	return nil
+}
+
+// Discounts returns the discounts in force at the given time, sorted by name.
 func (l RevisionList) Discounts(at int64) []price.Discount {
 	all := map[string]price.Discount{}
 	for i := range l {
@@ -253,20 +296,10 @@ func (l RevisionList) Discounts(at int64) []price.Discount {
 	return slices.SortedFunc(maps.Values(all), func(a, b price.Discount) int { return strings.Compare(a.Name, b.Name) })
 }
 
+// RefreshURL returns the URL from which prices are refreshed, or "" if the refresh is off.
 func (l RevisionList) RefreshURL() string {
 	if r := l.LatestSetting(PriceSetting{RefreshURL: new(string)}); r != nil {
 		return *r.Setting.RefreshURL
 	}
 	return ""
-}
-
-// document returns the setting for the audit trail; nil if it is off.
-func (c *PriceSetting) document() any {
-	switch {
-	case c.Discount != nil && c.Discount.Percent.Coef != 0:
-		return map[string]string{"percent": c.Discount.Percent.String()}
-	case c.RefreshURL != nil && *c.RefreshURL != "":
-		return map[string]any{"url": SecretURL{URL: *c.RefreshURL}}
-	}
-	return nil
 }

@@ -10,29 +10,25 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// The price book has three layers: overrides, imported prices and the built-in catalog. Imports are
-// numbered as versions (price.go). Changes of the other two layers are numbered as revisions
-// (price_revision.go), so that they neither copy the imported map nor shift its numbers. A ledger
-// line names one of each; with its time they say exactly which prices it was priced by.
-
-// PriceBooks keeps the books that were used last: single layers, which editions share, and editions.
+// PriceBooks caches the most recently used price books. Layers holds single imports and catalogs. Editions holds
+// complete books, which are stacked from those shared layers and the overrides.
 type PriceBooks struct {
 	Layers, Editions bookCache
 }
 
-// Edition returns the book of a version and the revisions that are effective at a time.
-func (k *PriceBooks) Edition(get GetFunc, version PriceVersion, revisions RevisionList, at int64) (*price.Book, error) {
+// Edition returns the complete price book that results from one import and the revisions in force at the given time.
+func (c *PriceBooks) Edition(get GetFunc, version PriceVersion, revisions RevisionList, at int64) (*price.Book, error) {
 	key := bookKey{version: version}
 	if len(revisions) > 0 {
 		key.digest = revisions[len(revisions)-1].Digest
 		key.from, _ = revisions.Span(at)
 	}
-	return k.Editions.get(key, func() (*price.Book, error) {
+	return c.Editions.get(key, func() (*price.Book, error) {
 		catalog, overrides := revisions.At(at)
 		top, err1 := price.NewLayer(price.Override, overrideEntries(overrides))
-		imported, err2 := k.Imported(get, version)
-		builtin, err3 := k.catalog(get, catalog)
-		newest, err4 := k.catalog(get, revisions.LatestCatalog())
+		imported, err2 := c.Imported(get, version)
+		builtin, err3 := c.catalog(get, catalog)
+		newest, err4 := c.catalog(get, revisions.LatestCatalog())
 		book := price.Stack(top, imported, builtin).Announced(newest).Discounted(revisions.Discounts(at))
 		if n := len(revisions); n > 0 && revisions[n-1].ExactNames {
 			book = book.ExactNamesFirst()
@@ -48,11 +44,13 @@ func (k *PriceBooks) Edition(get GetFunc, version PriceVersion, revisions Revisi
 	})
 }
 
-func (k *PriceBooks) Imported(get GetFunc, version PriceVersion) (*price.Book, error) {
+// Imported returns the prices of one import, and reads the prices through get unless they are cached. It returns nil
+// for version 0, which stands for no import.
+func (c *PriceBooks) Imported(get GetFunc, version PriceVersion) (*price.Book, error) {
 	if version.Version == 0 {
 		return nil, nil
 	}
-	return k.Layers.get(bookKey{version: version}, func() (*price.Book, error) {
+	return c.Layers.get(bookKey{version: version}, func() (*price.Book, error) {
 		var entries []price.Entry
 		if ok, err := get(PriceMapKey(version.Version), &entries); err != nil {
 			return nil, err
@@ -63,11 +61,12 @@ func (k *PriceBooks) Imported(get GetFunc, version PriceVersion) (*price.Book, e
 	})
 }
 
-func (k *PriceBooks) catalog(get GetFunc, r *PriceRevision) (*price.Book, error) {
+// catalog returns the built-in prices that a revision installed, or nil if the revision is nil or has no models.
+func (c *PriceBooks) catalog(get GetFunc, r *PriceRevision) (*price.Book, error) {
 	if r == nil || r.Catalog.Models == 0 {
 		return nil, nil
 	}
-	return k.Layers.get(bookKey{digest: r.Catalog.Digest}, func() (*price.Book, error) {
+	return c.Layers.get(bookKey{digest: r.Catalog.Digest}, func() (*price.Book, error) {
 		var text string
 		if ok, err := get(PriceCatalogKey(r.Revision), &text); err != nil {
 			return nil, err
@@ -82,48 +81,6 @@ func (k *PriceBooks) catalog(get GetFunc, r *PriceRevision) (*price.Book, error)
 	})
 }
 
-// bookCache keeps the books that were used last.
-type bookCache struct {
-	mu   sync.Mutex
-	List []keptBook // the latest one at the end
-}
-
-// get returns a book and loads it if necessary. Other callers wait meanwhile.
-func (k *bookCache) get(key bookKey, load func() (*price.Book, error)) (*price.Book, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	i := slices.IndexFunc(k.List, func(b keptBook) bool { return b.key == key })
-	if i >= 0 {
-		b := k.List[i]
-		k.List = append(slices.Delete(k.List, i, i+1), b)
-		return b.book, nil
-	}
-	book, err := load()
-	if err != nil {
-		return nil, err
-	}
-	if len(k.List) == BooksKept {
-		k.List = slices.Delete(k.List, 0, 1)
-	}
-	k.List = append(k.List, keptBook{key, book})
-	return book, nil
-}
-
-type keptBook struct {
-	key  bookKey
-	book *price.Book
-}
-
-// bookKey names a book by its content, so that it stays right when the state is replaced.
-type bookKey struct {
-	version PriceVersion
-	digest  [32]byte
-	from    int64
-}
-
-// BooksKept is how many books a cache keeps. One of all known models takes some megabytes.
-const BooksKept = 4
-
 func overrideEntries(overrides map[string]*PriceRevision) (entries []price.Entry) {
 	for _, r := range overrides {
 		entries = append(entries, *r.Override)
@@ -132,14 +89,15 @@ func overrideEntries(overrides map[string]*PriceRevision) (entries []price.Entry
 	return entries
 }
 
-// StoredBooks reads books from a store alone, for a verifier.
+// StoredBooks reads price books from the store alone. The verifier uses StoredBooks so as not to rely on the live
+// state.
 type StoredBooks struct {
 	Get       GetFunc
 	books     PriceBooks
 	revisions RevisionList
 }
 
-// Book returns the book that priced an event of a time.
+// Book returns the price book that priced an event, given the event's price version, price revision and time.
 func (s *StoredBooks) Book(version, revision uint64, at int64) (*price.Book, error) {
 	n := max(revision, FirstRevision) - FirstRevision
 	for uint64(len(s.revisions)) < n {
@@ -155,9 +113,52 @@ func (s *StoredBooks) Book(version, revision uint64, at int64) (*price.Book, err
 	return s.books.Edition(s.Get, PriceVersion{Version: version}, s.revisions[:n], at)
 }
 
-// Kept returns a copy of the cache's list.
-func (k *bookCache) Kept() []keptBook {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return slices.Clone(k.List)
+// BooksKept is the number of price books that one cache holds. A book of all known models takes several megabytes.
+const BooksKept = 4
+
+// bookCache holds the most recently used price books.
+type bookCache struct {
+	mu sync.Mutex
+	// List holds the cached price books, with the most recently used book last.
+	List []keptBook
+}
+
+// get returns a cached price book, or loads and caches the book. Other callers wait while the book is loaded.
+func (c *bookCache) get(key bookKey, load func() (*price.Book, error)) (*price.Book, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.IndexFunc(c.List, func(b keptBook) bool { return b.key == key })
+	if i >= 0 {
+		b := c.List[i]
+		c.List = append(slices.Delete(c.List, i, i+1), b)
+		return b.book, nil
+	}
+	book, err := load()
+	if err != nil {
+		return nil, err
+	}
+	if len(c.List) == BooksKept {
+		c.List = slices.Delete(c.List, 0, 1)
+	}
+	c.List = append(c.List, keptBook{key, book})
+	return book, nil
+}
+
+// Kept returns a copy of the list of cached price books.
+func (c *bookCache) Kept() []keptBook {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.List)
+}
+
+type keptBook struct {
+	key  bookKey
+	book *price.Book
+}
+
+// bookKey identifies a price book by its content, so that the cache stays correct when a snapshot replaces the state.
+type bookKey struct {
+	version PriceVersion
+	digest  [32]byte
+	from    int64
 }

@@ -4,19 +4,36 @@ import (
 	"encoding/binary"
 	"slices"
 	"strconv"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// Pseudonyms is an account's setting. It is never changed in place.
+const (
+	pseudonymMark = '~'
+	// maxPseudonymDigits keeps a pseudonym's number far from overflow. A longer number is treated as ordinary text.
+	maxPseudonymDigits = 15
+	// SubjectText is the placeholder tag name for a name that is found in free text: an email address, or a string that
+	// looks like a pseudonym.
+	SubjectText = "@"
+)
+
+// ErasedText replaces a person's name in a text after the person's data has been erased.
+const ErasedText = "[erased]"
+
+// Pseudonyms is the account setting that says which tags have their values stored as pseudonyms, such as ~17, in place
+// of names. The setting is never modified in place.
 type Pseudonyms struct {
-	Subjects []string `msgpack:"s,omitempty"` // names of the subjects whose values get pseudonyms, ascending
-	// Mixed says that the setting has replaced another, or has come after lines, so one name may be stored in both forms.
+	// Subjects lists the names of the tags whose values get pseudonyms, in ascending order.
+	Subjects []string `msgpack:"s,omitempty"`
+	// Mixed is true if the setting replaced another setting, or was made after the account already had ledger lines.
+	// The same name may then be stored both as plain text and as a pseudonym.
 	Mixed bool `msgpack:"m,omitempty"`
 }
 
-// Covers reports whether the values of a subject get pseudonyms. p may be nil.
+// Covers reports whether the values of a tag are stored as pseudonyms. The receiver may be nil.
 func (p *Pseudonyms) Covers(subject string) bool { return slices.Contains(p.Covered(), subject) }
 
-// Covered returns the subjects whose values get pseudonyms. p may be nil.
+// Covered returns the names of the tags whose values are stored as pseudonyms. The receiver may be nil.
 func (p *Pseudonyms) Covered() []string {
 	if p == nil {
 		return nil
@@ -24,50 +41,53 @@ func (p *Pseudonyms) Covered() []string {
 	return p.Subjects
 }
 
+// PseudonymOf formats a number as a pseudonym, such as ~17.
 func PseudonymOf(number uint64) string { return string(pseudonymMark) + strconv.FormatUint(number, 10) }
 
-// PseudonymNumber returns the number of a value that has the form of a pseudonym, or 0.
+// PseudonymNumber returns the number in a pseudonym, such as 17 for ~17. It returns 0 if the value is not a pseudonym.
 func PseudonymNumber(value string) uint64 {
 	if len(value) < 2 || len(value) > 1+maxPseudonymDigits || value[0] != pseudonymMark || value[1] == '0' {
 		return 0
 	}
-	number, _ := strconv.ParseUint(value[1:], 10, 64) // 0 unless all are digits
+	// ParseUint returns 0 unless every character is a digit.
+	number, _ := strconv.ParseUint(value[1:], 10, 64)
 	return number
 }
 
-// AppendPseudonymKey appends the key under which a name has its number. Addresses are known in lower case, so one
-// person has one pseudonym.
+// NormalValue returns the canonical spelling of a tag's value. Email addresses of members and names found in free text
+// are converted to lower case, and other values are unchanged.
+func NormalValue(subject, value string) string {
+	if subject == SubjectMember || subject == SubjectText {
+		return modelname.Fold(value)
+	}
+	return value
+}
+
+// AppendPseudonymKey appends the store key of the record that maps a name to the number of the name's pseudonym. Email
+// addresses are converted to lower case, so that one person has one pseudonym.
 func AppendPseudonymKey(b []byte, account, subject, value string) []byte {
 	b = append(append(AppendAccount(b, TablePseudonym, account), subject...), ':')
 	return append(b, NormalValue(subject, value)...)
 }
 
+// NameKey returns the store key of the record that maps a pseudonym's number back to the name.
 func NameKey(account string, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(AccountPrefix(TableName, account), number)
 }
 
+// LastPseudonymKey returns the store key of the last pseudonym number that an account has given out.
 func LastPseudonymKey(account string) []byte { return StringKey(TableLastPseudonym, account) }
 
-const (
-	pseudonymMark = '~'
-	// maxPseudonymDigits keeps every number far from overflow. A longer number is ordinary text.
-	maxPseudonymDigits = 15
-	// SubjectText stands for the subject of what free text has: an email address, or what looks like a pseudonym.
-	SubjectText = "@"
-)
-
-// MapValues returns subjects with other values, in new memory. The texts that f gets are valid as long as s is.
-func (s Subjects) MapValues(f func(subject, value string) string) Subjects {
+// MapValues returns a copy of the tags in which each value is replaced by the result of replace. The strings passed to
+// replace share memory with the original tags, and are valid only as long as those tags are.
+func (s Subjects) MapValues(replace func(subject, value string) string) Subjects {
 	if len(s) == 0 {
 		return s
 	}
 	mapped := make(Subjects, 0, len(s))
 	for subject, value := range s.All() {
 		mapped = append(append(append(append(mapped, subject...), ':'),
-			f(StringView(subject), StringView(value))...), '\n')
+			replace(StringView(subject), StringView(value))...), '\n')
 	}
 	return mapped
 }
-
-// ErasedText stands where a text had a name.
-const ErasedText = "[erased]"

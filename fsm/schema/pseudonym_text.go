@@ -8,26 +8,45 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/jsonescape"
-	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// NameRewriter replaces the names in texts and documents. It is the one definition of where they have a name, so that
-// concealing, showing and erasing agree, and a new kind of audit entry needs no code of its own. A name is:
+// These regular expressions match the three forms of a name in free text: an email address, a pseudonym, and a tag
+// written as "name:value".
+const (
+	emailPattern     = `[\pL\pN_][\pL\pN._%+'=&!#$^-]*@(?:[\pL\pN-]+\.)+\pL[\pL\pN-]*`
+	PseudonymPattern = `~[0-9]+`
+	pairPattern      = `\b[a-z0-9_]+:[^\s"]*[^\s".,;:)]`
+)
+
+var (
+	nameInText = regexp.MustCompile(`(` + pairPattern + `)|` + emailPattern + `|` + PseudonymPattern)
+	// AnyPseudonym matches a pseudonym anywhere in a text.
+	AnyPseudonym  = regexp.MustCompile(PseudonymPattern)
+	leadingPrefix = regexp.MustCompile(`^[a-z0-9_]+:`)
+)
+
+// NameRewriter replaces people's names in texts and JSON documents. NameRewriter alone defines where a name can occur,
+// so that concealing, showing and erasing names agree, and a new kind of audit entry needs no extra code.
 //
-//   - the value in a field "subject", as in "end_user:Jane Doe", and an item of a list below a field "members";
-//   - in any text, the word after a subject and a colon, as in end_user:u-17;
-//   - in any text, an email address, or what looks like a pseudonym. Their subject is SubjectText.
+// A name is:
+//
+//   - the value in a JSON field "subject", as in "end_user:Jane Doe", or an item of a list below a field "members";
+//   - in any text, the word after a tag's name and a colon, as in end_user:u-17;
+//   - in any text, an email address or a string that looks like a pseudonym. The tag of such a name is SubjectText.
 type NameRewriter struct {
-	Subjects []string // whose values are names
+	// Subjects lists the tags whose values are treated as people's names.
+	Subjects []string
 	Replace  func(subject, value string) string
 }
 
-// MayHaveName spares most texts the search.
+// MayHaveName is a cheap test that returns false if a text cannot contain a name, so that most texts skip the search by
+// regular expression.
 func (r *NameRewriter) MayHaveName(text string) bool {
 	return strings.ContainsAny(text, "@~") || slices.ContainsFunc(r.Subjects,
 		func(subject string) bool { return strings.Contains(text, subject+":") })
 }
 
+// Text returns a free text with each person's name replaced.
 func (r *NameRewriter) Text(text string) string {
 	if !r.MayHaveName(text) {
 		return text
@@ -38,14 +57,15 @@ func (r *NameRewriter) Text(text string) string {
 		switch {
 		case prefix == "":
 			return r.Replace(SubjectText, found)
-		case subject != SubjectMember && slices.Contains(r.Subjects, subject): // member:read is a permission
+		// The prefix "member:" is skipped, because a text such as member:read is a permission and not a name.
+		case subject != SubjectMember && slices.Contains(r.Subjects, subject):
 			return prefix + r.Replace(subject, value)
 		}
 		return prefix + r.Text(value)
 	})
 }
 
-// pair rewrites "subject:value", whose value may have any character.
+// pair replaces the name in a whole "tag:value" string, where the value may contain any character.
 func (r *NameRewriter) pair(pair string) string {
 	if subject, value, _ := strings.Cut(pair, ":"); value != "" && slices.Contains(r.Subjects, subject) {
 		return subject + ":" + r.Replace(subject, value)
@@ -53,6 +73,7 @@ func (r *NameRewriter) pair(pair string) string {
 	return r.Text(pair)
 }
 
+// Document returns a compact JSON document with each person's name replaced.
 func (r *NameRewriter) Document(doc []byte) []byte {
 	if !r.MayHaveName(StringView(doc)) && !bytes.Contains(doc, []byte(`"members"`)) {
 		return doc
@@ -68,7 +89,7 @@ func (r *NameRewriter) Document(doc []byte) []byte {
 	})
 }
 
-// Alert returns a rewritten copy of an alert.
+// Alert returns a copy of an alert with each person's name replaced.
 func (r *NameRewriter) Alert(a *Alert) *Alert {
 	next := *a
 	next.Details = r.Document(a.Details)
@@ -79,30 +100,13 @@ func (r *NameRewriter) Alert(a *Alert) *Alert {
 	return &next
 }
 
-const (
-	emailPattern     = `[\pL\pN_][\pL\pN._%+'=&!#$^-]*@(?:[\pL\pN-]+\.)+\pL[\pL\pN-]*`
-	PseudonymPattern = `~[0-9]+`
-	pairPattern      = `\b[a-z0-9_]+:[^\s"]*[^\s".,;:)]`
-)
-
-var (
-	nameInText    = regexp.MustCompile(`(` + pairPattern + `)|` + emailPattern + `|` + PseudonymPattern)
-	AnyPseudonym  = regexp.MustCompile(PseudonymPattern)
-	leadingPrefix = regexp.MustCompile(`^[a-z0-9_]+:`)
-)
-
-// NormalValue returns the value by which a name is known.
-func NormalValue(subject, value string) string {
-	if subject == SubjectMember || subject == SubjectText {
-		return modelname.Fold(value)
-	}
-	return value
-}
-
-// MapStrings returns a compact JSON document with other strings. f gets each with the field that has it, and the field
-// that has that field's object. Both are empty for the name of a field. Strings that f leaves keep their bytes.
-func MapStrings(doc []byte, f func(parent, field, text string) string) (mapped []byte) {
-	fields := []string{"", ""} // the latest field of each open object, after two that stand for none
+// MapStrings returns a copy of a compact JSON document in which each string is replaced by the result of replace.
+// Besides the string, replace receives the name of the field that holds the string, and the name of the parent field
+// that holds the enclosing object. Both names are empty if the string is itself a field name. Unchanged strings keep
+// their exact bytes.
+func MapStrings(doc []byte, replace func(parent, field, text string) string) (mapped []byte) {
+	// fields is a stack with the latest field name of each open object. Two empty names pad the bottom of the stack.
+	fields := []string{"", ""}
 	for i := 0; i < len(doc); i++ {
 		switch c := doc[i]; {
 		case c == '{':
@@ -120,7 +124,7 @@ func MapStrings(doc []byte, f func(parent, field, text string) string) (mapped [
 			if end < len(doc) && doc[end] == ':' {
 				parent, field, fields[last] = "", "", text
 			}
-			if next := f(parent, field, text); next != text {
+			if next := replace(parent, field, text); next != text {
 				literal = jsonescape.AppendString(nil, next)
 			}
 			mapped, i = append(mapped, literal...), end-1
@@ -131,7 +135,8 @@ func MapStrings(doc []byte, f func(parent, field, text string) string) (mapped [
 	return mapped
 }
 
-// endOfString returns the place after the JSON string that begins at a place, or the end of the document.
+// endOfString returns the offset just past the JSON string that begins at start. If the string is not terminated,
+// endOfString returns the length of the document.
 func endOfString(doc []byte, start int) int {
 	for i := start + 1; i < len(doc); i++ {
 		switch doc[i] {

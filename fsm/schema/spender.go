@@ -9,19 +9,42 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// Spender has budgets of its own: an entity, or one value of a subject at an entity.
+// Spender identifies who a budget belongs to: an entity, or one value of a subject at an entity. A subject is a tag on
+// a call, such as end_user.
 type Spender struct {
-	Entity  string `msgpack:"e"`
-	Subject string `msgpack:"s,omitempty"` // name, colon and value; empty: the entity itself
+	Entity string `msgpack:"e"`
+	// Subject is the tag in the format "name:value". It is empty if the spender is the entity itself.
+	Subject string `msgpack:"s,omitempty"`
 }
 
-// SubjectName returns the name in a spender's Subject.
+// SubjectName returns the name of the spender's tag, such as end_user, or "" if the spender is an entity.
 func (sp Spender) SubjectName() string {
 	name, _, _ := strings.Cut(sp.Subject, ":")
 	return name
 }
 
-// NormalSubject returns a value of a subject as a Spender has it: a member is known in lower case.
+// MemberEmail returns the email address of a spender that is a member. For other spenders, isMember is false.
+func (sp Spender) MemberEmail() (email string, isMember bool) {
+	return strings.CutPrefix(sp.Subject, SubjectMember+":")
+}
+
+// Folded returns the spender with its tag value in canonical form, so that all spellings of the value compare equal.
+func (sp Spender) Folded() Spender { return Spender{sp.Entity, FoldedSubject(sp.Subject)} }
+
+// Pool returns the key of the set of tag values to which the spender belongs.
+func (sp Spender) Pool() PoolKey { return PoolKey{sp.Entity, sp.SubjectName()} }
+
+// IsSharedByUnknownNames reports whether the spender is the catch-all for unknown entity names; see SharedUnknownName.
+func (sp Spender) IsSharedByUnknownNames() bool {
+	name, value, _ := strings.Cut(sp.Subject, ":")
+	return IsUnknownSubject(name) && value == SharedUnknownName
+}
+
+// PoolKey identifies the set of all values of one tag at one entity. It is unrelated to the pools of allocations.
+type PoolKey struct{ Entity, Name string }
+
+// NormalSubject returns a "name:value" tag as Spender.Subject stores the tag. A member's email address is converted to
+// lower case, and other tags are unchanged.
 func NormalSubject(subject string) string {
 	if strings.HasPrefix(subject, SubjectMember+":") {
 		return modelname.Fold(subject)
@@ -29,44 +52,39 @@ func NormalSubject(subject string) string {
 	return subject
 }
 
-// Detached returns an assignment as the spender's own, after its default has gone.
+// A call may name an entity that does not exist. The name then counts as a value of one of these built-in tags, so that
+// default budgets still limit the call.
+const (
+	// SubjectUnknownEntity is the tag for unknown names that get the default budgets of entities within a customer.
+	SubjectUnknownEntity = "unknown_entity"
+	// SubjectUnknownCustomer is the tag for unknown names that get the default budgets of customers. A call has this
+	// tag only if the call names no existing entity at all.
+	SubjectUnknownCustomer = "unknown_customer"
+)
+
+// SharedUnknownName is the tag value that unknown entity names share when they cannot have budgets of their own,
+// because a name is invalid or the tag has too many values. This value is admitted even beyond the limit on values.
+const SharedUnknownName = "*"
+
+// IsUnknownSubject reports whether a tag is one of the built-in tags whose values are names of entities that do not
+// exist.
+func IsUnknownSubject(name string) bool {
+	return name == SubjectUnknownEntity || name == SubjectUnknownCustomer
+}
+
+// Detached returns a copy of the assignment that no longer follows a default budget. The spender keeps the copy after
+// the default is gone.
 func (a Assignment) Detached(now int64) *Assignment {
 	a.Default, a.UpdatedAt = "", now
 	return &a
 }
 
-// FollowerID returns the id of an assignment that no request has named.
+// FollowerID returns a deterministic ID for an assignment that the state machine creates by itself, such as from a
+// default or a policy. The ID is built from the log's time and the assignment's number.
 func FollowerID(now int64, num uint64) string {
 	var u ulid.ULID
-	_ = u.SetTime(uint64(now)) // MaxCommandTime keeps it in range
+	// SetTime cannot fail, because MaxCommandTime keeps the log's time within the range of a ULID.
+	_ = u.SetTime(uint64(now))
 	binary.BigEndian.PutUint64(u[8:], num)
 	return AssignmentIDPrefix + u.String()
 }
-
-// The subjects whose values are names without an entity.
-const (
-	// SubjectUnknownEntity gets the defaults of what may stand within a customer.
-	SubjectUnknownEntity = "unknown_entity"
-	// SubjectUnknownCustomer gets the defaults of customers. Only a call that names nothing that exists has it.
-	SubjectUnknownCustomer = "unknown_customer"
-)
-
-// SharedUnknownName is the value of the names that find no place. It is admitted beyond the bound on values.
-const SharedUnknownName = "*"
-
-// IsUnknownSubject reports whether a subject's values are names without an entity.
-func IsUnknownSubject(name string) bool {
-	return name == SubjectUnknownEntity || name == SubjectUnknownCustomer
-}
-
-func (sp Spender) IsSharedByUnknownNames() bool {
-	name, value, _ := strings.Cut(sp.Subject, ":")
-	return IsUnknownSubject(name) && value == SharedUnknownName
-}
-
-// PoolKey names the values of one subject at one entity.
-type PoolKey struct{ Entity, Name string }
-
-const MsPerDay = 24 * HourMS
-
-func (sp Spender) Pool() PoolKey { return PoolKey{sp.Entity, sp.SubjectName()} }

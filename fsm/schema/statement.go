@@ -10,152 +10,108 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A statement says what an account used in one month, and what has been found out since about the
-// months before. Once finalized, it never changes. The statements of an account form a chain. Each
-// begins where the one before ended, and has read the ledger up to a line S, which is never before
-// the S of the one before.
-//
-// A line belongs to the first statement that ends after the line's time and has read the ledger
-// that far. So statement n, for a month [from, to) and read up to S, accounts for two kinds of
-// lines. Those with from ≤ at < to are its usage, or adjustments to it if they are corrections.
-// Those with at < from are adjustments of earlier months; they came after the S of the statement
-// before. In a chain that is long enough, every line is in exactly one statement, whatever arrives
-// when.
-
-// The limits of a statement.
 const (
-	MaxStatementRows  = 10_000              // usage and adjustments together
-	MaxStatementBytes = 4 << 20             // size of the encoded rows
-	MaxExportRows     = 1_000_000           // the same, of a draft that becomes a CSV file
-	MaxReasonRows     = 1_000               // with more adjustments, their reasons are left out
-	DefaultCloseLag   = 24 * time.Hour      // see InvoiceSettings.CloseLagMS
-	MaxCloseLag       = 31 * 24 * time.Hour // see InvoiceSettings.CloseLagMS
+	// MaxStatementRows limits the number of a statement's usage rows and adjustment rows together.
+	MaxStatementRows = 10_000
+	// MaxStatementBytes limits the encoded size of a statement's rows.
+	MaxStatementBytes = 4 << 20
+	// MaxExportRows limits the number of rows in a draft statement that is exported as CSV and not stored.
+	MaxExportRows = 1_000_000
+	// MaxReasonRows is the number of adjustment rows beyond which a statement omits the reasons for adjustments.
+	MaxReasonRows = 1_000
+	// DefaultCloseLag and MaxCloseLag are the default and the longest wait before an ended month can be finalized.
+	DefaultCloseLag = 24 * time.Hour
+	MaxCloseLag     = 31 * 24 * time.Hour
 )
 
-// AdjustmentLate is an adjustment for usage that arrived after its month was finalized. The other
-// kinds are those of the correcting lines: KindVoid, KindAdjust and KindReprice.
-const AdjustmentLate = "late"
-
-// StatementLayout says which lines share a row.
-type StatementLayout struct {
-	// EntityType: a line belongs to the first entity of its chain that has this type, or to none.
-	// Empty: Depth decides.
-	EntityType string `msgpack:"t,omitempty"`
-	// Depth: a line belongs to the ancestor of its first entity at this many levels below the root,
-	// or to the entity itself if that is higher. 0 is the whole account.
-	Depth int `msgpack:"d,omitempty"`
-	// MergeModels: lines of all models share a row.
-	MergeModels bool `msgpack:"m,omitempty"`
-	// GroupBy puts each line into one group, or into none: metadata:KEY by its cost
-	// center, subject:NAME by a tag. Rows are within groups.
-	GroupBy Dimension `msgpack:"g,omitempty"`
-}
-
-// DefaultLayout is the layout of an account that has set none.
-func DefaultLayout() StatementLayout { return StatementLayout{Depth: 1} }
-
-// StatementHead is a statement without its rows.
-type StatementHead struct {
-	Account  string          `msgpack:"a"`
-	ID       string          `msgpack:"i"` // the month, as in 2026-10; empty for a draft that is not a month
-	From     int64           `msgpack:"f"` // of the lines' times, [From, To), Unix milliseconds
-	To       int64           `msgpack:"t"`
-	Timezone string          `msgpack:"z"`
-	Layout   StatementLayout `msgpack:"y"`
-
-	Previous string `msgpack:"p,omitempty"` // ID of the statement before; empty: this is the first
-	After    uint64 `msgpack:"s"`           // Through of the statement before
-	Through  uint64 `msgpack:"u"`           // the last line that was read; later lines are in a later statement
-	Loose    bool   `msgpack:"o,omitempty"` // a draft outside the chain: only the lines of its range
-	Entity   string `msgpack:"-"`           // of a part: only lines that are charged to it; empty: all
-
-	EntityName string `msgpack:"-"` // of a part
-
-	// WrittenOff has the lines that may belong to the statement, and that it lacks because they were lost.
-	WrittenOff []WriteOff `msgpack:"wo,omitempty"`
-
-	Lines  StatementLines   `msgpack:"l"`
-	Totals []StatementTotal `msgpack:"n"` // ascending by capability
-
-	Invoice     Invoice  `msgpack:"v"`
-	Payable     *Payable `msgpack:"b,omitempty"` // nil in older records
-	FinalizedAt int64    `msgpack:"w,omitempty"` // zero: this is a draft
-	Index       uint64   `msgpack:"x,omitempty"` // log index that finalized it, or at which a draft was read
-
-	ZoneRules period.Rules `msgpack:"zr,omitempty"` // by which its days were cut
-}
-
-// Zone returns the time zone of the statement's days and months.
-func (h *StatementHead) Zone() period.Zone { return h.ZoneRules.Zone(h.Timezone) }
-
-// StatementLines describes the lines that a statement accounts for.
-type StatementLines struct {
-	Count uint64 `msgpack:"c"`
-	First uint64 `msgpack:"f"` // Seq of the first; 0: none
-	Last  uint64 `msgpack:"l"`
-	Late  uint64 `msgpack:"t"` // lines of its own month's usage that were settled after the end of the month
-	// Hash is SHA-256 over the hashes of the lines, in the order of Seq.
-	Hash [32]byte `msgpack:"h"`
-}
-
-// StatementTotal is one capability in a statement, in its smallest unit. Closing is Opening + Usage
-// + Adjustments.
-type StatementTotal struct {
-	Capability string `msgpack:"c"`
-	Unit       string `msgpack:"u,omitempty"`
-	Decimals   uint8  `msgpack:"d,omitempty"`
-	// Opening is the Closing of the statement before. In the first statement it is the sum of all
-	// lines before the statement's time.
-	Opening     int64 `msgpack:"o"`
-	Usage       int64 `msgpack:"s"`
-	Adjustments int64 `msgpack:"a"`
-	Closing     int64 `msgpack:"e"`
-}
-
-// Total returns what the statement adds: usage and adjustments.
-func (t *StatementTotal) Total() int64 { return t.Closing - t.Opening }
-
-// StatementRow is the sum of some lines. A row of usage has Entity, Name and Model. A row of
-// adjustments also has Kind, Period and Reason.
-type StatementRow struct {
-	Kind   string     `msgpack:"k,omitempty"`
-	Period int64      `msgpack:"p,omitempty"` // start of the adjusted month, Unix milliseconds
-	Entity string     `msgpack:"e,omitempty"` // empty: the lines have no entity of the layout's type
-	Name   string     `msgpack:"n,omitempty"` // of the entity, when the statement was made
-	Model  string     `msgpack:"m,omitempty"`
-	Reason string     `msgpack:"r,omitempty"`
-	Lines  int64      `msgpack:"l"`
-	Events int64      `msgpack:"v"`           // a void counts as -1, an adjustment or a repricing as 0
-	Usage  []Quantity `msgpack:"u"`           // ascending by capability
-	Group  string     `msgpack:"g,omitempty"` // see StatementLayout.GroupBy
-	Markup Rate       `msgpack:"x,omitempty"` // lines of different rates do not share a row
-}
-
-// StatementRows has the rows of a statement. Each list is sorted by kind, period, group, entity, model, reason and markup.
-type StatementRows struct {
-	Usage       []StatementRow `msgpack:"u,omitempty"`
-	Adjustments []StatementRow `msgpack:"a,omitempty"`
-	// Centers lets the groups be recomputed after the metadata has changed. Ascending by entity.
-	Centers []CostCenter `msgpack:"c,omitempty"`
-
-	// See statement_part.go.
-	Parts  []StatementPart `msgpack:"p,omitempty"`
-	Buyers Buyers          `msgpack:"b,omitempty"` // copied from the settings when the statement is finalized
-}
-
-// Statement is a whole statement.
+// Statement reports what an account used in one month, together with the adjustments of earlier months that have become
+// known since the previous statement. A finalized statement never changes.
+//
+// An account's statements form a chain. Each statement begins where the previous statement ended, and reads the ledger
+// up to the line Through, which is never before the previous statement's Through. A ledger line belongs to the first
+// statement that ends after the line's time and has read that far. So every line ends up in exactly one statement,
+// however late the line arrives.
+//
+// A line whose time is in [From, To) is the month's usage, or an adjustment of that usage if the line is a correction.
+// A line whose time is before From arrived after the previous statement's Through, and is an adjustment of an earlier
+// month.
 type Statement struct {
 	StatementHead
 	StatementRows
 }
 
-// MonthOf returns the range of a calendar month, such as 2026-10, in a time zone.
+// StatementHead is a statement without its rows.
+type StatementHead struct {
+	Account string `msgpack:"a"`
+	// ID is the statement's month, such as 2026-10. It is empty for a draft whose time range is not a month.
+	ID string `msgpack:"i"`
+	// From and To bound the statement's time range [From, To), in Unix milliseconds.
+	From     int64           `msgpack:"f"`
+	To       int64           `msgpack:"t"`
+	Timezone string          `msgpack:"z"`
+	Layout   StatementLayout `msgpack:"y"`
+
+	// Previous is the ID of the previous statement. It is empty in an account's first statement.
+	Previous string `msgpack:"p,omitempty"`
+	// After is the sequence number of the last ledger line that the previous statement read.
+	After uint64 `msgpack:"s"`
+	// Through is the sequence number of the last ledger line that was read. Later lines belong to a later statement.
+	Through uint64 `msgpack:"u"`
+	// Loose marks a draft that does not continue the previous statement, and has only the lines of its own time range.
+	Loose bool `msgpack:"o,omitempty"`
+	// Entity and EntityName are set if the statement is restricted to the ledger lines charged to one entity.
+	Entity     string `msgpack:"-"`
+	EntityName string `msgpack:"-"`
+
+	// WrittenOff lists the lost ledger lines that may belong to the statement, but are missing from the sums.
+	WrittenOff []WriteOff `msgpack:"wo,omitempty"`
+
+	Lines StatementLines `msgpack:"l"`
+	// Totals holds the statement's total for each capability, sorted by capability.
+	Totals []StatementTotal `msgpack:"n"`
+
+	Invoice Invoice `msgpack:"v"`
+	// Payable is the amount to pay, with markups and tax. It is nil in statements from older releases.
+	Payable *Payable `msgpack:"b,omitempty"`
+	// FinalizedAt is the time at which the statement was finalized. It is zero in a draft.
+	FinalizedAt int64 `msgpack:"w,omitempty"`
+	// Index is the log index at which the statement was finalized, or at which a draft read the ledger.
+	Index uint64 `msgpack:"x,omitempty"`
+
+	// ZoneRules identifies the time zone rules by which the statement's day boundaries were computed.
+	ZoneRules period.Rules `msgpack:"zr,omitempty"`
+}
+
+// Zone returns the time zone of the statement's days and months.
+func (h *StatementHead) Zone() period.Zone { return h.ZoneRules.Zone(h.Timezone) }
+
+// Total returns the statement's total for a capability, or nil if the statement has no such total.
+func (h *StatementHead) Total(capability string) *StatementTotal {
+	i, found := slices.BinarySearchFunc(h.Totals, capability, func(t StatementTotal, c string) int { return cmp.Compare(t.Capability, c) })
+	if !found {
+		return nil
+	}
+	return &h.Totals[i]
+}
+
+// LatestStatement returns the head of an account's latest statement, or nil if the account has no statement.
+func LatestStatement(r RowReader, account string) (latest *StatementHead, err error) {
+	lower, upper := PrefixRange(AccountPrefix(TableStatement, account))
+	err = r.Scan(lower, upper, true, func(_, value []byte) (bool, error) {
+		latest = new(StatementHead)
+		return false, DecodeValue(value, latest)
+	})
+	return latest, err
+}
+
+// MonthOf returns the start and end of a calendar month, such as 2026-10, in a time zone, in Unix milliseconds.
 func MonthOf(timezone period.Zone, month string) (from, to int64, err error) {
 	t, bad := time.Parse(period.MonthOnly, month)
 	if bad != nil {
 		return 0, 0, Invalid("month", "%q is not a month. Write it as 2026-10.", month)
 	}
-	middle := t.AddDate(0, 0, 14).UnixMilli() // in that month in every time zone
+	// The 15th day in UTC falls within the same month in every time zone.
+	middle := t.AddDate(0, 0, 14).UnixMilli()
 	if middle < period.MinTime || middle > period.MaxTime {
 		return 0, 0, Invalid("month", "The month %q is outside the years 2 to 9998. Check the year.", month)
 	}
@@ -163,15 +119,97 @@ func MonthOf(timezone period.Zone, month string) (from, to int64, err error) {
 	return from, to, nil
 }
 
-// CheckSize refuses rows that are too many or too large to be stored. Any other error comes from
-// the encoding.
+// StatementLines summarizes the ledger lines that a statement accounts for.
+type StatementLines struct {
+	Count uint64 `msgpack:"c"`
+	// First and Last are the sequence numbers of the statement's first and last ledger line. Zero means no lines.
+	First uint64 `msgpack:"f"`
+	Last  uint64 `msgpack:"l"`
+	// Late counts the ledger lines of the month's own usage that were settled after the month had ended.
+	Late uint64 `msgpack:"t"`
+	// Hash is the SHA-256 of the hashes of the statement's ledger lines, in the order of their sequence numbers.
+	Hash [32]byte `msgpack:"h"`
+}
+
+// StatementTotal holds a statement's sums for one capability, in the capability's smallest unit. Closing equals Opening
+// + Usage + Adjustments.
+type StatementTotal struct {
+	Capability string `msgpack:"c"`
+	Unit       string `msgpack:"u,omitempty"`
+	Decimals   uint8  `msgpack:"d,omitempty"`
+	// Opening is the previous statement's closing balance. In an account's first statement, Opening is the sum of all
+	// ledger lines from before the statement's month.
+	Opening     int64 `msgpack:"o"`
+	Usage       int64 `msgpack:"s"`
+	Adjustments int64 `msgpack:"a"`
+	Closing     int64 `msgpack:"e"`
+}
+
+// Total returns the amount that the statement adds to the opening balance: the usage plus the adjustments.
+func (t *StatementTotal) Total() int64 { return t.Closing - t.Opening }
+
+// Adds reports whether the closing balance equals the opening balance plus usage and adjustments, without overflow.
+func (t *StatementTotal) Adds() bool {
+	var sum RollupSum
+	for _, n := range []int64{t.Opening, t.Usage, t.Adjustments} {
+		sum.Add(n>>63, uint64(n))
+	}
+	n, fits := sum.Amount()
+	return fits && n == t.Closing
+}
+
+// AdjustmentLate is the kind of a statement's adjustment for usage that arrived after its month was finalized. Other
+// adjustments take the kind of the correcting ledger line: KindVoid, KindAdjust or KindReprice.
+const AdjustmentLate = "late"
+
+// StatementRow is the sum of the ledger lines that share one row of a statement. A usage row is described by Entity,
+// Name and Model. An adjustment row also sets Kind, Period and Reason.
+type StatementRow struct {
+	Kind string `msgpack:"k,omitempty"`
+	// Period is the start of the month that an adjustment corrects, in Unix milliseconds.
+	Period int64 `msgpack:"p,omitempty"`
+	// Entity is empty if the row's ledger lines have no entity of the type by which the statement is broken down.
+	Entity string `msgpack:"e,omitempty"`
+	// Name is the name that the entity had when the statement was made.
+	Name   string `msgpack:"n,omitempty"`
+	Model  string `msgpack:"m,omitempty"`
+	Reason string `msgpack:"r,omitempty"`
+	Lines  int64  `msgpack:"l"`
+	// Events is the net number of events in the row. A void counts as -1, and an adjustment or a repricing as 0.
+	Events int64 `msgpack:"v"`
+	// Usage holds the row's amount of each capability, sorted by capability.
+	Usage []Quantity `msgpack:"u"`
+	// Group is the cost center or tag value under which the row is listed; see StatementLayout.GroupBy.
+	Group string `msgpack:"g,omitempty"`
+	// Markup is the markup rate of the row's ledger lines. Lines with different rates never share a row.
+	Markup Rate `msgpack:"x,omitempty"`
+}
+
+// StatementRows holds the rows of a statement. Usage and Adjustments are each sorted by kind, period, group, entity,
+// model, reason and markup.
+type StatementRows struct {
+	Usage       []StatementRow `msgpack:"u,omitempty"`
+	Adjustments []StatementRow `msgpack:"a,omitempty"`
+	// Centers records each entity's cost center, sorted by entity, so that the statement's groups can be recomputed
+	// after the entities' metadata has changed.
+	Centers []CostCenter `msgpack:"c,omitempty"`
+
+	// Parts holds a separate share of the statement for each billed entity; see fsm/statement_part.go.
+	Parts []StatementPart `msgpack:"p,omitempty"`
+	// Buyers holds the entities' billing addresses, copied from the invoice settings when the statement is finalized.
+	Buyers Buyers `msgpack:"b,omitempty"`
+}
+
+// CheckSize returns an *Error if a statement's rows are too many or too large to be stored. Any other error means that
+// the rows could not be encoded.
 func (r *StatementRows) CheckSize() error {
 	if n := len(r.Usage) + len(r.Adjustments); n > MaxStatementRows {
 		err := StatementTooLarge("The statement has more than %d rows.", MaxStatementRows)
 		err.Numbers["rows"] = int64(n)
 		return err
 	}
-	data, err := EncodeValue(&StatementRows{Usage: r.Usage, Adjustments: r.Adjustments, Centers: r.Centers}) // FitParts bounds the parts
+	// The entities' parts are left out of this size, because fsm.FitParts limits the parts separately.
+	data, err := EncodeValue(&StatementRows{Usage: r.Usage, Adjustments: r.Adjustments, Centers: r.Centers})
 	if err != nil {
 		return err
 	}
@@ -183,37 +221,94 @@ func (r *StatementRows) CheckSize() error {
 	return nil
 }
 
-// Total returns the statement's total of a capability, or nil.
-func (s *StatementHead) Total(capability string) *StatementTotal {
-	i, found := slices.BinarySearchFunc(s.Totals, capability, func(t StatementTotal, c string) int { return cmp.Compare(t.Capability, c) })
-	if !found {
-		return nil
-	}
-	return &s.Totals[i]
-}
-
-// StatementTooLarge refuses a statement beyond a limit. The format names the limit.
+// StatementTooLarge returns the error for a statement that exceeds a size limit. The format string describes the limit,
+// and must contain one verb for the limit's value.
 func StatementTooLarge(format string, limit int) *Error {
 	refusal := Refusal(CodeTooLarge, "%s Choose a layout with fewer rows, such as one that merges models. Or export the usage as CSV, which has no limit.", message.New(format, limit))
 	return refusal.WithNumbers(map[string]int64{"limit": int64(limit)})
 }
 
-// SumTooLarge rejects a sum that does not fit into an amount.
+// SumTooLarge returns the error for a statement in which a capability's total overflows an int64.
 func SumTooLarge(capability string) *Error {
 	return Conflict("A total of %s is too large to show on a statement. Check the ledger for calls with wrong amounts, and correct them. If the amounts are right, split the statement into more rows, such as with a greater depth.", message.Metric(capability))
 }
 
+// CostCenter records the value that an entity had for the metadata key by which a statement is grouped.
+type CostCenter struct {
+	Entity string `msgpack:"e"`
+	Value  string `msgpack:"v"`
+}
+
+// StatementPart is one entity's share of a finalized statement: the sums of the ledger lines charged to that entity.
+type StatementPart struct {
+	Entity string `msgpack:"e"`
+	// Name is the name that the entity had when the statement was made.
+	Name  string `msgpack:"n,omitempty"`
+	Lines uint64 `msgpack:"l,omitempty"`
+	// Late counts the ledger lines of the month's own usage that were settled after the month had ended.
+	Late        uint64         `msgpack:"t,omitempty"`
+	Usage       []StatementRow `msgpack:"u,omitempty"`
+	Adjustments []StatementRow `msgpack:"a,omitempty"`
+}
+
+// StatementLayout says which ledger lines are summed into the same row of a statement.
+type StatementLayout struct {
+	// EntityType puts each ledger line in the row of the first entity of this type that the line is charged to, or in a
+	// row without an entity. If EntityType is empty, Depth chooses the row.
+	EntityType string `msgpack:"t,omitempty"`
+	// Depth puts each ledger line in the row of the ancestor of the line's first entity at this many levels below the
+	// root. An entity nearer to the root gets its own row. Zero puts the whole account in one row.
+	Depth int `msgpack:"d,omitempty"`
+	// MergeModels sums the ledger lines of all models into one row, in place of one row for each model.
+	MergeModels bool `msgpack:"m,omitempty"`
+	// GroupBy groups a statement's rows by cost center (metadata:KEY) or by tag (subject:NAME). Each ledger line
+	// belongs to at most one group.
+	GroupBy Dimension `msgpack:"g,omitempty"`
+}
+
+// DefaultLayout returns the statement layout of an account that has not chosen a layout.
+func DefaultLayout() StatementLayout { return StatementLayout{Depth: 1} }
+
+// SubtotalOf returns the key of the subtotal in which a statement row counts: the row's group, or the row's entity if
+// the statement is not grouped.
+func (l StatementLayout) SubtotalOf(row *StatementRow) string {
+	if l.GroupBy == "" {
+		return row.Entity
+	}
+	return row.Group
+}
+
+// Dimension names an attribute by which statements and usage queries group usage. Package fsm/report runs the queries.
+type Dimension string
+
 const byMetadataPrefix = "metadata:"
 
-// maxGroupKeyBytes bounds the key in a dimension by metadata.
+// BySubjectPrefix begins a dimension that groups usage by a tag, as in subject:end_user.
+const BySubjectPrefix = "subject:"
+
+// maxGroupKeyBytes limits the length of the metadata key by which usage is grouped.
 const maxGroupKeyBytes = 128
 
-// Metadata returns the key of a dimension such as metadata:cost_center. ok is false for every other.
+// MetadataProvider is the metadata key under which a gateway's event stores the ID of the provider that served the
+// call.
+const MetadataProvider = "provider"
+
+// Metadata returns the key in a dimension such as metadata:cost_center. For other kinds of dimension, ok is false.
 func (d Dimension) Metadata() (key string, ok bool) {
 	return strings.CutPrefix(string(d), byMetadataPrefix)
 }
 
-// GroupFault says what is wrong with a dimension by metadata or by a subject, or returns nil.
+// Subject returns the tag name in a dimension such as subject:end_user. For other kinds of dimension, ok is false.
+func (d Dimension) Subject() (name string, ok bool) {
+	return strings.CutPrefix(string(d), BySubjectPrefix)
+}
+
+// GroupFault explains why the dimension is not a valid metadata:KEY or subject:NAME. It returns nil for a valid
+// dimension.
+func (d Dimension) GroupFault() *message.Text { return GroupFault(d) }
+
+// GroupFault explains why a dimension is not a valid metadata:KEY or subject:NAME. It returns nil for a valid
+// dimension.
 func GroupFault(d Dimension) *message.Text {
 	if key, ok := d.Metadata(); ok {
 		if key == "" || len(key) > maxGroupKeyBytes {
@@ -232,70 +327,4 @@ func GroupFault(d Dimension) *message.Text {
 		return message.New("Usage cannot be grouped by this tag. %s", err)
 	}
 	return nil
-}
-
-// CostCenter is the value that an entity had for a statement's metadata key.
-type CostCenter struct {
-	Entity string `msgpack:"e"`
-	Value  string `msgpack:"v"`
-}
-
-// StatementPart is what a statement keeps of one entity's part.
-type StatementPart struct {
-	Entity      string         `msgpack:"e"`
-	Name        string         `msgpack:"n,omitempty"` // of the entity, when the statement was made
-	Lines       uint64         `msgpack:"l,omitempty"`
-	Late        uint64         `msgpack:"t,omitempty"` // as in StatementLines
-	Usage       []StatementRow `msgpack:"u,omitempty"`
-	Adjustments []StatementRow `msgpack:"a,omitempty"`
-}
-
-// Buyer is whom an entity's part of a statement is addressed to.
-type Buyer struct {
-	Entity string `msgpack:"e"`
-	Party  Party  `msgpack:"p"`
-}
-
-// Buyers are ascending by entity.
-type Buyers []Buyer
-
-func (all Buyers) Find(entity string) (at int, found bool) {
-	return slices.BinarySearchFunc(all, entity, func(b Buyer, id string) int { return cmp.Compare(b.Entity, id) })
-}
-
-// Of returns the buyer of an entity. ok is false if it has none of its own.
-func (all Buyers) Of(entity string) (p Party, ok bool) {
-	at, ok := all.Find(entity)
-	if ok {
-		p = all[at].Party
-	}
-	return p, ok
-}
-
-// LatestStatement returns the head of an account's latest statement, or nil if it has none.
-func LatestStatement(r RowReader, account string) (latest *StatementHead, err error) {
-	lower, upper := PrefixRange(AccountPrefix(TableStatement, account))
-	err = r.Scan(lower, upper, true, func(_, value []byte) (bool, error) {
-		latest = new(StatementHead)
-		return false, DecodeValue(value, latest)
-	})
-	return latest, err
-}
-
-// GroupFault says what is wrong with a dimension by metadata or by a subject, or returns nil.
-func (d Dimension) GroupFault() *message.Text { return GroupFault(d) }
-
-// The types below are the vocabulary of usage queries. Package report answers them.
-
-// Dimension is what usage can be grouped by.
-type Dimension string
-
-// MetadataProvider is the name under which a gateway's event has the id of its provider.
-const MetadataProvider = "provider"
-
-const BySubjectPrefix = "subject:"
-
-// Subject returns the name that was given to BySubject. ok is false for every other dimension.
-func (d Dimension) Subject() (name string, ok bool) {
-	return strings.CutPrefix(string(d), BySubjectPrefix)
 }

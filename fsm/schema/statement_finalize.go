@@ -7,7 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// MayFinalize refuses a month that is not the next one, or whose close lag has not passed.
+// MayFinalize returns an error unless the draft covers the whole month that follows the previous statement, and the
+// month ended at least lag milliseconds ago. For an account's first statement, previous is nil.
 func (h *StatementHead) MayFinalize(previous *StatementHead, lag, now int64) *Error {
 	switch {
 	case h.ID == "":
@@ -20,14 +21,14 @@ func (h *StatementHead) MayFinalize(previous *StatementHead, lag, now int64) *Er
 	return nil
 }
 
-// tooEarly says when a month can be finalized.
+// tooEarly returns the error for a month that cannot be finalized yet. The error says how long to wait.
 func tooEarly(month string, to, lag, now int64) *Error {
 	err := Conflict("%[1]s cannot be finalized until %[5]s. Bursar waits %[4]d hours after a month ends, so that usage which is reported late is included.", message.Month(month), Timestamp(to), Timestamp(to+lag), lag/HourMS, message.Time(to+lag))
 	err.Numbers = map[string]int64{"close_lag_ms": lag, "wait_ms": to + lag - now}
 	return err
 }
 
-// outOfTurn says which month is next.
+// outOfTurn returns the error for finalizing a month that does not directly follow the latest statement.
 func outOfTurn(timezone period.Zone, latest *StatementHead, asked string) *Error {
 	next, _, _ := period.MonthAt(timezone, latest.To)
 	if asked < next {
@@ -37,13 +38,15 @@ func outOfTurn(timezone period.Zone, latest *StatementHead, asked string) *Error
 		message.Month(asked), message.Month(latest.ID), message.Month(next))
 }
 
+// AddRow adds the amounts of a statement row to the rollup's sums.
 func (r *Rollup) AddRow(row *StatementRow) {
 	for _, q := range row.Usage {
 		r.Add(q.Capability, q.Amount, 0)
 	}
 }
 
-// Take removes the sum of a capability and reports whether it equals amount.
+// Take removes a capability's sum from the rollup, and reports whether the sum equals amount. A missing sum counts as
+// 0.
 func (r *Rollup) Take(capability string, amount int64) bool {
 	for i := range r.Sums {
 		if r.Sums[i].Capability == capability {
@@ -53,16 +56,6 @@ func (r *Rollup) Take(capability string, amount int64) bool {
 		}
 	}
 	return amount == 0
-}
-
-// Adds reports whether Closing is the sum of the other fields.
-func (t *StatementTotal) Adds() bool {
-	var sum RollupSum
-	for _, n := range []int64{t.Opening, t.Usage, t.Adjustments} {
-		sum.Add(n>>63, uint64(n))
-	}
-	n, fits := sum.Amount()
-	return fits && n == t.Closing
 }
 
 type statementDocument struct {
@@ -79,16 +72,17 @@ type statementDocument struct {
 	WrittenOff []WriteOffDocument `json:"written_off,omitempty"`
 }
 
-func (s *StatementHead) Document() any {
+// Document returns the statement as the audit trail records it.
+func (h *StatementHead) Document() any {
 	d := statementDocument{
-		ID: s.ID, From: Timestamp(s.From), To: Timestamp(s.To), Through: s.Through,
-		Lines: s.Lines.Count, Hash: hex.EncodeToString(s.Lines.Hash[:]), Number: s.Invoice.Number, Totals: map[string]int64{},
-		Payable: s.Payable,
+		ID: h.ID, From: Timestamp(h.From), To: Timestamp(h.To), Through: h.Through,
+		Lines: h.Lines.Count, Hash: hex.EncodeToString(h.Lines.Hash[:]), Number: h.Invoice.Number, Totals: map[string]int64{},
+		Payable: h.Payable,
 	}
-	for i := range s.Totals {
-		d.Totals[s.Totals[i].Capability] = s.Totals[i].Total()
+	for i := range h.Totals {
+		d.Totals[h.Totals[i].Capability] = h.Totals[i].Total()
 	}
-	for _, w := range s.WrittenOff {
+	for _, w := range h.WrittenOff {
 		d.WrittenOff = append(d.WrittenOff, WriteOffDocument{From: w.From, Through: w.Through})
 	}
 	return d

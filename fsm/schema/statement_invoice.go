@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -9,85 +10,68 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// The limits of invoice settings.
+// These constants bound an account's invoice settings. MaxNumberBytes limits the length of an invoice number, and
+// MaxNumberDigits limits the width to which an invoice number is padded with zeros.
 const (
 	MaxAddressLines = 8
 	MaxTaxNoteBytes = 2_000
-	MaxNumberBytes  = 64    // of an invoice number
-	MaxNumberDigits = 12    // to which a number is filled up with zeros
-	MaxDueDays      = 3_650 // ten years
+	MaxNumberBytes  = 64
+	MaxNumberDigits = 12
+	MaxDueDays      = 3_650
 )
 
-// Party is one side of an invoice.
-type Party struct {
-	Name    string   `msgpack:"n,omitempty" json:"name"`
-	Address []string `msgpack:"a,omitempty" json:"address"` // one element for each line
-	TaxID   string   `msgpack:"t,omitempty" json:"tax_id"`
-	Contact string   `msgpack:"c,omitempty" json:"contact"` // an e-mail address, a telephone number or a department
-}
-
-// InvoiceSettings are what an account's statements show besides sums. A statement copies them when
-// it is finalized.
+// InvoiceSettings holds what an account's statements show besides the sums, such as addresses, currency and tax. A
+// statement copies the settings when the statement is finalized.
 type InvoiceSettings struct {
-	Seller     Party           `msgpack:"s"`
-	Buyer      Party           `msgpack:"b"`
-	TaxNote    string          `msgpack:"t,omitempty"`
-	Currency   string          `msgpack:"c"`           // ISO 4217, such as USD
-	Capability string          `msgpack:"m"`           // the capability that is money; 10^Decimals of it are one unit
-	DueDays    int             `msgpack:"d,omitempty"` // calendar days after the date; 0: the invoice has no due date
-	Numbers    NumberSequence  `msgpack:"n"`
-	CloseLagMS int64           `msgpack:"g"` // how long after its end a month can be finalized, milliseconds
+	Seller  Party  `msgpack:"s"`
+	Buyer   Party  `msgpack:"b"`
+	TaxNote string `msgpack:"t,omitempty"`
+	// Currency is the ISO 4217 code of the invoice's currency, such as USD.
+	Currency string `msgpack:"c"`
+	// Capability is the metric that is billed as money. One whole unit is 10^Decimals of the metric's smallest unit.
+	Capability string `msgpack:"m"`
+	// DueDays is the number of calendar days from an invoice's date to the due date. Zero means no due date.
+	DueDays int            `msgpack:"d,omitempty"`
+	Numbers NumberSequence `msgpack:"n"`
+	// CloseLagMS is the wait between the end of a month and the earliest finalization of that month, in milliseconds.
+	CloseLagMS int64           `msgpack:"g"`
 	Layout     StatementLayout `msgpack:"y"`
-	UpdatedAt  int64           `msgpack:"u,omitempty"` // zero: never set
-	Markups    []Markup        `msgpack:"k,omitempty"`
-	Tax        *Tax            `msgpack:"x,omitempty"`
-	ShowCost   bool            `msgpack:"w,omitempty"` // invoices show the cost and the markup
-	Buyers     Buyers          `msgpack:"e,omitempty"` // of entities; only PutBuyer changes them
+	// UpdatedAt is zero if the account has never changed its invoice settings.
+	UpdatedAt int64    `msgpack:"u,omitempty"`
+	Markups   []Markup `msgpack:"k,omitempty"`
+	Tax       *Tax     `msgpack:"x,omitempty"`
+	// ShowCost makes invoices show the underlying cost and the markup.
+	ShowCost bool `msgpack:"w,omitempty"`
+	// Buyers holds the billing addresses of individual entities. Only the command fsm.PutBuyer changes this list.
+	Buyers Buyers `msgpack:"e,omitempty"`
 
-	// ExchangeRate is how much of Currency one unit of Capability is billed at. Zero: nothing is converted.
+	// ExchangeRate is the amount of Currency that is billed for one unit of Capability. Zero means no conversion.
 	ExchangeRate Rate `msgpack:"r,omitempty"`
 }
 
-// NumberSequence makes invoice numbers: the prefix, followed by 1, 2, 3 … with leading zeros.
-type NumberSequence struct {
-	Prefix string `msgpack:"p,omitempty" json:"prefix"`
-	Digits int    `msgpack:"d,omitempty" json:"digits"`
-	Next   uint64 `msgpack:"n,omitempty" json:"next"` // 0: invoices have no number, unless they are finalized with one
-}
-
-// DefaultInvoiceSettings returns the settings of an account that has set none.
+// DefaultInvoiceSettings returns the invoice settings of an account that has never changed them.
 func DefaultInvoiceSettings() InvoiceSettings {
 	return InvoiceSettings{Currency: "USD", Capability: CapUSD, CloseLagMS: DefaultCloseLag.Milliseconds(), Layout: DefaultLayout()}
 }
 
-// Invoice is what a statement copied from the settings when it was finalized.
-type Invoice struct {
-	Number     string `msgpack:"n,omitempty"`
-	Date       int64  `msgpack:"d,omitempty"` // of the finalization, Unix milliseconds; zero in a draft
-	Due        int64  `msgpack:"e,omitempty"` // zero: none
-	Seller     Party  `msgpack:"s"`
-	Buyer      Party  `msgpack:"b"`
-	TaxNote    string `msgpack:"t,omitempty"`
-	Currency   string `msgpack:"c"`
-	Capability string `msgpack:"m"`
-
-	Style   InvoiceStyle `msgpack:"y,omitempty"`
-	Derived []string     `msgpack:"v,omitempty"` // the statement's capabilities that follow from the cost, and would tell it
-
-	UnitPrices bool `msgpack:"p,omitempty"` // its rows are printed with them
+// InvoiceSettingsOf reads an account's invoice settings from the store. It returns the default settings if none are
+// stored.
+func InvoiceSettingsOf(r RowReader, account string) (s InvoiceSettings, err error) {
+	ok, err := r.Get(InvoiceKey(account), &s)
+	if !ok || err != nil {
+		return DefaultInvoiceSettings(), err
+	}
+	return s, nil
 }
 
-// LacksExchangeRate reports whether an invoice would state dollars as another currency.
+// LacksExchangeRate reports whether the settings bill dollars in another currency without an exchange rate.
 func (s *InvoiceSettings) LacksExchangeRate() bool {
 	return s.Capability == CapUSD && s.Currency != "USD" && s.ExchangeRate == 0
 }
 
-// DraftInvoice returns the invoice fields of a draft.
-func (s *InvoiceSettings) DraftInvoice() Invoice { return s.Invoice(time.Time{}) }
-
-// Invoice returns the invoice fields of a statement that is finalized at a time, without the
-// number. It is due the set number of calendar days later in the time's zone, at the same time of
-// day. A zero time means a draft.
+// Invoice returns the invoice fields, except the number, of a statement that is finalized at the given time. The
+// invoice is due DueDays calendar days later, at the same time of day in that time's zone. The zero time stands for a
+// draft, which has no dates.
 func (s *InvoiceSettings) Invoice(at time.Time) Invoice {
 	i := Invoice{Seller: s.Seller, Buyer: s.Buyer, TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability}
 	if at.IsZero() {
@@ -100,12 +84,70 @@ func (s *InvoiceSettings) Invoice(at time.Time) Invoice {
 	return i
 }
 
-// Number returns the next number.
+// DraftInvoice returns the invoice fields of a draft statement, which has no number and no dates.
+func (s *InvoiceSettings) DraftInvoice() Invoice { return s.Invoice(time.Time{}) }
+
+// Invoice holds the invoice settings that a statement copied when the statement was finalized.
+type Invoice struct {
+	Number string `msgpack:"n,omitempty"`
+	// Date is the time at which the statement was finalized, in Unix milliseconds. It is zero in a draft.
+	Date int64 `msgpack:"d,omitempty"`
+	// Due is the time at which payment is due, in Unix milliseconds. Zero means that the invoice has no due date.
+	Due        int64  `msgpack:"e,omitempty"`
+	Seller     Party  `msgpack:"s"`
+	Buyer      Party  `msgpack:"b"`
+	TaxNote    string `msgpack:"t,omitempty"`
+	Currency   string `msgpack:"c"`
+	Capability string `msgpack:"m"`
+
+	Style InvoiceStyle `msgpack:"y,omitempty"`
+	// Derived lists the statement's capabilities that are computed from the cost, and would therefore reveal the cost.
+	Derived []string `msgpack:"v,omitempty"`
+
+	// UnitPrices is true if the invoice's rows are printed with unit prices.
+	UnitPrices bool `msgpack:"p,omitempty"`
+}
+
+// InvoiceStyle says how a statement is printed. The style is fixed when the statement is finalized, so that a later
+// release prints the statement as it was originally sent.
+type InvoiceStyle string
+
+// An invoice is printed in one of these styles, with or without the underlying cost. Statements from older releases
+// have no style, and show the exact sums of every capability.
+const (
+	StyleCustomer         InvoiceStyle = "customer"
+	StyleCustomerWithCost InvoiceStyle = "customer_with_cost"
+)
+
+// NumberSequence generates invoice numbers: a prefix, followed by a counter that is padded with leading zeros.
+type NumberSequence struct {
+	Prefix string `msgpack:"p,omitempty" json:"prefix"`
+	Digits int    `msgpack:"d,omitempty" json:"digits"`
+	// Next is the next invoice's counter. Zero means that an invoice has no number unless one is given at finalization.
+	Next uint64 `msgpack:"n,omitempty" json:"next"`
+}
+
+// Number formats the next invoice number. It does not advance the counter.
 func (n *NumberSequence) Number() string {
 	digits := strconv.FormatUint(n.Next, 10)
 	return n.Prefix + strings.Repeat("0", max(0, n.Digits-len(digits))) + digits
 }
 
+// NumberFault explains why an invoice number is too long or has invalid characters. It returns nil for a valid number.
+func NumberFault(number string) *message.Text {
+	return cmp.Or(lengthFault("invoice number", number, MaxNumberBytes), TextFault("invoice number", number))
+}
+
+// Party is the seller or the buyer on an invoice. Address has one element for each line of the postal address. Contact
+// is an email address, a telephone number or a department.
+type Party struct {
+	Name    string   `msgpack:"n,omitempty" json:"name"`
+	Address []string `msgpack:"a,omitempty" json:"address"`
+	TaxID   string   `msgpack:"t,omitempty" json:"tax_id"`
+	Contact string   `msgpack:"c,omitempty" json:"contact"`
+}
+
+// CheckParty records a validation fault for each invalid field of an invoice's seller or buyer.
 func CheckParty(f *Faults, field string, p *Party) {
 	f.Name(FieldBelow(field, "name"), "name", p.Name)
 	f.Name(FieldBelow(field, "tax_id"), "tax ID", p.TaxID)
@@ -120,17 +162,27 @@ func CheckParty(f *Faults, field string, p *Party) {
 	}
 }
 
-func NumberFault(number string) *message.Text {
-	return cmp.Or(lengthFault("invoice number", number, MaxNumberBytes), TextFault("invoice number", number))
+// Buyer names the party to whom one entity's share of a statement is addressed.
+type Buyer struct {
+	Entity string `msgpack:"e"`
+	Party  Party  `msgpack:"p"`
 }
 
-// InvoiceSettingsOf reads an account's settings, or returns the default ones.
-func InvoiceSettingsOf(r RowReader, account string) (s InvoiceSettings, err error) {
-	ok, err := r.Get(InvoiceKey(account), &s)
-	if !ok || err != nil {
-		return DefaultInvoiceSettings(), err
+// Buyers lists the invoice recipients of individual entities, sorted by entity ID.
+type Buyers []Buyer
+
+// Find returns the index at which an entity's buyer is or would be inserted, and reports whether the buyer exists.
+func (all Buyers) Find(entity string) (at int, found bool) {
+	return slices.BinarySearchFunc(all, entity, func(b Buyer, id string) int { return cmp.Compare(b.Entity, id) })
+}
+
+// Of returns the party that is billed for an entity. If the entity has no buyer of its own, ok is false.
+func (all Buyers) Of(entity string) (p Party, ok bool) {
+	at, ok := all.Find(entity)
+	if ok {
+		p = all[at].Party
 	}
-	return s, nil
+	return p, ok
 }
 
 type layoutDocument struct {
@@ -140,7 +192,7 @@ type layoutDocument struct {
 	GroupBy     Dimension `json:"group_by,omitempty"`
 }
 
-func (y StatementLayout) document() layoutDocument { return layoutDocument(y) }
+func (l StatementLayout) document() layoutDocument { return layoutDocument(l) }
 
 type invoiceDocument struct {
 	Seller        Party          `json:"seller"`
@@ -158,6 +210,7 @@ type invoiceDocument struct {
 	ExchangeRate  string         `json:"exchange_rate,omitempty"`
 }
 
+// Document returns the invoice settings as the audit trail records them.
 func (s *InvoiceSettings) Document() any {
 	return invoiceDocument{
 		Seller: s.Seller, Buyer: s.Buyer, TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability, DueDays: s.DueDays,
@@ -166,13 +219,3 @@ func (s *InvoiceSettings) Document() any {
 		ShowCost: s.ShowCost, ExchangeRate: s.ExchangeRate.Factor(),
 	}
 }
-
-// InvoiceStyle says how a statement is printed. It is fixed when the statement is finalized, so that a later
-// release prints a final one as it was sent.
-type InvoiceStyle string
-
-// The styles. Older statements have none: they show every capability's exact sums.
-const (
-	StyleCustomer         InvoiceStyle = "customer"
-	StyleCustomerWithCost InvoiceStyle = "customer_with_cost"
-)

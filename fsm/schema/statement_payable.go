@@ -7,10 +7,20 @@ import (
 	"strings"
 )
 
-// Rate is a share in millionths: 150,000 is 15%.
+// Rate is a ratio in millionths, such as a markup, a tax rate or an exchange rate. The value 150,000 means 15%.
 type Rate int64
 
-// Factor writes a rate as a decimal: 1,520,000 is "1.52". Zero is "".
+// WholeRate is a rate of 100%. The other constants limit a markup, the number of markups in one account, and an
+// exchange rate.
+const (
+	WholeRate  Rate = 1_000_000
+	MaxMarkup       = 100 * WholeRate
+	MaxMarkups      = 1_000
+
+	MaxExchangeRate = 1_000_000 * WholeRate
+)
+
+// Factor formats the rate as a decimal factor, so that 1,520,000 becomes "1.52". A rate of zero becomes "".
 func (r Rate) Factor() string {
 	if r == 0 {
 		return ""
@@ -19,50 +29,24 @@ func (r Rate) Factor() string {
 	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
 }
 
-// The limits of markups, tax and exchange rates.
-const (
-	WholeRate  Rate = 1_000_000 // 100%
-	MaxMarkup       = 100 * WholeRate
-	MaxMarkups      = 1_000 // of an account
-
-	MaxExchangeRate = 1_000_000 * WholeRate
-)
-
-// Markup adds a share to the cost of some lines. A negative rate is a discount. Of the rules of a
-// line's nearest entity that has a matching one, the first with a model applies, or else the one without.
+// Markup is a rule that adds a percentage to the cost of some ledger lines on an invoice. A negative rate is a
+// discount. A line uses the rules of the nearest entity that has a matching rule. Among those rules, the first rule
+// that names a matching model applies, or else the rule without a model.
 type Markup struct {
-	Entity string `msgpack:"e,omitempty" json:"entity,omitempty"` // empty: the account
-	Model  string `msgpack:"m,omitempty" json:"model,omitempty"`  // a pattern; empty: all
-	Rate   Rate   `msgpack:"r" json:"millionths"`
+	// Entity is the entity whose ledger lines are marked up. Empty means the whole account.
+	Entity string `msgpack:"e,omitempty" json:"entity,omitempty"`
+	// Model is a pattern for the models whose cost is marked up. Empty means all models.
+	Model string `msgpack:"m,omitempty" json:"model,omitempty"`
+	Rate  Rate   `msgpack:"r" json:"millionths"`
 }
 
-// Tax is the tax line of an invoice.
+// Tax is the name and the rate of the tax that an invoice adds.
 type Tax struct {
 	Name string `msgpack:"n,omitempty" json:"name"`
 	Rate Rate   `msgpack:"r" json:"millionths"`
 }
 
-// Payable turns a statement's exact cost into an amount that can be paid. Older statements
-// lack it. Amounts are in the smallest unit of the invoice's capability. All but Markup are
-// in the invoice's currency and multiples of Step, and
-//
-//	Net = Lines + Rounding = (cost + Markup) × ExchangeRate, rounded once
-//	Due = Net + Tax
-type Payable struct {
-	Markups []Markup `msgpack:"k,omitempty" json:"markups,omitempty"`
-	TaxRule *Tax     `msgpack:"x,omitempty" json:"tax_rule,omitempty"`
-	Step    int64    `msgpack:"s" json:"step"` // one cent, or whatever the currency's minor unit is
-
-	ExchangeRate Rate `msgpack:"e,omitempty" json:"exchange_rate_millionths,omitempty"` // as in InvoiceSettings
-
-	Markup   int64 `msgpack:"m" json:"markup"`
-	Lines    int64 `msgpack:"l" json:"lines"` // sum of the rows, each rounded
-	Rounding int64 `msgpack:"r" json:"rounding"`
-	Net      int64 `msgpack:"n" json:"net"`
-	Tax      int64 `msgpack:"t" json:"tax"`
-	Due      int64 `msgpack:"d" json:"due"`
-}
-
+// CheckRates records a validation fault for each invalid exchange rate, tax or markup in the invoice settings.
 func CheckRates(f *Faults, s *InvoiceSettings) {
 	if s.ExchangeRate < 0 || s.ExchangeRate > MaxExchangeRate {
 		f.Add("exchange_rate", "The exchange rate must be more than 0 and at most %d.", MaxExchangeRate/WholeRate)
@@ -93,49 +77,37 @@ func CheckRates(f *Faults, s *InvoiceSettings) {
 	}
 }
 
-// scaled returns n × rate, rounded to a multiple of step. Halves round away from zero, so a refund
-// mirrors its charge.
-func scaled(n *big.Int, rate Rate, step int64) *big.Int {
-	unit := new(big.Int).Mul(big.NewInt(int64(WholeRate)), big.NewInt(step))
-	x := new(big.Int).Mul(n, big.NewInt(int64(rate)))
-	half := new(big.Int).Rsh(unit, 1)
-	if x.Sign() < 0 {
-		half.Neg(half)
-	}
-	return x.Mul(x.Quo(x.Add(x, half), unit), big.NewInt(step))
+// Payable turns a statement's exact cost into an amount that can be paid. Statements from older releases have no
+// Payable. Amounts are in the smallest unit of the invoice's capability. All amounts except Markup are in the invoice's
+// currency and are multiples of Step. The amounts satisfy:
+//
+//	Net = Lines + Rounding = (cost + Markup) × ExchangeRate, rounded once
+//	Due = Net + Tax
+type Payable struct {
+	Markups []Markup `msgpack:"k,omitempty" json:"markups,omitempty"`
+	TaxRule *Tax     `msgpack:"x,omitempty" json:"tax_rule,omitempty"`
+	// Step is the currency's minor unit, such as one cent, to which the invoice's amounts are rounded.
+	Step int64 `msgpack:"s" json:"step"`
+
+	// ExchangeRate is the invoice's copy of InvoiceSettings.ExchangeRate. Zero means no conversion.
+	ExchangeRate Rate `msgpack:"e,omitempty" json:"exchange_rate_millionths,omitempty"`
+
+	Markup int64 `msgpack:"m" json:"markup"`
+	// Lines is the sum of the invoice's rows, after each row has been rounded.
+	Lines    int64 `msgpack:"l" json:"lines"`
+	Rounding int64 `msgpack:"r" json:"rounding"`
+	Net      int64 `msgpack:"n" json:"net"`
+	Tax      int64 `msgpack:"t" json:"tax"`
+	Due      int64 `msgpack:"d" json:"due"`
 }
 
-// billed converts an exact amount of the capability to the invoice's currency, and rounds it once.
+// billed converts an exact amount of the billed capability to the invoice's currency, and rounds the result once.
 func (p *Payable) billed(n *big.Int) *big.Int {
 	return scaled(n, cmp.Or(p.ExchangeRate, WholeRate), p.Step)
 }
 
-// charge returns the exact cost and markup of a row, and what is billed for their sum.
-func (h *StatementHead) charge(r *StatementRow) (cost, markup, amount *big.Int) {
-	cost = new(big.Int)
-	if i := slices.IndexFunc(r.Usage, func(q Quantity) bool { return q.Capability == h.Invoice.Capability }); i >= 0 {
-		cost.SetInt64(r.Usage[i].Amount)
-	}
-	markup = scaled(cost, r.Markup, 1)
-	return cost, markup, h.Payable.billed(new(big.Int).Add(cost, markup))
-}
-
-// Charge returns the exact markup of a row, and its amount in whole cents. The statement must have Payable.
-func (h *StatementHead) Charge(r *StatementRow) (markup, amount int64) {
-	_, m, a := h.charge(r)
-	return m.Int64(), a.Int64()
-}
-
-// SubtotalOf returns in which subtotal a row counts: its group's, or its entity's if there are no groups.
-func (y StatementLayout) SubtotalOf(r *StatementRow) string {
-	if y.GroupBy == "" {
-		return r.Entity
-	}
-	return r.Group
-}
-
-// Price sets the amounts of Payable from the rows. It refuses a statement in which a row's charge, a
-// subtotal or a total does not fit into an amount.
+// Price computes the amounts in the statement's Payable from the statement's rows. It returns an error if a row's
+// charge, a subtotal or a total overflows an int64.
 func (s *Statement) Price() error {
 	if s.Payable == nil {
 		return nil
@@ -176,4 +148,33 @@ func (s *Statement) Price() error {
 	p.Rounding, p.Due = p.Net-p.Lines, p.Net+p.Tax
 	s.Payable = &p
 	return nil
+}
+
+// Charge returns a statement row's exact markup, and the row's billed amount rounded to whole cents. The statement's
+// Payable must not be nil.
+func (h *StatementHead) Charge(r *StatementRow) (markup, amount int64) {
+	_, m, a := h.charge(r)
+	return m.Int64(), a.Int64()
+}
+
+// charge returns a statement row's exact cost and markup, and the rounded amount that is billed for the two together.
+func (h *StatementHead) charge(r *StatementRow) (cost, markup, amount *big.Int) {
+	cost = new(big.Int)
+	if i := slices.IndexFunc(r.Usage, func(q Quantity) bool { return q.Capability == h.Invoice.Capability }); i >= 0 {
+		cost.SetInt64(r.Usage[i].Amount)
+	}
+	markup = scaled(cost, r.Markup, 1)
+	return cost, markup, h.Payable.billed(new(big.Int).Add(cost, markup))
+}
+
+// scaled returns n × rate, rounded to a multiple of step. Halves round away from zero, so a refund
+// mirrors its charge.
+func scaled(n *big.Int, rate Rate, step int64) *big.Int {
+	unit := new(big.Int).Mul(big.NewInt(int64(WholeRate)), big.NewInt(step))
+	x := new(big.Int).Mul(n, big.NewInt(int64(rate)))
+	half := new(big.Int).Rsh(unit, 1)
+	if x.Sign() < 0 {
+		half.Neg(half)
+	}
+	return x.Mul(x.Quo(x.Add(x, half), unit), big.NewInt(step))
 }
