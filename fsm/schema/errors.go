@@ -9,51 +9,85 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Code classifies an Error. It is part of the log format, because a replica returns it as the
-// outcome of a command. Each Code is one problem code of the HTTP API.
+// Code classifies an Error. Each Code is also a problem code of the HTTP API. Codes are part of the log format, because
+// a replica returns them in the outcomes of commands.
 type Code string
 
 // The codes with which a command can be rejected.
 const (
-	CodeInvalid  Code = "invalid_request" // a field is wrong; Fields says which
-	CodeNotFound Code = "not_found"       // a thing that the command names does not exist
-	CodeConflict Code = "conflict"        // the state forbids it
-	CodeForbid   Code = "forbidden"       // the one who asks has not the right to it
-	CodeTooLarge Code = "too_large"       // it exceeds a documented limit
-	CodeCorrupt  Code = "corrupt"         // the command could not be decoded
+	CodeInvalid  Code = "invalid_request" // A field of the request is wrong. Error.Fields says which field.
+	CodeNotFound Code = "not_found"       // A resource that the command names does not exist.
+	CodeConflict Code = "conflict"        // The present state does not allow the command.
+	CodeForbid   Code = "forbidden"       // The caller lacks the permission for the command.
+	CodeTooLarge Code = "too_large"       // The command exceeds a documented size limit.
+	CodeCorrupt  Code = "corrupt"         // The command could not be decoded.
 )
+
+// The sentinel errors for errors.Is. Each sentinel matches every rejection with the same code.
+var (
+	ErrInvalid  = &Error{Code: CodeInvalid}
+	ErrNotFound = &Error{Code: CodeNotFound}
+	ErrConflict = &Error{Code: CodeConflict}
+	ErrTooLarge = &Error{Code: CodeTooLarge}
+	ErrCorrupt  = &Error{Code: CodeCorrupt}
+)
+
+// ErrFormat is wrapped by every error about data in a format that this program does not know.
+var ErrFormat = errors.New("a newer version of Bursar wrote it: start that version or a later one; " +
+	"to go back, restore a backup from before the upgrade (see docs/upgrading.md)")
+
+// UnknownFormat returns the error for stored data whose format this program cannot read. what names the data in the
+// message, as in "a stored value".
+func UnknownFormat(what string, format any) error {
+	return fmt.Errorf("%s has format %v, which this program cannot read; %w", what, format, ErrFormat)
+}
 
 // FieldError names one field of a request and says what is wrong with it.
 type FieldError struct {
 	Field   string `msgpack:"f" json:"field"`
 	Message string `msgpack:"m" json:"message"`
-	// Text is Message with its typed arguments, or nil. It is never stored.
+	// Text is the same message as a format with typed arguments, or nil. Text is never stored.
 	Text *message.Text `msgpack:"t,omitempty" json:"-"`
 }
 
-// Error is a deterministic rejection: every replica returns the same one for the same log entry. It
-// never contains a secret.
+// Error is the rejection of a command. Every replica returns the same Error for the same log entry. An Error never
+// contains a secret.
 type Error struct {
-	Code    Code             `msgpack:"c"`
-	Message string           `msgpack:"m"`
-	Fields  []FieldError     `msgpack:"f,omitempty"`
-	Numbers map[string]int64 `msgpack:"n,omitempty"` // the amounts behind a conflict
-	// Text is Message with its typed arguments, or nil. It is never stored.
+	Code    Code         `msgpack:"c"`
+	Message string       `msgpack:"m"`
+	Fields  []FieldError `msgpack:"f,omitempty"`
+	// Numbers lists by name the figures that explain the rejection, such as a limit that was exceeded.
+	Numbers map[string]int64 `msgpack:"n,omitempty"`
+	// Text is the same message as a format with typed arguments, or nil. Text is never stored.
 	Text *message.Text `msgpack:"t,omitempty"`
 }
 
-// Refusal returns a rejection with a message, as package message describes it.
+// Refusal returns a rejection with the given code. The format and its arguments follow the rules of package message.
 func Refusal(code Code, format string, args ...any) *Error {
 	text := message.New(format, args...)
 	return &Error{Code: code, Message: text.Error(), Text: text}
 }
 
-// WithNumbers gives a rejection the amounts behind it, and returns the rejection.
+// Invalid returns a rejection that says that one field of a request is wrong.
+func Invalid(field, format string, args ...any) *Error {
+	var f Faults
+	f.Add(field, format, args...)
+	return f.Err()
+}
+
+// NotFound returns a rejection that says that a resource named by the command does not exist.
+func NotFound(format string, args ...any) *Error { return Refusal(CodeNotFound, format, args...) }
+
+// Conflict returns a rejection that says that the present state does not allow the command.
+func Conflict(format string, args ...any) *Error { return Refusal(CodeConflict, format, args...) }
+
+// WithNumbers attaches the figures that explain a rejection, and returns the same rejection.
 func (e *Error) WithNumbers(numbers map[string]int64) *Error {
 	e.Numbers = numbers
 	return e
 }
 
+// Error returns the rejection's code, the name of the first wrong field if there is one, and the message.
 func (e *Error) Error() string {
 	if len(e.Fields) > 0 {
 		return string(e.Code) + ": " + e.Fields[0].Field + ": " + e.Message
@@ -61,7 +95,15 @@ func (e *Error) Error() string {
 	return string(e.Code) + ": " + e.Message
 }
 
-// InFormerWords returns the rejection as the releases under replay.RefusalWordsAreSummed wrote it.
+// Is reports whether target is the sentinel error with the same code. So errors.Is(err, ErrNotFound) also works for a
+// rejection that has crossed the network.
+func (e *Error) Is(target error) bool {
+	var t *Error
+	return errors.As(target, &t) && t.Message == "" && t.Code == e.Code
+}
+
+// InFormerWords returns a copy of the rejection in the wording of old releases. Those releases included the wording in
+// the state's checksum (replay.RefusalWordsAreSummed), so a replay of their entries must reproduce it.
 func (e *Error) InFormerWords() *Error {
 	former := &Error{Code: e.Code, Message: formerWords(e.Text, e.Message), Numbers: e.Numbers}
 	for _, f := range e.Fields {
@@ -77,7 +119,8 @@ func formerWords(text *message.Text, plain string) string {
 	return text.Reworded(replay.FormerWords)
 }
 
-// StoredWords returns a sentence that an entry of a cluster version writes into the state.
+// StoredWords returns a message as a log entry of the given cluster version stores it. Entries of older versions keep
+// the older wording, so that the checksums of all replicas agree.
 func StoredWords(version Version, text *message.Text) string {
 	if replay.FormerWordsAreStored.HoldsAt(uint8(version)) {
 		return text.Reworded(replay.FormerWords)
@@ -85,62 +128,28 @@ func StoredWords(version Version, text *message.Text) string {
 	return text.Error()
 }
 
-// Is reports whether target is the sentinel with the same code. So errors.Is(err, ErrNotFound) also
-// works for rejections that crossed the network.
-func (e *Error) Is(target error) bool {
-	var t *Error
-	return errors.As(target, &t) && t.Message == "" && t.Code == e.Code
-}
-
-// Sentinels for errors.Is. They have a code and no message.
-var (
-	ErrInvalid  = &Error{Code: CodeInvalid}
-	ErrNotFound = &Error{Code: CodeNotFound}
-	ErrConflict = &Error{Code: CodeConflict}
-	ErrTooLarge = &Error{Code: CodeTooLarge}
-	ErrCorrupt  = &Error{Code: CodeCorrupt}
-)
-
-// AmountWriter writes the amounts of a capability in a rejection. Under replay.RefusalWordsAreSummed a rejection's words are part of the
-// checksum, so there an amount stays a number of the smallest unit.
+// AmountWriter formats the amounts of one capability, such as usd, for the message of a rejection.
 type AmountWriter struct {
 	Capability string
 	Decimals   int
-	AsStored   bool
+	// AsStored formats amounts as plain integers in the smallest unit. Old log entries need that format, because their
+	// rejections' wording is part of the checksum (replay.RefusalWordsAreSummed).
+	AsStored bool
 }
 
-// storedAmount is an amount under that old rule.
-type storedAmount string
-
-func (a storedAmount) String() string { return string(a) }
-
-// Text returns an amount as a message's argument. before is what preceded the capability under that old rule; empty: it was left out.
-func (w AmountWriter) Text(n int64, before string) fmt.Stringer {
+// Text returns an amount as an argument for a message. separator matters only if AsStored is set: it then stands
+// between the number and the capability's name, and an empty separator omits the name.
+func (w AmountWriter) Text(n int64, separator string) fmt.Stringer {
 	switch {
 	case !w.AsStored:
 		return message.Amount{Metric: w.Capability, N: n, Decimals: w.Decimals}
-	case before == "":
+	case separator == "":
 		return storedAmount(strconv.FormatInt(n, 10))
 	}
-	return storedAmount(strconv.FormatInt(n, 10) + before + w.Capability)
+	return storedAmount(strconv.FormatInt(n, 10) + separator + w.Capability)
 }
 
-// Invalid returns the rejection of one wrong field.
-func Invalid(field, format string, args ...any) *Error {
-	var f Faults
-	f.Add(field, format, args...)
-	return f.Err()
-}
+// storedAmount is an amount that is formatted as a plain integer, as old releases wrote amounts in rejections.
+type storedAmount string
 
-func NotFound(format string, args ...any) *Error { return Refusal(CodeNotFound, format, args...) }
-
-func Conflict(format string, args ...any) *Error { return Refusal(CodeConflict, format, args...) }
-
-// ErrFormat is wrapped by every error about data in a format that this program does not know.
-var ErrFormat = errors.New("a newer version of Bursar wrote it: start that version or a later one; " +
-	"to go back, restore a backup from before the upgrade (see docs/upgrading.md)")
-
-// UnknownFormat returns the error for something stored, named by what, that has an unknown format.
-func UnknownFormat(what string, format any) error {
-	return fmt.Errorf("%s has format %v, which this program cannot read; %w", what, format, ErrFormat)
-}
+func (a storedAmount) String() string { return string(a) }

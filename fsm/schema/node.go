@@ -11,74 +11,145 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 )
 
-// Settings are what holds for the whole cluster. Init sets them.
+// MaxLocalTTL is the longest time to live of a reservation that a node keeps only locally, on its own lease. A longer
+// reservation is put into the replicated state.
+const MaxLocalTTL = time.Minute
+
+const (
+	// MinRestoredGrace is the least time after a restore before a deleted account is purged. It gives the operator time
+	// to undelete the account, however short the account's own grace period was.
+	MinRestoredGrace = 24 * time.Hour
+	// maxAncestors is the most clusters that a Lineage lists. The oldest clusters are dropped first.
+	maxAncestors = 32
+)
+
+// Settings are the replicated values that apply to the whole cluster. The Init command creates them. Times are in Unix
+// milliseconds. Settings are compared with ==, so lists are kept as strings.
 type Settings struct {
-	ClusterID      string  `msgpack:"c"`
-	Shares         int64   `msgpack:"s"`
-	MaxStalenessMS int64   `msgpack:"m"`
-	Version        Version `msgpack:"v,omitempty"` // see ClusterVersion
+	ClusterID string `msgpack:"c"`
+	// Shares sizes the lease with which each node starts a period: at most the budget's limit divided by twice Shares.
+	// enforcer/LEASES.md calls this number S.
+	Shares int64 `msgpack:"s"`
+	// MaxStalenessMS is how many milliseconds a node may decide calls without hearing from a leader.
+	MaxStalenessMS int64 `msgpack:"m"`
+	// Version is the cluster version, or 0 for Version1. Read it through ClusterVersion.
+	Version Version `msgpack:"v,omitempty"`
 
-	// Set in a cluster that was made from a backup. FirstNode is the number of its first node;
-	// lower numbers belong to the cluster that was backed up. DoubtUntil (Unix milliseconds) is
-	// when the leases of those nodes are freed; 0: they are free already.
-	FirstNode  lease.NodeNum `msgpack:"f,omitempty"`
-	DoubtUntil int64         `msgpack:"d,omitempty"`
+	// FirstNode is the number of the first node of a cluster that was restored from a backup. Lower numbers belong to
+	// the cluster that was backed up.
+	FirstNode lease.NodeNum `msgpack:"f,omitempty"`
+	// DoubtUntil is when a restored cluster frees the leases of the backed-up cluster's nodes, or 0 if they are free.
+	DoubtUntil int64 `msgpack:"d,omitempty"`
 
-	// See GuardRestore.
-	Lineage          Lineage `msgpack:"l,omitempty"`
-	Drill            bool    `msgpack:"dr,omitempty"` // the cluster is a copy that changes nothing outside itself
-	SecretsDiscarded bool    `msgpack:"sd,omitempty"` // by this restore or an earlier one
+	// Lineage lists the clusters from whose backups this cluster was restored.
+	Lineage Lineage `msgpack:"l,omitempty"`
+	// Drill is true if the cluster is a copy for rehearsing a restore, which changes nothing outside itself.
+	Drill bool `msgpack:"dr,omitempty"`
+	// SecretsDiscarded is true if the latest restore, or an earlier one, has discarded the stored secrets.
+	SecretsDiscarded bool `msgpack:"sd,omitempty"`
 
-	// SlicesCappedAfter is set when replay.SlicesAreUncapped ends. Periods that start until then are born with limit/2S.
+	// SlicesCappedAfter is set by the upgrade that caps the lease with which a node starts a period. Periods that start
+	// no later than this time keep the uncapped leases of replay.SlicesAreUncapped.
 	SlicesCappedAfter int64 `msgpack:"sc,omitempty"`
 
+	// ZoneRules says which releases of the time zone database the cluster has adopted, and when.
 	ZoneRules period.Rules `msgpack:"zr,omitempty"`
 
-	EstimatesSince int64 `msgpack:"es,omitempty"` // the end of replay.CreditsFollowWorstCases; an earlier line may be a worst case without saying so
-	SeriesSince    int64 `msgpack:"ss,omitempty"` // the end of replay.PeriodsHaveNoSeries; a period that opened earlier keeps its kind of id, also in a replay
+	// EstimatesSince is when an upgrade ended the old rule replay.CreditsFollowWorstCases. An earlier ledger line may
+	// have been charged a call's worst-case cost without being marked so.
+	EstimatesSince int64 `msgpack:"es,omitempty"`
+	// SeriesSince is when an upgrade changed how the IDs of plan periods are formed (replay.PeriodsHaveNoSeries). A
+	// period that opened earlier keeps the old form of ID, even when the period is replayed.
+	SeriesSince int64 `msgpack:"ss,omitempty"`
 
-	// See plan_close.go and plan_list.go.
-	PeriodsHeldUntil int64  `msgpack:"ph,omitempty"` // by a restore
-	BackupAt         int64  `msgpack:"bk,omitempty"` // the time of that restore's backup
-	RestoredAt       int64  `msgpack:"rat,omitempty"`
-	ServedMS         int64  `msgpack:"sv,omitempty"` // how long the cluster has served while periods waited
-	ServedUntil      int64  `msgpack:"su,omitempty"` // the time up to which that is counted
-	UnlistedFrom     string `msgpack:"uf,omitempty"` // the key from which older closed periods are in no account's list yet
+	// PeriodsHeldUntil is the time until which no plan period closes after a restore; see fsm/plan_close.go.
+	PeriodsHeldUntil int64 `msgpack:"ph,omitempty"`
+	// BackupAt is when the restored backup was taken, and RestoredAt is when the backup was restored.
+	BackupAt   int64 `msgpack:"bk,omitempty"`
+	RestoredAt int64 `msgpack:"rat,omitempty"`
+	// ServedMS counts the milliseconds that the cluster was in service while ended plan periods waited for late usage.
+	// Outages do not count. ServedUntil is the time up to which the count is complete.
+	ServedMS    int64 `msgpack:"sv,omitempty"`
+	ServedUntil int64 `msgpack:"su,omitempty"`
+	// UnlistedFrom is the key at which the indexing of older closed plan periods continues, or empty if all closed
+	// periods are indexed; see fsm/plan_list.go.
+	UnlistedFrom string `msgpack:"uf,omitempty"`
 
-	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
-	// TimeResets has the number of each ResetTime's audit entry, in decimal and followed by a space: settings are
-	// compared with ==. Only at those entries do times fall along the trail.
+	// TimeWas is the log's time just before the latest ResetTime command set it back, or 0 if none ever did.
+	TimeWas int64 `msgpack:"t,omitempty"`
+	// TimeResets lists the sequence numbers of the audit entries of all ResetTime commands, each in decimal and
+	// followed by a space. Time runs backwards in the audit trail only at those entries.
 	TimeResets string `msgpack:"tr,omitempty"`
 }
 
-// Node is a node of the cluster, or a former one whose leases may still be in doubt.
-type Node struct {
-	Num        lease.NodeNum `msgpack:"num"`
-	Name       string        `msgpack:"name"`
-	Addr       string        `msgpack:"addr"`
-	AdmittedAt int64         `msgpack:"admitted_at"` // a boot that ends a drain moves it to the time of that boot
-	RemovedAt  int64         `msgpack:"removed_at,omitempty"`
-	Boot       uint64        `msgpack:"boot"`
-	Dead       bool          `msgpack:"dead,omitempty"`
-	Drained    bool          `msgpack:"drained,omitempty"`
-
-	DeadAt   int64         `msgpack:"dead_at,omitempty"`  // when it was declared dead; 0: it is not
-	Leaving  bool          `msgpack:"leaving,omitempty"`  // it has given its leases back, and still serves its running calls
-	Removing bool          `msgpack:"removing,omitempty"` // it is to be removed once it has stopped
-	Replaces lease.NodeNum `msgpack:"replaces,omitempty"` // the dead node whose place it has taken
-	Vacated  bool          `msgpack:"vacated,omitempty"`  // it was removed for a new node of its name
-	Freed    bool          `msgpack:"freed,omitempty"`    // FreeLeases has been applied to it
-
-	FreedAll bool  `msgpack:"freed_all,omitempty"` // FreeLeases has covered the budgets that reset, too
-	HeardAt  int64 `msgpack:"heard_at,omitempty"`  // see DeadNode
-
-	PermitsInRows bool `msgpack:"permits_in_rows,omitempty"` // of its latest DrainNode
+// FreesAt returns the earliest time at which a removed node's leases may be freed, because no reservation on them can
+// be live any more. It returns Forever if the node is not removed, is already freed, or dates from before a restore.
+func (s *Settings) FreesAt(n *Node) int64 {
+	if n.RemovedAt == 0 || s.IsFreed(n) || n.Num < s.FirstNode {
+		return Forever
+	}
+	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlack
 }
 
-// BornWith reports whether the node has a birth slice of a period that starts at start. It depends
-// on logged times only, so the answer is the same on every replica at any time. A removed or dead node
-// keeps its slices of periods that begin within the staleness bound, because it may be cut off and not know yet.
-// A node that is back has its slices again, of the periods that no entry has touched meanwhile.
+// IsFreed reports whether a removed node's leases have been freed, as far as the cluster's version frees them.
+func (s *Settings) IsFreed(n *Node) bool {
+	if s.ClusterVersion().Old(replay.FreeingSkipsBudgetsThatReset) {
+		return n.Freed
+	}
+	return n.FreedAll
+}
+
+// TimeResetIndexes returns the sequence numbers of the audit entries at which the log's time was set back.
+func (s *Settings) TimeResetIndexes() (all []uint64) {
+	for text := range strings.FieldsSeq(s.TimeResets) {
+		// Parsing cannot fail, because only the state machine writes these numbers.
+		seq, _ := strconv.ParseUint(text, 10, 64)
+		all = append(all, seq)
+	}
+	return all
+}
+
+// Node is a member of the cluster, or a former member that may still have leases. Times are in Unix milliseconds.
+type Node struct {
+	Num  lease.NodeNum `msgpack:"num"`
+	Name string        `msgpack:"name"`
+	Addr string        `msgpack:"addr"`
+	// AdmittedAt is when the node joined the cluster, or when the node last started again after a graceful stop.
+	AdmittedAt int64  `msgpack:"admitted_at"`
+	RemovedAt  int64  `msgpack:"removed_at,omitempty"`
+	Boot       uint64 `msgpack:"boot"`
+	Dead       bool   `msgpack:"dead,omitempty"`
+	Drained    bool   `msgpack:"drained,omitempty"`
+
+	// DeadAt is when the leader declared the node dead, or 0 if the node is not dead.
+	DeadAt int64 `msgpack:"dead_at,omitempty"`
+	// Leaving is true if the node is stopping: it has returned its leases, but still serves its running calls.
+	Leaving bool `msgpack:"leaving,omitempty"`
+	// Removing is true if the node is to be removed from the cluster once it has stopped.
+	Removing bool `msgpack:"removing,omitempty"`
+	// Replaces is the number of the dead node whose place this node has taken, or 0.
+	Replaces lease.NodeNum `msgpack:"replaces,omitempty"`
+	// Vacated is true if the node was removed to make way for a new node of the same name.
+	Vacated bool `msgpack:"vacated,omitempty"`
+	// Freed is true once a FreeLeases command has freed leases of this removed node.
+	Freed bool `msgpack:"freed,omitempty"`
+
+	// FreedAll is true if all the removed node's leases are freed. Old releases skipped the budgets that reset.
+	FreedAll bool `msgpack:"freed_all,omitempty"`
+	// HeardAt is a time at which a dead node was still in contact with a leader, or 0 if no such time is known.
+	HeardAt int64 `msgpack:"heard_at,omitempty"`
+
+	// PermitsInRows is true if the node, at its latest graceful stop, recorded in the replicated reservations every
+	// concurrency limit that its running calls occupied.
+	PermitsInRows bool `msgpack:"permits_in_rows,omitempty"`
+}
+
+// BornWith reports whether the node automatically has a lease in a budget period that begins at start. The answer
+// depends only on times in the log, so every replica agrees on it.
+//
+// A removed or dead node still gets leases of periods that begin within the staleness bound, because the node may be
+// cut off and not know its state. A node that has recovered gets its leases again, in the periods that no log entry has
+// touched meanwhile.
 func (n *Node) BornWith(start, maxStalenessMS int64) bool {
 	if n.Drained || n.Leaving || n.AdmittedAt >= start {
 		return false
@@ -89,48 +160,19 @@ func (n *Node) BornWith(start, maxStalenessMS int64) bool {
 	return n.RemovedAt == 0 || start <= n.RemovedAt+maxStalenessMS
 }
 
-// Counters are numbers that are never given out twice, so they outlive the things that they were
-// given to.
-type Counters struct {
-	NextAssignment uint64 `msgpack:"a"`
-	SettledFrom    uint32 `msgpack:"s"` // an hour; markers of reservations settled before it are deleted
-}
-
-// MaxLocalTTL is the longest life of a reservation on a lease. Longer ones are rows.
-const MaxLocalTTL = time.Minute
-
-// FreesAt returns from when FreeLeases is applied to a node, or Forever if there is nothing to do. A restore has its own rule.
-func (s *Settings) FreesAt(n *Node) int64 {
-	if n.RemovedAt == 0 || s.IsFreed(n) || n.Num < s.FirstNode {
-		return Forever
-	}
-	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlack
-}
-
-func (s *Settings) IsFreed(n *Node) bool {
-	if s.ClusterVersion().Old(replay.FreeingSkipsBudgetsThatReset) {
-		return n.Freed
-	}
-	return n.FreedAll
-}
-
-const (
-	// MinRestoredGrace leaves an operator time to look, however short an account's grace period was.
-	MinRestoredGrace = 24 * time.Hour
-	// maxAncestors bounds a Lineage. The earliest are forgotten.
-	maxAncestors = 32
-)
-
-// Lineage names the clusters from whose backups a cluster descends, each with the index of that backup, the earliest
-// first: "clu_A@812 clu_B@4051". It is a string because settings are compared with ==, and files have it in this form.
+// Lineage lists the clusters from whose backups a cluster descends, oldest first. Each cluster is given with the log
+// index of its backup: "clu_A@812 clu_B@4051". Lineage is a string because Settings are compared with ==, and because
+// files store it in this form.
 type Lineage string
 
+// With returns the lineage extended by a cluster whose backup was taken at the given log index.
 func (l Lineage) With(cluster string, index uint64) Lineage {
 	all := append(strings.Fields(string(l)), fmt.Sprintf("%s@%d", cluster, index))
 	return Lineage(strings.Join(all[max(0, len(all)-maxAncestors):], " "))
 }
 
-// Fork returns the index up to which an ancestor's log is also this cluster's. ok is false of any other cluster.
+// Fork returns the log index up to which this cluster shares its history with an ancestor. ok is false if the given
+// cluster is not an ancestor.
 func (l Lineage) Fork(cluster string) (index uint64, ok bool) {
 	for ancestor := range strings.FieldsSeq(string(l)) {
 		if digits, is := strings.CutPrefix(ancestor, cluster+"@"); is {
@@ -141,17 +183,15 @@ func (l Lineage) Fork(cluster string) (index uint64, ok bool) {
 	return 0, false
 }
 
-// Has reports whether a cluster is an ancestor.
+// Has reports whether the lineage lists the given cluster as an ancestor.
 func (l Lineage) Has(cluster string) bool {
 	_, ok := l.Fork(cluster)
 	return ok
 }
 
-// TimeResetIndexes returns the numbers in TimeResets.
-func (s *Settings) TimeResetIndexes() (all []uint64) {
-	for text := range strings.FieldsSeq(s.TimeResets) {
-		seq, _ := strconv.ParseUint(text, 10, 64) // applyResetTime has written it
-		all = append(all, seq)
-	}
-	return all
+// Counters are numbers that must never be reused. They are stored separately, so that they outlive deleted resources.
+type Counters struct {
+	NextAssignment uint64 `msgpack:"a"`
+	// SettledFrom is the hour, counted from 1970, before which the markers of ended reservations have been deleted.
+	SettledFrom uint32 `msgpack:"s"`
 }

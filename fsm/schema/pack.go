@@ -2,42 +2,67 @@ package schema
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math/bits"
+	"unsafe"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
-// Values that are written very often, in the log, in the store and in an outbox, have a packed
-// form:
-//
-//	number   varint of encoding/binary, in its shortest form; signed ones zigzag
-//	text     length, bytes
-//	flags    u8; a flag that is set announces a field that is not zero
-//	list     number of elements, elements
-//
-// Equal values have equal bytes, and no other bytes are accepted: what can be decoded encodes to
-// the same bytes again. So replicas agree on what is damaged, and a test can compare bytes.
+// This file has the building blocks of the packed encoding, which the package comment describes.
 
-// Unpacker reads a packed value from front to back. After the first thing that a packer would not
-// write, every read returns zero, and bad is set. So the caller checks for errors once, at the end.
-// A length is compared with the rest of the input before anything is allocated for it, so the
-// input's size bounds memory.
+// PackedVersion is the first byte of a stored value that is packed by hand and not encoded in msgpack.
+const PackedVersion = 2
+
+// packable is a stored type that can decode itself from the packed encoding.
+type packable interface{ unpack(u *Unpacker) }
+
+// unpackValue decodes a stored value in the packed encoding. The result shares no memory with the input.
+func unpackValue(v []byte, into any) error {
+	if b, ok := into.(*lease.Budget); ok {
+		into = packedBudget{b}
+	}
+	p, ok := into.(packable)
+	if !ok {
+		return fmt.Errorf("stored value is packed, and %T is not read so", into)
+	}
+	u := &Unpacker{B: v, Pos: 1}
+	if _, numbers := into.(*EventRow); !numbers {
+		u.Text = string(v)
+	}
+	p.unpack(u)
+	if !u.Done() {
+		return fmt.Errorf("stored value of %d bytes is damaged", len(v))
+	}
+	return nil
+}
+
+// Unpacker reads a packed value from front to back. Once it meets bytes that a packer would not have written, every
+// further read returns zero, so the caller checks for damage only once, with Done. Each length is checked against the
+// remaining input before memory is allocated, so the input's size bounds the memory used.
 type Unpacker struct {
-	B    []byte // all of it
-	Pos  int    // what comes next
-	Text string // a copy of b, of which texts are parts; empty: the caller only reads bytes
+	// B is the whole input.
+	B []byte
+	// Pos is the offset in B of the next byte to read.
+	Pos int
+	// Text holds the same bytes as B. Strings are returned as substrings of Text, which saves an allocation for each.
+	// Text may be empty if the caller reads no strings.
+	Text string
 	bad  bool
 }
 
-// fail marks the value as damaged. Every further read returns zero.
+// fail marks the input as damaged, so that every further read returns zero.
 func (u *Unpacker) fail() {
 	u.bad = true
 	u.Pos = len(u.B)
 }
 
-// left returns how many bytes are not read yet.
+// left returns the number of unread bytes.
 func (u *Unpacker) left() int { return len(u.B) - u.Pos }
 
 func (u *Unpacker) uvarint() uint64 {
-	if u.Pos < len(u.B) && u.B[u.Pos] < 0x80 { // nearly all
+	// Nearly all numbers fit into one byte.
+	if u.Pos < len(u.B) && u.B[u.Pos] < 0x80 {
 		u.Pos++
 		return uint64(u.B[u.Pos-1])
 	}
@@ -50,9 +75,10 @@ func (u *Unpacker) uvarint() uint64 {
 	return n
 }
 
-// uvarintBytes is the length of a number's shortest form.
+// uvarintBytes returns the length in bytes of the shortest varint that encodes n.
 func uvarintBytes(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
 
+// Varint reads a signed, zigzag-encoded number.
 func (u *Unpacker) Varint() int64 {
 	n := u.uvarint()
 	return int64(n>>1) ^ -int64(n&1)
@@ -67,7 +93,7 @@ func (u *Unpacker) byte() byte {
 	return u.B[u.Pos-1]
 }
 
-// flags reads a set of flags. Only known ones may be set.
+// flags reads a byte of flags, and marks the input as damaged if a flag outside known is set.
 func (u *Unpacker) flags(known byte) byte {
 	f := u.byte()
 	if f&^known != 0 {
@@ -77,7 +103,7 @@ func (u *Unpacker) flags(known byte) byte {
 	return f
 }
 
-// Number reads a number that fits into width bits.
+// Number reads an unsigned number, and marks the input as damaged if the number needs more than width bits.
 func (u *Unpacker) Number(width int) uint64 {
 	n := u.uvarint()
 	if n>>width != 0 {
@@ -87,7 +113,8 @@ func (u *Unpacker) Number(width int) uint64 {
 	return n
 }
 
-// Count reads the length of a list whose elements take at least size bytes each.
+// Count reads the length of a list whose elements take at least size bytes each. It marks the input as damaged if the
+// remaining bytes cannot hold that many elements.
 func (u *Unpacker) Count(size int) int {
 	n := u.uvarint()
 	if n > uint64(u.left()/size) {
@@ -97,7 +124,7 @@ func (u *Unpacker) Count(size int) int {
 	return int(n)
 }
 
-// take returns the next n bytes. They are part of the input.
+// take returns the next n bytes of the input without copying them.
 func (u *Unpacker) take(n int) []byte {
 	if n > u.left() {
 		u.fail()
@@ -107,7 +134,7 @@ func (u *Unpacker) take(n int) []byte {
 	return u.B[u.Pos-n : u.Pos : u.Pos]
 }
 
-// cut returns the next n bytes as a text that shares the copy's memory.
+// cut returns the next n bytes of the input as a substring of Text, without copying them.
 func (u *Unpacker) cut(n int) string {
 	if n > u.left() {
 		u.fail()
@@ -117,6 +144,7 @@ func (u *Unpacker) cut(n int) string {
 	return u.Text[u.Pos-n : u.Pos]
 }
 
+// String reads a length-prefixed string.
 func (u *Unpacker) String() string { return u.cut(u.Count(1)) }
 
 func (u *Unpacker) hash() (h [32]byte) {
@@ -124,28 +152,45 @@ func (u *Unpacker) hash() (h [32]byte) {
 	return h
 }
 
-// Must fails unless ok holds.
+// Within reads a length prefix, skips that many bytes, and returns an Unpacker that reads only the skipped bytes.
+func (u *Unpacker) Within() Unpacker {
+	n := u.Count(1)
+	inner := Unpacker{B: u.B[:u.Pos+n], Pos: u.Pos, Text: u.Text, bad: u.bad}
+	u.Pos += n
+	return inner
+}
+
+// Must marks the input as damaged unless ok is true.
 func (u *Unpacker) Must(ok bool) {
 	if !ok {
 		u.fail()
 	}
 }
 
-// Done reports whether the whole input was read and is sound.
+// Done reports whether the whole input has been read and no damage was found.
 func (u *Unpacker) Done() bool { return !u.bad && u.left() == 0 }
 
+// AppendString appends a length-prefixed string to b.
 func AppendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// nearTexts is how many texts of a value are remembered, so that repeats can refer to them. An
-// account, for example, is repeated as its root entity, and in most chains.
+// StringView converts a byte slice to a string without copying. The bytes must not change while the string is in use.
+func StringView(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+func flagIf(flag byte, is bool) byte {
+	if is {
+		return flag
+	}
+	return 0
+}
+
+// nearTexts is how many strings of a packed value are remembered, so that a repeated string can be written as a
+// back-reference. An account's ID, for example, appears again as the root entity in most events.
 const nearTexts = 32
 
-// near has the first texts of a value, in order of appearance. A text is written as
-//
-//	number   2 · length, bytes        if it is not among them
-//	number   2 · index + 1            if it is
+// near remembers the first distinct strings of a packed value, in order of appearance. A new string is written as twice
+// its length, followed by its bytes. A repeated string is written as twice its index in the list, plus one.
 type near struct {
 	n    int
 	list [nearTexts]string
@@ -167,7 +212,7 @@ func (t *near) add(s string) {
 	}
 }
 
-// append appends s, in full or as a reference.
+// append appends a string to b: in full the first time, and as a back-reference if the string is remembered.
 func (t *near) append(b []byte, s string) []byte {
 	if i, found := t.find(s); found {
 		return binary.AppendUvarint(b, uint64(i)<<1|1)
@@ -176,7 +221,7 @@ func (t *near) append(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))<<1), s...)
 }
 
-// take reads what append has written.
+// take reads a string that was written either in full or as a back-reference.
 func (t *near) take(u *Unpacker) string {
 	head := u.uvarint()
 	if head&1 == 1 {
@@ -192,7 +237,8 @@ func (t *near) take(u *Unpacker) string {
 	}
 	s := u.cut(int(head >> 1))
 	if _, found := t.find(s); found {
-		u.fail() // a packer would have written a reference
+		// A packer would have written this repeated string as a back-reference.
+		u.fail()
 		return ""
 	}
 	t.add(s)

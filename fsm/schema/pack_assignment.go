@@ -1,48 +1,32 @@
 package schema
 
-import "errors"
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+)
 
-// HotReader decodes entities and assignments, which a node reads by the million when it opens. It
-// reads what EncodeValue writes, many times faster than msgpack's reflection, and shares texts that
-// many of them repeat. If a value has a field that it does not know, DecodeValue reads the value.
+// HotReader is a fast decoder for stored entities and assignments, which a node reads by the million when it starts. It
+// parses their msgpack without reflection, and shares the strings that many values repeat.
 type HotReader struct {
 	msgpackScanner
-	Words  InternedWords
-	kept   texts // live as long as the entity
-	passed texts // most of them are replaced soon
+	// Words holds the strings that the decoded values share. It must not be nil.
+	Words InternedWords
+	// kept allocates the strings that live as long as their entity.
+	kept texts
+	// passed allocates the strings that are mostly replaced soon after loading, such as the IDs of parents.
+	passed texts
 
-	strange bool // the value has a field that this reader does not know
+	// strange is set if the value has a field that HotReader does not know, so that DecodeValue must decode the value.
+	strange bool
 }
 
-// InternedWords are texts that many values repeat: accounts, types, capabilities, time zones.
-type InternedWords map[string]string
-
-// maxWords bounds the shared words. Beyond it, every value has its own.
-const maxWords = 1 << 16
-
-// texts copies texts into pieces of memory that many share. A piece lives as long as any of its
-// texts.
-type texts struct{ room []byte }
-
-// textsPiece is the size of a piece, in bytes.
-const textsPiece = 8 << 10
-
-func (t *texts) copy(b []byte) string {
-	if len(b) > cap(t.room)-len(t.room) {
-		if len(b) > textsPiece/8 {
-			return string(b)
-		}
-		t.room = make([]byte, 0, textsPiece)
-	}
-	from := len(t.room)
-	t.room = append(t.room, b...)
-	return StringView(t.room[from:])
-}
-
+// ErrHot is the error for a stored entity or assignment that is damaged.
 var ErrHot = errors.New("the value is damaged")
 
-// DecodeHot decodes a stored value into v. The ID and Entity of an assignment may refer to the
-// value.
+// DecodeHot decodes a stored entity or assignment with read, which is a method of HotReader. It falls back to
+// DecodeValue if the value has an unknown field or encoding. A decoded assignment's ID and Entity may share memory with
+// the input.
 func DecodeHot[T any](r *HotReader, value []byte, v *T, read func(*HotReader, *T)) error {
 	*v = *new(T)
 	if len(value) == 0 || value[0] != valueVersion {
@@ -59,7 +43,7 @@ func DecodeHot[T any](r *HotReader, value []byte, v *T, read func(*HotReader, *T
 	return nil
 }
 
-// word reads a text that many values have.
+// word reads a string that many values repeat, and returns the interned copy of the string.
 func (r *HotReader) word() string {
 	b := r.text()
 	if w, ok := r.Words[string(b)]; ok {
@@ -72,13 +56,14 @@ func (r *HotReader) word() string {
 	return w
 }
 
-// list calls f for each item of a list.
+// list reads the header of a msgpack array, and calls f once to read each element.
 func (r *HotReader) list(f func()) {
 	for n := r.length(0x90, 0xdc); n > 0 && !r.bad && !r.strange; n-- {
 		f()
 	}
 }
 
+// Entity decodes the fields of a stored entity. Pass this method to DecodeHot.
 func (r *HotReader) Entity(e *Entity) {
 	for n := r.length(0x80, 0xde); n > 0 && !r.bad; n-- {
 		switch string(r.text()) {
@@ -119,6 +104,7 @@ func (r *HotReader) Entity(e *Entity) {
 	}
 }
 
+// Assignment decodes the fields of a stored assignment. Pass this method to DecodeHot.
 func (r *HotReader) Assignment(a *Assignment) {
 	for n := r.length(0x80, 0xde); n > 0 && !r.bad; n-- {
 		switch string(r.text()) {
@@ -207,4 +193,115 @@ func (r *HotReader) cadence(c *Cadence) {
 			return
 		}
 	}
+}
+
+// InternedWords holds one shared copy of each string that many stored values repeat, such as accounts and time zones.
+type InternedWords map[string]string
+
+// maxWords bounds the number of interned strings. Once the bound is reached, each new string is allocated separately.
+const maxWords = 1 << 16
+
+// texts is an arena that copies small strings into shared chunks of memory. A chunk stays allocated as long as any of
+// its strings is in use.
+type texts struct{ room []byte }
+
+// textsPiece is the size in bytes of one chunk of the string arena.
+const textsPiece = 8 << 10
+
+func (t *texts) copy(b []byte) string {
+	if len(b) > cap(t.room)-len(t.room) {
+		if len(b) > textsPiece/8 {
+			return string(b)
+		}
+		t.room = make([]byte, 0, textsPiece)
+	}
+	from := len(t.room)
+	t.room = append(t.room, b...)
+	return StringView(t.room[from:])
+}
+
+// msgpackScanner reads a msgpack value from front to back. The format is specified at
+// https://github.com/msgpack/msgpack/blob/master/spec.md.
+type msgpackScanner struct {
+	// rest is the part of the input that has not been read yet.
+	rest []byte
+	// bad is set once the input has ended too soon, or has contained an unexpected type.
+	bad bool
+}
+
+// take returns the next n bytes. If fewer bytes remain, it marks the input as damaged and returns nil.
+func (s *msgpackScanner) take(n uint64) []byte {
+	if n > uint64(len(s.rest)) {
+		s.bad, s.rest = true, nil
+		return nil
+	}
+	b := s.rest[:n]
+	s.rest = s.rest[n:]
+	return b
+}
+
+// code reads the msgpack type byte of the next value. At the end of the input, it returns the type byte of nil.
+func (s *msgpackScanner) code() byte {
+	if b := s.take(1); b != nil {
+		return b[0]
+	}
+	return 0xc0
+}
+
+// unsigned reads a big-endian unsigned number of 1, 2, 4 or 8 bytes.
+func (s *msgpackScanner) unsigned(size uint64) uint64 {
+	var full [8]byte
+	copy(full[8-size:], s.take(size))
+	return binary.BigEndian.Uint64(full[:])
+}
+
+// length reads the header of a msgpack map or array, and returns the number of elements. A nil counts as empty. fix is
+// the type byte of the empty short form. wide is the type byte of the form with a 16-bit length, and wide+1 that of the
+// form with a 32-bit length.
+func (s *msgpackScanner) length(fix, wide byte) uint64 {
+	switch c := s.code(); {
+	case c&0xf0 == fix:
+		return uint64(c & 0x0f)
+	case c == wide:
+		return s.unsigned(2)
+	case c == wide+1:
+		return s.unsigned(4)
+	case c != 0xc0:
+		s.bad = true
+	}
+	return 0
+}
+
+func (s *msgpackScanner) text() []byte {
+	switch c := s.code(); {
+	case c&0xe0 == 0xa0:
+		return s.take(uint64(c & 0x1f))
+	case c >= 0xd9 && c <= 0xdb:
+		return s.take(s.unsigned(1 << (c - 0xd9)))
+	}
+	s.bad = true
+	return nil
+}
+
+func (s *msgpackScanner) flag() bool {
+	c := s.code()
+	s.bad = s.bad || c != 0xc2 && c != 0xc3
+	return c == 0xc3
+}
+
+func (s *msgpackScanner) number() int64 {
+	switch c := s.code(); {
+	case c < 0x80, c >= 0xe0:
+		return int64(int8(c))
+	case c >= 0xcc && c <= 0xcf:
+		if n := s.unsigned(1 << (c - 0xcc)); n <= math.MaxInt64 {
+			return int64(n)
+		}
+	case c >= 0xd0 && c <= 0xd3:
+		size := uint64(1) << (c - 0xd0)
+		shift := 64 - 8*size
+		return int64(s.unsigned(size)<<shift) >> shift
+	}
+	s.bad = true
+	return 0
 }

@@ -6,15 +6,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// The billing of a packed event (see pack_event.go):
-//
-//	billing     flags | [conditions] | [parts] | [uncertain] | [reported: name, value] | [requested]
-//	conditions  flags | [price as] | [served] | [speed] | [region] | [size] | [quality] | [factor: coefficient, scale u8]
-//	part        flags | model | tier u8 | [conditions] | usage | [pricing]
-//
-// Conditions that have nothing but names, as those of most calls, are the list of names alone.
+// This file packs and unpacks the Billing of an event. The package comment draws the layout.
 
-// The flags of a billing. A flag that is not set means an empty field.
+// The flags in the first byte of a packed Billing. An unset flag means that the field is empty and is not written.
 const (
 	billingNames byte = 1 << iota
 	billingConditions
@@ -25,31 +19,25 @@ const (
 	billingRequested
 )
 
-// The flags of conditions. One for each of their texts follows these.
+// The flags in the first byte of packed Conditions. conditionTexts is the first of five flags, one for each string
+// field.
 const (
 	conditionNames byte = 1 << iota
 	conditionFactor
 	conditionTexts
 )
 
-// The flags of a part of a call.
+// The flags in the first byte of a packed CallPart, which say whether its conditions and its pricing are written.
 const (
 	callPartConditions byte = 1 << iota
 	callPartPricing
 )
 
-// The fewest bytes that elements of lists take.
+// The smallest packed sizes of the elements of a Billing's lists. A reader uses them to reject impossible list lengths.
 const (
 	minCallPartBytes = 4
 	minReportedBytes = 2
 )
-
-func flagIf(flag byte, is bool) byte {
-	if is {
-		return flag
-	}
-	return 0
-}
 
 func (c *Conditions) texts() [5]*string {
 	return [...]*string{&c.Served, &c.Speed, &c.Region, &c.Size, &c.Quality}

@@ -10,38 +10,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// Events are packed in blocks of one or more. The events of a block share their texts and budgets,
-// which are in tables before them:
-//
-//	block   list of texts, ascending | list of budgets, ascending | list of events
-//	budget  assignment, less that of the budget before | period's start, less that of the budget before
-//	event   flags | account | id | hash, 32 bytes | node | received at, less that of the event before | at, less received at
-//	        | entities | chain | [key] | [member] | [model] | [tier and basis] | [pricing] | [billing] | [subjects] | usage | [reservation] | [metadata] | charges
-//	pricing flags | version | [revision] | model | [names] | [doubts] | terms: usage u8, field, quantity, decimals u8, coefficient, scale u8
-//	billing see pack_billing.go
-//	charges 4 · number + draws | each: budget, amount, [drawn, on], [admitted]
-//
-// Texts that tend to repeat, and budgets, are indexes into the tables. Ids and metadata values are
-// written in place. draws says for all charges at once that none drew anything (0), that each drew
-// its whole amount on the node that accepted the event (1), or that each says so itself (3).
-// Each may also say when it was admitted (2).
-//
-// An event by itself, as in a ledger line, has no tables. Its texts are near ones (see
-// pack.go). Of a budget it has the assignment, and the start less that of the charge before.
+// This file writes packed events, alone or in blocks. The package comment draws both layouts.
 
-// The flags of an event. A flag that is not set means an empty field.
+// The flags in the first byte of a packed event. An unset flag means that the field is empty and is not written.
 const (
-	eventAPIKey byte = 1 << iota // of an API key
+	eventAPIKey byte = 1 << iota
 	eventMember
 	eventModel
-	eventTier // or the basis, a billing, subjects or TimeFlag
+	eventTier
 	eventPricing
 	eventReservation
 	eventUnattributed
 	eventMetadata
 )
 
-// One byte has the tier in its lowest three bits, then TimeFlag, two bits of the basis, then the flags of subjects and of a billing.
+// The layout of a packed event's tier byte, which is written if eventTier is set. Bits 0 to 2 are the service tier, bit
+// 3 is Event.TimeFlag, and bits 4 and 5 are the basis. Bits 6 and 7 announce the event's subjects and its billing.
 const (
 	TierTime     byte = 1 << 3
 	basisShift        = 4
@@ -49,7 +33,7 @@ const (
 	tierBilling  byte = 1 << 7
 )
 
-// The flags of a pricing. The layer stands in the highest three bits.
+// The flags in the first byte of a packed Pricing. The highest three bits of that byte hold the price's layer.
 const (
 	pricingUnpriced byte = 1 << iota
 	pricingRevision
@@ -60,15 +44,21 @@ const (
 	layerShift = iota
 )
 
-// How an event says what its charges drew.
+// The draw modes of a packed event. A charge draws the amount that was set aside for it, in a lease or a reservation.
+// One mode describes all of an event's charges, so the common cases take no bytes per charge.
 const (
-	drewNothing  = 0
-	drewAllHere  = 1
+	// drewNothing means that no charge of the event was covered by a lease or a reservation.
+	drewNothing = 0
+	// drewAllHere means that every charge was fully covered by the lease of the node that accepted the event.
+	drewAllHere = 1
+	// drewAdmitted means that each charge states its drawn amount, the paying node, and when its call was admitted.
 	drewAdmitted = 2
-	drewEach     = 3
+	// drewEach means that each charge states its drawn amount and the paying node.
+	drewEach = 3
 )
 
-// The fewest bytes that elements of lists take.
+// The smallest packed sizes of an event and of its lists' elements. A reader uses them to reject impossible list
+// lengths.
 const (
 	minEventBytes    = 42
 	minQuantityBytes = 2
@@ -77,18 +67,57 @@ const (
 	minMetadataBytes = 2
 )
 
-// EventPacker writes events: those of a block if it has tables, otherwise an event by itself.
-type EventPacker struct {
-	tables   *blockTables
-	near     near
-	start    int64 // of the charge before, for an event by itself
-	received int64 // of the event before
-	names    []string
-
-	collecting bool // the tables are not numbered yet: texts are noted, and what is written is thrown away
+// AppendEvents packs events as one block and appends the block to b. There must be at least one event.
+func AppendEvents(b []byte, events []*Event) []byte {
+	packBlock(events, func(block []byte) { b = append(b, block...) })
+	return b
 }
 
-// text writes a text that tends to repeat.
+// BlockBytes returns the size in bytes of the block that AppendEvents would write for the events.
+func BlockBytes(events []*Event) (n int) {
+	packBlock(events, func(block []byte) { n = len(block) })
+	return n
+}
+
+// packBlock packs events as one block and passes the block to use. The block is valid only during that call. Its buffer
+// is reused, because a slice that grows by appending leaves several times its size as garbage.
+func packBlock(events []*Event, use func(block []byte)) {
+	t := blockPackers.Get().(*blockTables)
+	defer t.release()
+	p := &t.packer
+	p.tables, p.collecting = t, true
+	for _, e := range events {
+		t.collect(e)
+	}
+	b := t.appendTables(t.block[:0])
+	b = binary.AppendUvarint(b, uint64(len(events)))
+	p.collecting, p.received = false, 0
+	for _, e := range events {
+		b = p.event(b, e)
+	}
+	t.block = b
+	use(b)
+}
+
+// EventPacker writes packed events. It writes either the events of a block, which share tables of strings and budgets,
+// or the single event of a ledger line. The zero value is ready to use.
+type EventPacker struct {
+	// tables belongs to the block that is being written, and is nil for a single event.
+	tables *blockTables
+	near   near
+	// start is the period start of a single event's previous charge. The next start is written as a difference from it.
+	start int64
+	// received is the previous event's ReceivedAt. The next event's time is written as a difference from it.
+	received int64
+	names    []string
+
+	// collecting is true during the first pass over a block, which only gathers the strings for the block's table. The
+	// bytes that this pass writes are discarded.
+	collecting bool
+}
+
+// text appends a string that is likely to repeat. In a block it writes the string's index in the block's table, and in
+// a single event it writes the string or a back-reference.
 func (p *EventPacker) text(b []byte, s string) []byte {
 	if p.tables == nil {
 		return p.near.append(b, s)
@@ -210,13 +239,14 @@ func (p *EventPacker) metadata(b []byte, m map[string]string) []byte {
 	return b
 }
 
-// sortedNames returns the names of metadata, ascending, in the memory of names.
+// sortedNames returns the keys of a metadata map in ascending order. It reuses the memory of names.
 func sortedNames(names []string, m map[string]string) []string {
 	names = slices.AppendSeq(names[:0], maps.Keys(m))
 	slices.Sort(names)
 	return names
 }
 
+// lines appends an event's charges, after a number that combines their count and their draw mode.
 func (p *EventPacker) lines(b []byte, e *Event) []byte {
 	draws := drawsOf(e)
 	b = binary.AppendUvarint(b, uint64(len(e.Charges))<<2|uint64(draws))
@@ -240,7 +270,7 @@ func (p *EventPacker) lines(b []byte, e *Event) []byte {
 	return b
 }
 
-// drawsOf returns how an event says what its charges drew.
+// drawsOf returns the draw mode, such as drewNothing, that describes all of an event's charges in the fewest bytes.
 func drawsOf(e *Event) int {
 	nothing, all := true, true
 	for i := range e.Charges {
@@ -260,64 +290,40 @@ func drawsOf(e *Event) int {
 	return drewEach
 }
 
-// blockTables are the tables of a block that is being written. First it collects what the events
-// refer to, in the order in which they will be written. Then it numbers that in the order of the
-// tables.
+// blockTables builds the tables of strings and budgets for a block of events. A first pass collects each reference that
+// the events make, in the order of writing. The tables are then sorted, and a second pass writes each reference as an
+// index into its sorted table.
 type blockTables struct {
-	texts    []string
-	textOf   map[string]uint32 // index in texts
-	textRefs []uint32          // references of the events, as indexes into texts
-	textRank []uint32          // position in the table, by index in texts
-	textNext int               // next reference in textRefs
+	// texts lists the block's distinct strings in order of appearance, and textOf maps each string to its index there.
+	texts  []string
+	textOf map[string]uint32
+	// textRefs lists every use of a string by the events, as an index into texts.
+	textRefs []uint32
+	// textRank maps an index into texts to the string's position in the sorted table.
+	textRank []uint32
+	// textNext is the index in textRefs of the next string reference to write.
+	textNext int
+	// budgets lists the block's distinct budgets, and budgetOf maps each budget to its index there. budgeted lists
+	// every use of a budget, rank gives the positions in the sorted table, and next is the next use to write.
 	budgets  []lease.BudgetKey
 	budgetOf map[lease.BudgetKey]uint32
-	budgeted []uint32 // like textRefs, for budgets
-	rank     []uint32 // like textRank, for budgets
-	next     int      // next reference in budgeted
-	order    []uint32
-	names    []string
-	packer   EventPacker
-	scratch  []byte
-	block    []byte
+	budgeted []uint32
+	rank     []uint32
+	next     int
+
+	order   []uint32
+	names   []string
+	packer  EventPacker
+	scratch []byte
+	block   []byte
 }
 
 var blockPackers = sync.Pool{New: func() any {
 	return &blockTables{textOf: map[string]uint32{}, budgetOf: map[lease.BudgetKey]uint32{}}
 }}
 
-// AppendEvents appends events as one block. There must be at least one.
-func AppendEvents(b []byte, events []*Event) []byte {
-	packBlock(events, func(block []byte) { b = append(b, block...) })
-	return b
-}
-
-// BlockBytes returns how many bytes AppendEvents would append.
-func BlockBytes(events []*Event) (n int) {
-	packBlock(events, func(block []byte) { n = len(block) })
-	return n
-}
-
-// packBlock calls use with the events' block, which is valid only during that call. Its memory is reused, because a slice
-// that grows by appending leaves several times its size as garbage.
-func packBlock(events []*Event, use func(block []byte)) {
-	t := blockPackers.Get().(*blockTables)
-	defer t.release()
-	p := &t.packer
-	p.tables, p.collecting = t, true
-	for _, e := range events {
-		t.collect(e)
-	}
-	b := t.appendTables(t.block[:0])
-	b = binary.AppendUvarint(b, uint64(len(events)))
-	p.collecting, p.received = false, 0
-	for _, e := range events {
-		b = p.event(b, e)
-	}
-	t.block = b
-	use(b)
-}
-
-// Bounds of the memory that an idle packer keeps.
+// The largest tables and buffer that are returned to the pool of block packers. Larger ones are left to the garbage
+// collector.
 const (
 	maxPooledTexts = 1 << 14
 	maxPooledBytes = 1 << 20
@@ -329,7 +335,8 @@ func (t *blockTables) release() {
 	}
 	clear(t.textOf)
 	clear(t.budgetOf)
-	clear(t.texts) // do not keep events in memory
+	// Clear the strings, so that the pool does not keep the events' memory alive.
+	clear(t.texts)
 	clear(t.names)
 	clear(t.packer.names)
 	t.texts, t.textRefs, t.textNext = t.texts[:0], t.textRefs[:0], 0
@@ -347,7 +354,8 @@ func (t *blockTables) nextBudget() uint64 {
 	return uint64(t.rank[t.budgeted[t.next-1]])
 }
 
-// collect notes what an event refers to, in the order in which eventPacker.event writes it.
+// collect records the strings and budgets that an event refers to. It must visit them in the same order in which
+// EventPacker.event writes them.
 func (t *blockTables) collect(e *Event) {
 	t.text(e.Account)
 	for _, id := range e.Entities {
@@ -401,7 +409,7 @@ func (t *blockTables) text(s string) {
 	t.textRefs = append(t.textRefs, n)
 }
 
-// appendTables sorts and appends the tables.
+// appendTables sorts the block's tables of strings and budgets, and appends both tables to b.
 func (t *blockTables) appendTables(b []byte) []byte {
 	t.textRank = t.number(t.textRank, len(t.texts), func(x, y uint32) int {
 		if t.texts[x] < t.texts[y] {
@@ -425,8 +433,8 @@ func (t *blockTables) appendTables(b []byte) []byte {
 	return b
 }
 
-// number sets order to the indexes below n, sorted by what they refer to. It returns the position
-// of each index in that order, in the memory of rank.
+// number sorts the indexes 0 to n-1 by compare, and stores the sorted indexes in the field order. It returns the
+// position of each index after sorting, and reuses the memory of rank for the result.
 func (t *blockTables) number(rank []uint32, n int, compare func(x, y uint32) int) []uint32 {
 	t.order, rank = t.order[:0], slices.Grow(rank[:0], n)[:n]
 	for i := range n {

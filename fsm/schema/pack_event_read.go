@@ -8,104 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// eventUnpacker reads what EventPacker writes.
-type eventUnpacker struct {
-	*Unpacker
-	mem *UnpackMemory
-
-	tabled   bool
-	near     *near // for an event by itself
-	start    int64
-	received int64
-
-	passMetadata bool // skip the metadata
-
-	// The block's latest metadata, and its bytes. Most events have the same rates there, and nothing else.
-	metadataBefore map[string]string
-	packedBefore   []byte
-}
-
-// UnpackMemory is memory for unpacked events. It is reused for the next entry, which spares the
-// garbage collector; nothing of the entry before may be in use then. Texts are not part of it.
-type UnpackMemory struct {
-	Parts      Slab[Part]
-	events     Slab[Event]
-	texts      Slab[string]
-	quantities Slab[Quantity]
-	lines      Slab[lease.Charge]
-	pricings   Slab[Pricing]
-	terms      Slab[price.Term]
-	billings   Slab[Billing]
-	callParts  Slab[CallPart]
-	reported   Slab[ReportedNumber]
-	releases   Slab[Release]
-	asks       Slab[Ask]
-	exits      Slab[Exit]
-
-	// The tables of the present block, and which of their elements have been referred to.
-	text       []string
-	textUsed   []bool
-	budget     []lease.BudgetKey
-	budgetUsed []bool
-}
-
-// Reset makes all memory available again.
-func (m *UnpackMemory) Reset() {
-	m.Parts.reset()
-	m.events.reset()
-	m.texts.reset()
-	m.quantities.reset()
-	m.lines.reset()
-	m.pricings.reset()
-	m.terms.reset()
-	m.billings.reset()
-	m.callParts.reset()
-	m.reported.reset()
-	m.releases.reset()
-	m.asks.reset()
-	m.exits.reset()
-	clear(m.text)
-}
-
-// Slab hands out parts of one array. They are not zeroed.
-type Slab[T any] struct{ free, all []T }
-
-// maxSlab is the most elements that a slab keeps for reuse.
-const maxSlab = 1 << 15
-
-// Take returns n elements, nil if n is 0.
-func (s *Slab[T]) Take(n int) []T {
-	if n == 0 {
-		return nil
-	}
-	if n > len(s.free) {
-		s.all = make([]T, max(n, min(2*len(s.all), maxSlab)))
-		s.free = s.all
-	}
-	t := s.free[:n:n]
-	s.free = s.free[n:]
-	return t
-}
-
-func (s *Slab[T]) reset() {
-	if len(s.all) > maxSlab {
-		s.all = nil
-	}
-	clear(s.all[:len(s.all)-len(s.free)]) // do not keep texts in memory
-	s.free = s.all
-}
-
-// sized returns n zero elements, in the memory of s if that is large enough.
-func sized[T any](s []T, n int) []T {
-	if cap(s) < n {
-		return make([]T, n, max(n, 2*cap(s)))
-	}
-	s = s[:n]
-	clear(s)
-	return s
-}
-
-// DecodeEvents decodes a block of events. The error is an *Error with CodeCorrupt.
+// DecodeEvents decodes a packed block of events. If the block is damaged, it returns an *Error with CodeCorrupt.
 func DecodeEvents(b []byte) ([]Event, error) {
 	u := &Unpacker{B: b, Text: string(b)}
 	events := unpackBlock(u, &UnpackMemory{})
@@ -115,7 +18,7 @@ func DecodeEvents(b []byte) ([]Event, error) {
 	return events, nil
 }
 
-// unpackBlock reads a block that ends where u ends.
+// unpackBlock reads a block of events, which must extend to the end of the unpacker's input.
 func unpackBlock(u *Unpacker, m *UnpackMemory) []Event {
 	x := eventUnpacker{Unpacker: u, mem: m, tabled: true}
 	x.readTables()
@@ -132,6 +35,27 @@ func unpackBlock(u *Unpacker, m *UnpackMemory) []Event {
 		u.Must(used)
 	}
 	return events
+}
+
+// eventUnpacker reads the packed events that EventPacker writes.
+type eventUnpacker struct {
+	*Unpacker
+	mem *UnpackMemory
+
+	// tabled is true when reading a block, whose events refer to shared tables of strings and budgets.
+	tabled bool
+	// near resolves the back-references to strings in a single event, which has no tables.
+	near     *near
+	start    int64
+	received int64
+
+	// passMetadata makes the reader check each event's metadata without building a map for it.
+	passMetadata bool
+
+	// metadataBefore is the latest metadata map in the block, and packedBefore is its encoding. Most events of a block
+	// have identical metadata, so they can share one map.
+	metadataBefore map[string]string
+	packedBefore   []byte
 }
 
 func (x *eventUnpacker) readTables() {
@@ -152,6 +76,8 @@ func (x *eventUnpacker) readTables() {
 	}
 }
 
+// repeated reads a string that was written as an index into the block's table or, in a single event, in full or as a
+// back-reference.
 func (x *eventUnpacker) repeated() string {
 	if !x.tabled {
 		return x.near.take(x.Unpacker)
@@ -165,7 +91,8 @@ func (x *eventUnpacker) repeated() string {
 	return x.mem.text[i]
 }
 
-// present reads a text if a flag has announced it.
+// present reads an optional string if a flag has announced it, and returns "" otherwise. An announced string must not
+// be empty.
 func (x *eventUnpacker) present(announced bool) string {
 	if !announced {
 		return ""
@@ -183,7 +110,7 @@ func (x *eventUnpacker) list() []string {
 	return list
 }
 
-// event reads an event and sets every field of e.
+// event reads one packed event. It overwrites every field of the target, whose memory may be reused.
 func (x *eventUnpacker) event(e *Event) {
 	flags := x.byte()
 	e.Account = x.repeated()
@@ -285,13 +212,15 @@ func (x *eventUnpacker) metadata() map[string]string {
 			m[name] = value
 		}
 	}
-	if x.tabled { // only in a block do the same bytes mean the same names
+	// Only a block can reuse metadata. In a single event, equal bytes may refer back to different strings.
+	if x.tabled {
 		x.metadataBefore = m
 		x.packedBefore = x.B[from:x.Pos]
 	}
 	return m
 }
 
+// lines reads an event's charges.
 func (x *eventUnpacker) lines(e *Event) {
 	head := x.uvarint()
 	draws := int(head & 3)
@@ -331,4 +260,86 @@ func (x *eventUnpacker) budget() lease.BudgetKey {
 	}
 	x.mem.budgetUsed[i] = true
 	return x.mem.budget[i]
+}
+
+// UnpackMemory holds the structs and slices of unpacked events, but not their strings. Reusing it for each log entry
+// saves garbage collection. Nothing that was unpacked from the previous entry may be in use after Reset.
+type UnpackMemory struct {
+	Parts      Slab[Part]
+	events     Slab[Event]
+	texts      Slab[string]
+	quantities Slab[Quantity]
+	lines      Slab[lease.Charge]
+	pricings   Slab[Pricing]
+	terms      Slab[price.Term]
+	billings   Slab[Billing]
+	callParts  Slab[CallPart]
+	reported   Slab[ReportedNumber]
+	releases   Slab[Release]
+	asks       Slab[Ask]
+	exits      Slab[Exit]
+
+	// text and budget are the tables of the current block. textUsed and budgetUsed mark the elements that an event has
+	// referred to, because an unused element means that the block is damaged.
+	text       []string
+	textUsed   []bool
+	budget     []lease.BudgetKey
+	budgetUsed []bool
+}
+
+// Reset makes all the memory available again, which invalidates every value that was unpacked into it.
+func (m *UnpackMemory) Reset() {
+	m.Parts.reset()
+	m.events.reset()
+	m.texts.reset()
+	m.quantities.reset()
+	m.lines.reset()
+	m.pricings.reset()
+	m.terms.reset()
+	m.billings.reset()
+	m.callParts.reset()
+	m.reported.reset()
+	m.releases.reset()
+	m.asks.reset()
+	m.exits.reset()
+	clear(m.text)
+}
+
+// Slab is an allocator that hands out slices of one reusable array. Callers must not rely on zeroed elements.
+type Slab[T any] struct{ free, all []T }
+
+// maxSlab is the most elements that a slab keeps for reuse.
+const maxSlab = 1 << 15
+
+// Take returns a slice of n elements from the slab, or nil if n is 0.
+func (s *Slab[T]) Take(n int) []T {
+	if n == 0 {
+		return nil
+	}
+	if n > len(s.free) {
+		s.all = make([]T, max(n, min(2*len(s.all), maxSlab)))
+		s.free = s.all
+	}
+	t := s.free[:n:n]
+	s.free = s.free[n:]
+	return t
+}
+
+func (s *Slab[T]) reset() {
+	if len(s.all) > maxSlab {
+		s.all = nil
+	}
+	// Clear the used elements, so that the slab does not keep their strings alive.
+	clear(s.all[:len(s.all)-len(s.free)])
+	s.free = s.all
+}
+
+// sized returns a slice of n zeroed elements. It reuses the given slice's memory if the capacity is large enough.
+func sized[T any](s []T, n int) []T {
+	if cap(s) < n {
+		return make([]T, n, max(n, 2*cap(s)))
+	}
+	s = s[:n]
+	clear(s)
+	return s
 }

@@ -8,18 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
-// A packed part, and the packed body of a Reconcile:
-//
-//	part     node, with partFenced | boot | release floor | blocks of events, each after its length in bytes (see pack_event.go)
-//	         | releases: sequence, budget, amount, flags, generation, and with releaseEnds: reservation, account,
-//	           and with releaseExpired: expiry
-//	         | asks: budget, least need, all need, want | exits: budget, generation
-//	         | only if there are any, holds: reservation, account, expiry, amounts: budget, total, own
-//	         | only if a hold has a caller, for each hold: caller, step, change, after, undoes
-//	body     id | at | leader | actor: type, id, name, ip | parts, each after its length in bytes
-//
-// A part is complete in itself, so a leader copies the bytes that a node has sent into its entry.
-
+// The flags of a packed Release. releaseEnds and releaseExpired announce fields that are otherwise not written.
 const (
 	releaseFinal byte = 1 << iota
 	releaseEnds
@@ -27,10 +16,10 @@ const (
 	releaseLapses
 )
 
-// partFenced is a bit above the node's number.
+// partFenced is the bit that encodes Part.Fenced. It is stored just above the 16 bits of the node's number.
 const partFenced = 1 << 16
 
-// The fewest bytes that elements of lists take.
+// The smallest packed sizes of a part and of its lists' elements. A reader uses them to reject impossible list lengths.
 const (
 	minBlockBytes   = 1 + 3 + minEventBytes
 	minReleaseBytes = 6
@@ -41,15 +30,42 @@ const (
 	MinPartBytes    = 8
 )
 
-// maxBlockEvents is how many events of a part go into one block.
+// maxBlockEvents is the most events that are packed into one block. A part with more events has several blocks.
 const maxBlockEvents = 1024
 
-// PackedPart is a part in the form in which the log has it.
+// PackedPart is the encoding of a Part in the Raft log. It refers to nothing outside itself, so the leader can copy the
+// bytes that a node has sent straight into a log entry.
 type PackedPart []byte
 
-// Pack packs a part.
+// Unpack decodes the whole part. If the part is damaged, it returns an *Error with CodeCorrupt.
+func (b PackedPart) Unpack() (*Part, error) {
+	u := &Unpacker{B: b, Text: string(b)}
+	p := new(Part)
+	UnpackPart(u, &UnpackMemory{}, p)
+	if !u.Done() {
+		return nil, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
+	}
+	return p, nil
+}
+
+// Head decodes only the start of a part. It returns the sending node, whether the part has events, and whether the part
+// is only a heartbeat. If the start is damaged, it returns an *Error with CodeCorrupt.
+func (b PackedPart) Head() (node lease.NodeNum, events, empty bool, err error) {
+	u := &Unpacker{B: b}
+	node = lease.NodeNum(u.Number(17) &^ partFenced)
+	u.uvarint()
+	u.uvarint()
+	rest := u.B[u.Pos:]
+	if u.bad || len(rest) < 4 {
+		return 0, false, false, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
+	}
+	return node, rest[0] != 0, len(rest) == 4 && string(rest) == "\x00\x00\x00\x00", nil
+}
+
+// Pack returns the part's encoding for the Raft log.
 func (p *Part) Pack() PackedPart { return AppendPart(make([]byte, 0, 256), p) }
 
+// AppendPart appends a part's encoding for the Raft log to b.
 func AppendPart(b []byte, p *Part) []byte {
 	node := uint64(p.Node)
 	if p.Fenced {
@@ -127,6 +143,74 @@ func appendHolds(b []byte, holds []Hold) []byte {
 	return b
 }
 
+// appendBlocks appends events to b as a list of length-prefixed blocks, each of at most maxBlockEvents events.
+func appendBlocks(b []byte, events []Event) []byte {
+	b = binary.AppendUvarint(b, uint64((len(events)+maxBlockEvents-1)/maxBlockEvents))
+	for len(events) > 0 {
+		n := min(len(events), maxBlockEvents)
+		pointers := make([]*Event, n)
+		for i := range pointers {
+			pointers[i] = &events[i]
+		}
+		packBlock(pointers, func(block []byte) { b = append(binary.AppendUvarint(b, uint64(len(block))), block...) })
+		events = events[n:]
+	}
+	return b
+}
+
+func appendBudgetKey(b []byte, k lease.BudgetKey) []byte {
+	return binary.AppendVarint(binary.AppendUvarint(b, k.Assignment), k.Start)
+}
+
+// UnpackPart reads a part, which must extend to the end of the unpacker's input. It overwrites every field of the
+// target.
+func UnpackPart(u *Unpacker, m *UnpackMemory, p *Part) {
+	node := u.Number(17)
+	p.Node, p.Fenced = lease.NodeNum(node&^partFenced), node&partFenced != 0
+	p.Boot = u.uvarint()
+	p.ReleaseFloor = u.uvarint()
+	p.Events = nil
+	for n := u.Count(minBlockBytes); n > 0 && !u.bad; n-- {
+		block := u.Within()
+		events := unpackBlock(&block, m)
+		u.Must(block.Done())
+		if p.Events == nil {
+			p.Events = events
+		} else {
+			// The first block's slice has no spare capacity, so append copies it and cannot overwrite the slab.
+			p.Events = append(p.Events, events...)
+		}
+	}
+	p.Releases = m.releases.Take(u.Count(minReleaseBytes))
+	for i := range p.Releases {
+		p.Releases[i] = u.release()
+	}
+	p.Asks = m.asks.Take(u.Count(minAskBytes))
+	for i := range p.Asks {
+		p.Asks[i] = Ask{Budget: u.budgetKey(), NeedMin: u.Varint(), NeedSum: u.Varint(), Want: u.Varint()}
+	}
+	p.Exits = m.exits.Take(u.Count(minExitBytes))
+	for i := range p.Exits {
+		p.Exits[i] = Exit{Budget: u.budgetKey(), Gen: uint32(u.Number(32))}
+	}
+	p.Holds = u.holds()
+}
+
+func (u *Unpacker) release() Release {
+	r := Release{Seq: u.uvarint(), Budget: u.budgetKey(), Amount: u.Varint()}
+	flags := u.flags(releaseFinal | releaseEnds | releaseExpired | releaseLapses)
+	r.Final, r.Gen = flags&releaseFinal != 0, uint32(u.Number(32))
+	if flags&releaseEnds != 0 {
+		r.Ends, r.Account = u.String(), u.String()
+		u.Must(r.Ends != "")
+	}
+	if r.Lapses = flags&releaseLapses != 0; flags&releaseExpired != 0 {
+		r.Expired = u.Varint()
+		u.Must(r.Expired != 0)
+	}
+	return r
+}
+
 func (u *Unpacker) holds() []Hold {
 	if u.left() == 0 {
 		return nil
@@ -152,105 +236,6 @@ func (u *Unpacker) holds() []Hold {
 	return holds
 }
 
-func (u *Unpacker) release() Release {
-	r := Release{Seq: u.uvarint(), Budget: u.budgetKey(), Amount: u.Varint()}
-	flags := u.flags(releaseFinal | releaseEnds | releaseExpired | releaseLapses)
-	r.Final, r.Gen = flags&releaseFinal != 0, uint32(u.Number(32))
-	if flags&releaseEnds != 0 {
-		r.Ends, r.Account = u.String(), u.String()
-		u.Must(r.Ends != "")
-	}
-	if r.Lapses = flags&releaseLapses != 0; flags&releaseExpired != 0 {
-		r.Expired = u.Varint()
-		u.Must(r.Expired != 0)
-	}
-	return r
-}
-
-// appendBlocks packs events, maxBlockEvents at a time.
-func appendBlocks(b []byte, events []Event) []byte {
-	b = binary.AppendUvarint(b, uint64((len(events)+maxBlockEvents-1)/maxBlockEvents))
-	for len(events) > 0 {
-		n := min(len(events), maxBlockEvents)
-		pointers := make([]*Event, n)
-		for i := range pointers {
-			pointers[i] = &events[i]
-		}
-		packBlock(pointers, func(block []byte) { b = append(binary.AppendUvarint(b, uint64(len(block))), block...) })
-		events = events[n:]
-	}
-	return b
-}
-
-func appendBudgetKey(b []byte, k lease.BudgetKey) []byte {
-	return binary.AppendVarint(binary.AppendUvarint(b, k.Assignment), k.Start)
-}
-
 func (u *Unpacker) budgetKey() lease.BudgetKey {
 	return lease.BudgetKey{Assignment: u.uvarint(), Start: u.Varint()}
-}
-
-// Unpack unpacks a part. The error is an *Error with CodeCorrupt.
-func (b PackedPart) Unpack() (*Part, error) {
-	u := &Unpacker{B: b, Text: string(b)}
-	p := new(Part)
-	UnpackPart(u, &UnpackMemory{}, p)
-	if !u.Done() {
-		return nil, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
-	}
-	return p, nil
-}
-
-// Head returns the node of a part, whether the part has events, and whether it is empty. It reads
-// no further than that. The error is an *Error with CodeCorrupt.
-func (b PackedPart) Head() (node lease.NodeNum, events, empty bool, err error) {
-	u := &Unpacker{B: b}
-	node = lease.NodeNum(u.Number(17) &^ partFenced)
-	u.uvarint()
-	u.uvarint()
-	rest := u.B[u.Pos:]
-	if u.bad || len(rest) < 4 {
-		return 0, false, false, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
-	}
-	return node, rest[0] != 0, len(rest) == 4 && string(rest) == "\x00\x00\x00\x00", nil
-}
-
-// UnpackPart reads a part that ends where u ends, and sets every field of p.
-func UnpackPart(u *Unpacker, m *UnpackMemory, p *Part) {
-	node := u.Number(17)
-	p.Node, p.Fenced = lease.NodeNum(node&^partFenced), node&partFenced != 0
-	p.Boot = u.uvarint()
-	p.ReleaseFloor = u.uvarint()
-	p.Events = nil
-	for n := u.Count(minBlockBytes); n > 0 && !u.bad; n-- {
-		block := u.Within()
-		events := unpackBlock(&block, m)
-		u.Must(block.Done())
-		if p.Events == nil {
-			p.Events = events
-		} else {
-			p.Events = append(p.Events, events...) // events has no spare capacity, so append copies it
-		}
-	}
-	p.Releases = m.releases.Take(u.Count(minReleaseBytes))
-	for i := range p.Releases {
-		p.Releases[i] = u.release()
-	}
-	p.Asks = m.asks.Take(u.Count(minAskBytes))
-	for i := range p.Asks {
-		p.Asks[i] = Ask{Budget: u.budgetKey(), NeedMin: u.Varint(), NeedSum: u.Varint(), Want: u.Varint()}
-	}
-	p.Exits = m.exits.Take(u.Count(minExitBytes))
-	for i := range p.Exits {
-		p.Exits[i] = Exit{Budget: u.budgetKey(), Gen: uint32(u.Number(32))}
-	}
-	p.Holds = u.holds()
-}
-
-// Within reads a length and returns an unpacker for that many bytes.
-func (u *Unpacker) Within() Unpacker {
-	n := u.Count(1)
-	inner := Unpacker{B: u.B[:u.Pos+n], Pos: u.Pos, Text: u.Text, bad: u.bad}
-	u.Pos += n
-	return inner
 }

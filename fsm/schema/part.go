@@ -2,58 +2,76 @@ package schema
 
 import "github.com/bursar-dev/bursar/fsm/lease"
 
-// Part is what one node sends: events to settle, slices to give back, reservations to
-// hold, slices that it needs.
+// Part is one node's contribution to a Reconcile log entry. It carries the node's usage events, the leases that the
+// node returns or asks for, and the reservations that the node wants replicated.
 type Part struct {
-	Node         lease.NodeNum `msgpack:"n"`
-	Boot         uint64        `msgpack:"b"` // the node's boot; releases, holds and asks of an earlier one are ignored, and events only if Fenced
-	ReleaseFloor uint64        `msgpack:"f"` // the node knows that every release with a lower sequence has been applied
-	Events       []Event       `msgpack:"e,omitempty"`
-	Releases     []Release     `msgpack:"r,omitempty"`
-	Asks         []Ask         `msgpack:"a,omitempty"`
-	Exits        []Exit        `msgpack:"x,omitempty"` // only older programs send these
-	Holds        []Hold        `msgpack:"h,omitempty"`
+	Node lease.NodeNum `msgpack:"n"`
+	// Boot identifies the run of the node's process that sent the part. If the node has restarted since, the part's
+	// releases, holds and asks are ignored. The part's events still count, unless Fenced is set.
+	Boot uint64 `msgpack:"b"`
+	// ReleaseFloor is the sequence number below which the node knows that all its releases have been applied.
+	ReleaseFloor uint64    `msgpack:"f"`
+	Events       []Event   `msgpack:"e,omitempty"`
+	Releases     []Release `msgpack:"r,omitempty"`
+	Asks         []Ask     `msgpack:"a,omitempty"`
+	// Exits are sent only by old releases, and appear only when their log entries are replayed.
+	Exits []Exit `msgpack:"x,omitempty"`
+	Holds []Hold `msgpack:"h,omitempty"`
 
-	// Fenced says that some of the events are not on their node's disk. A later boot would not know what they have
-	// drawn on its leases, so they count only in this one.
+	// Fenced is true if some of the events are not on the node's disk. After a restart, the node would not know how
+	// much those events have spent of its leases, so the events count only if the node has not restarted.
 	Fenced bool `msgpack:"-"`
 }
 
-// Empty reports whether the part is only a heartbeat.
+// Empty reports whether the part carries no work, and so serves only as the node's heartbeat.
 func (p *Part) Empty() bool {
 	return len(p.Events)+len(p.Releases)+len(p.Asks)+len(p.Exits)+len(p.Holds) == 0
 }
 
-// Release gives a slice back, or ends a reservation. It counts once, by (Node, Boot, Seq).
+// Release is a node's message that returns some of the node's lease on a budget, or ends a reservation. A repeated
+// Release counts only once, because the node, its boot and Seq identify the message.
 type Release struct {
 	Seq    uint64          `msgpack:"s"`
 	Budget lease.BudgetKey `msgpack:"b"`
 	Amount int64           `msgpack:"a"`
-	Final  bool            `msgpack:"f,omitempty"` // the sender holds nothing of the budget outside rows; see lease/awaited.go
-	Gen    uint32          `msgpack:"g,omitempty"` // the budget's Round
+	// Final reports that the sender has replicated all its reservations on the budget. A budget that has just become
+	// hard waits for this report from every live node; see fsm/lease/awaited.go.
+	Final bool `msgpack:"f,omitempty"`
+	// Gen repeats the budget's Round, so that a Final report from an earlier round of waiting is ignored.
+	Gen uint32 `msgpack:"g,omitempty"`
 
-	Ends    string `msgpack:"e,omitempty"` // a reservation of the sender, or any row
-	Account string `msgpack:"c,omitempty"` // of that reservation
+	// Ends is the ID of the reservation to end. A node may end its own reservations, and any replicated reservation.
+	Ends string `msgpack:"e,omitempty"`
+	// Account is the account that owns the reservation to end.
+	Account string `msgpack:"c,omitempty"`
 
-	Expired int64 `msgpack:"x,omitempty"` // the expiry that has passed; a row with a later one lives on. 0: it ends in any case
-	Lapses  bool  `msgpack:"l,omitempty"` // it has an event on expiry, so its row is only marked as Lapsed
+	// Expired is the expiry time that the sender saw pass. A reservation that has been extended beyond that time stays
+	// live. If Expired is 0, the reservation ends unconditionally.
+	Expired int64 `msgpack:"x,omitempty"`
+	// Lapses is true if the reservation is charged on expiry. The reservation is then marked as Lapsed, and keeps its
+	// amounts until that charge is settled.
+	Lapses bool `msgpack:"l,omitempty"`
 }
 
-// Ask requests a slice. Budget.ask explains the numbers.
+// Ask is a node's request for a larger lease on a budget. lease.Budget.Ask decides the request.
 type Ask struct {
-	Budget  lease.BudgetKey `msgpack:"b"`
-	NeedMin int64           `msgpack:"m,omitempty"`
-	NeedSum int64           `msgpack:"s,omitempty"`
-	Want    int64           `msgpack:"w,omitempty"`
+	Budget lease.BudgetKey `msgpack:"b"`
+	// NeedMin is the smallest amount that would admit one waiting call, or 0 if no call waits.
+	NeedMin int64 `msgpack:"m,omitempty"`
+	// NeedSum is the amount that would admit all waiting calls.
+	NeedSum int64 `msgpack:"s,omitempty"`
+	// Want is the amount that the node would like to have for later calls.
+	Want int64 `msgpack:"w,omitempty"`
 }
 
-// Keep is an amount that live reservations hold of a budget.
+// Keep is the amount of one budget that is set aside for live reservations.
 type Keep struct {
 	Budget lease.BudgetKey `msgpack:"b"`
 	Amount int64           `msgpack:"a"`
 }
 
-// Exit ends the consolidation of a budget whose holder is the node.
+// Exit appears only in old logs, in which a single node leased all that remained of a low budget. That node sent an
+// Exit to let the other nodes have leases again.
 type Exit struct {
 	Budget lease.BudgetKey `msgpack:"b"`
 	Gen    uint32          `msgpack:"g"`

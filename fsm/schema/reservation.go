@@ -7,33 +7,37 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
-// Hold is a node's request to make a reservation's row, or to raise the row's amounts and expiry. A Hold may arrive
-// twice, or after a later Hold.
+// Hold is a node's request to put a reservation into the replicated state, or to raise the amounts and the expiry of a
+// reservation that is already there. The replicated record is called the reservation's row. A Hold may arrive twice, or
+// after a later Hold.
 type Hold struct {
 	// Reservation is the reservation's ID.
 	Reservation string `msgpack:"r"`
-	// Account is the tenant that owns the reservation.
+	// Account is the account that owns the reservation.
 	Account string `msgpack:"a"`
 	// Expires is when the reservation expires, in Unix milliseconds by the sender's clock.
 	Expires int64 `msgpack:"x"`
-	// Amounts lists what the row should hold of each budget, ascending by budget.
+	// Amounts lists how much the reservation should set aside of each budget, sorted by budget.
 	Amounts []HoldAmount `msgpack:"m"`
 
-	// Caller and Step become the row's fields of the same names.
+	// Caller and Step are copied to the fields of the same names in the stored Reservation.
 	Caller string `msgpack:"c,omitempty"`
 	Step   uint32 `msgpack:"s,omitempty"`
-	// Change is a random ID of this change. If it is 0, the Hold only makes the row.
+	// Change is a random ID of this change to the reservation. If Change is 0, the Hold can create the stored
+	// reservation, but cannot change it.
 	Change uint64 `msgpack:"h,omitempty"`
-	// After is the Change that the row had when the sender computed this Hold (INV8).
+	// After is the ID of the reservation's latest change when the sender computed this Hold. Comparing the ID keeps one
+	// of two concurrent changes from overwriting the other (INV8).
 	After uint64 `msgpack:"f,omitempty"`
-	// Undoes is the ID of a change to take back, because its caller was told that the change had failed. That change
-	// has followed After, or may still do so. Amounts are then the amounts from before that change, and may be lower
-	// than the row's. A Hold that only gives back what its call will not use names its own Change here.
+	// Undoes is the ID of a change to take back, because the client was told that the change had failed. The failed
+	// change was computed from the state that After names, and may not have been applied yet. Amounts then lists the
+	// amounts from before the failed change, which may be lower than the stored amounts. A Hold that only returns an
+	// amount that its call will not use sets Undoes to its own Change.
 	Undoes uint64 `msgpack:"u,omitempty"`
 }
 
-// AdmittedBy returns when the Hold's call was admitted, which the first eight bytes of Caller give in little endian.
-// The result is no later than now, because the node's clock may be ahead of the log's time.
+// AdmittedBy returns when the reservation's call was admitted, in Unix milliseconds. The first eight bytes of Caller
+// give that time in little endian. The result is capped at now, because the node's clock may be ahead of the log's.
 func (hold *Hold) AdmittedBy(now int64) int64 {
 	if len(hold.Caller) < 8 {
 		return now
@@ -41,7 +45,8 @@ func (hold *Hold) AdmittedBy(now int64) int64 {
 	return max(1, min(now, int64(binary.LittleEndian.Uint64([]byte(hold.Caller[:8])))))
 }
 
-// IsWellFormed reports whether the Hold keeps to its bounds, and names each budget once and in order.
+// IsWellFormed reports whether the Hold's ID and amounts are within their limits, and its budgets are sorted and
+// unique.
 func (hold *Hold) IsWellFormed() bool {
 	for i, wanted := range hold.Amounts {
 		if wanted.Own < 0 || wanted.Own > wanted.Total {
@@ -54,47 +59,49 @@ func (hold *Hold) IsWellFormed() bool {
 	return hold.Reservation != "" && len(hold.Reservation) <= MaxIDBytes && len(hold.Amounts) <= MaxHoldBudgets
 }
 
-// HoldAmount is what a reservation is to hold of one budget.
+// HoldAmount is the amount of one budget that a Hold asks to set aside for a reservation.
 type HoldAmount struct {
 	Budget lease.BudgetKey `msgpack:"b"`
-	// Total is the whole amount that the row should hold, and not an increase.
+	// Total is the whole amount that the reservation should set aside, and not an increase.
 	Total int64 `msgpack:"t"`
-	// Own is the part of Total that the sender has reserved on its lease. That part leaves the lease when the row is
-	// made. Own is ignored once the row exists.
+	// Own is the part of Total that the sender has already reserved on its lease. That part moves out of the lease when
+	// the reservation is first stored, and is ignored afterwards.
 	Own int64 `msgpack:"o,omitempty"`
 }
 
-// Reservation is a reservation's row. It is replaced and never changed in place, because readers keep pointers to rows.
+// Reservation is a reservation in the replicated state, also called a row. A change replaces the whole struct and never
+// modifies it in place, because readers keep pointers to it.
 type Reservation struct {
 	// ID and Account identify the reservation.
 	ID      string `msgpack:"i"`
 	Account string `msgpack:"a"`
-	// Node is the node that made the row.
+	// Node is the node whose Hold created the stored reservation.
 	Node lease.NodeNum `msgpack:"n"`
 	// Expires is when the reservation expires, in Unix milliseconds.
 	Expires int64 `msgpack:"x"`
-	// Holds lists what the row holds of each budget, ascending by budget.
+	// Holds lists how much the reservation sets aside of each budget, sorted by budget.
 	Holds []Keep `msgpack:"h,omitempty"`
 
-	// Caller describes the call, and the event to charge if the reservation expires. Package enforcer encodes it, and
-	// this package reads only its time; see AdmittedBy.
+	// Caller describes the call, and the event to charge if the reservation expires. Package enforcer encodes Caller.
+	// The state machine reads only the time of admission from it; see Hold.AdmittedBy.
 	Caller string `msgpack:"c,omitempty"`
-	// Step is the highest number that the client has given to a growth of the reservation.
+	// Step is the highest step number with which the client has asked to grow the reservation.
 	Step uint32 `msgpack:"s,omitempty"`
-	// Change is the Change of the latest Hold that was applied.
+	// Change is the ID of the latest change that a Hold has applied to the reservation.
 	Change uint64 `msgpack:"g,omitempty"`
-	// Lapsed is true if the reservation has expired, and keeps its amounts until its event on expiry is settled.
+	// Lapsed is true if the reservation has expired, but keeps its amounts until the charge for the expiry is settled.
 	Lapsed bool `msgpack:"l,omitempty"`
 
-	// Admitted is when the call was admitted, which decides the credits that pay; see credit/leftover.go. It is zero
-	// in older records.
+	// Admitted is when the call was admitted, in Unix milliseconds. That time decides which credit grants pay for the
+	// call; see fsm/credit/leftover.go. Admitted is zero in older records.
 	Admitted int64 `msgpack:"t,omitempty"`
 
-	// Permits is set once the row's node has stopped; see RowPermits.
+	// Permits lists the concurrency limits that the call occupies. Permits is set only once the reservation's node has
+	// stopped; see fsm.RowPermits.
 	Permits string `msgpack:"p,omitempty"`
 }
 
-// Of returns what the row holds of a budget. It returns 0 for nil.
+// Of returns how much the reservation sets aside of a budget. It returns 0 for a nil reservation.
 func (row *Reservation) Of(key lease.BudgetKey) int64 {
 	if row != nil {
 		if i, found := row.Place(key); found {
@@ -104,7 +111,7 @@ func (row *Reservation) Of(key lease.BudgetKey) int64 {
 	return 0
 }
 
-// Place returns the index in Holds at which a budget is, or would be inserted.
+// Place returns the index in Holds at which a budget is or would be inserted, and reports whether the budget is there.
 func (row *Reservation) Place(key lease.BudgetKey) (int, bool) {
 	return slices.BinarySearchFunc(row.Holds, key,
 		func(kept Keep, key lease.BudgetKey) int { return kept.Budget.Compare(key) })

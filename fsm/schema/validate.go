@@ -14,67 +14,81 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Limits of the domain. Each is enforced where a command is validated, so no replica ever holds
-// more.
+// The limits on the sizes of requests and resources. Commands are validated against these limits, so no replica stores
+// more than they allow.
 const (
-	MaxAmount          = lease.MaxAmount        // 10^18, the largest amount of one request
-	MaxDepth           = 32                     // levels of a tree, the root being the first
-	MaxIDBytes         = 128                    // of an id that a caller chooses
-	MaxNameBytes       = 256                    // a display name
-	MaxMetadataPairs   = 32                     // entries of a metadata map
-	MaxMetadataBytes   = 4 << 10                // keys and values of a metadata map, together
-	MaxScope           = 8                      // ids in an assignment's scope
-	MaxThresholds      = 16                     // alert thresholds of an assignment
-	MaxParents         = 64                     // that an entity type may list
-	MaxEntityTypes     = 1_000                  // in the whole cluster
-	MaxCapabilities    = 1_000                  // in the whole cluster
-	MaxBulk            = 1_000                  // items in one bulk write
-	MaxWrittenBudgets  = 1_000                  // of one spender, without those of defaults and policies; stored ones may be more
-	MaxCallEntities    = 16                     // that one call may name
-	MaxCallUsage       = 32                     // that one call may carry
-	MaxCallAssignments = 512                    // that one call may charge
-	MaxHoldBudgets     = 3 * MaxCallAssignments // that one reservation may hold once it has grown
-	MaxAgentBytes      = 256                    // of a program's name in the audit trail
-	MaxRefusalBytes    = 512                    // why something was refused, in the audit trail
-	MaxDetailBytes     = 4 << 10                // a Note's document
-	MaxCommandBytes    = 16 << 20               // one encoded command
-	DefaultShares      = 5                      // S of LEASES.md: birth slices are limit/2S
+	MaxAmount          = lease.MaxAmount        // the largest amount in one request, 10^18
+	MaxDepth           = 32                     // the most levels of an entity tree, counting the root
+	MaxIDBytes         = 128                    // the longest ID that a caller may choose
+	MaxNameBytes       = 256                    // the longest display name
+	MaxMetadataPairs   = 32                     // the most entries in a metadata map
+	MaxMetadataBytes   = 4 << 10                // the total size of a metadata map's keys and values
+	MaxScope           = 8                      // the most entity IDs in an assignment's scope
+	MaxThresholds      = 16                     // the most alert thresholds of one assignment
+	MaxParents         = 64                     // the most parent types that an entity type may list
+	MaxEntityTypes     = 1_000                  // the most entity types in the cluster
+	MaxCapabilities    = 1_000                  // the most capabilities in the cluster
+	MaxBulk            = 1_000                  // the most items in one bulk write
+	MaxCallEntities    = 16                     // the most entities that one call may name
+	MaxCallUsage       = 32                     // the most usage amounts that one call may report
+	MaxCallAssignments = 512                    // the most assignments that one call may charge
+	MaxHoldBudgets     = 3 * MaxCallAssignments // the most budgets in one reservation after it has grown
+	MaxAgentBytes      = 256                    // the longest user agent in an audit entry
+	MaxRefusalBytes    = 512                    // the longest reason for a refusal in an audit entry
+	MaxDetailBytes     = 4 << 10                // the largest document attached to a note in the audit trail
+	MaxCommandBytes    = 16 << 20               // the largest encoded command
+
+	// MaxWrittenBudgets is the most budgets that may be written for one spender, not counting the budgets from defaults
+	// and policies. Data that is already stored may exceed this limit.
+	MaxWrittenBudgets = 1_000
+	// DefaultShares is the default of Settings.Shares, by which a budget's limit is divided into the nodes' first
+	// leases.
+	DefaultShares = 5
 )
 
-// Times of the domain.
+// The limits on times and durations.
 const (
-	// DefaultMaxStaleness is how long a node may decide without hearing a leader. It is part of the
-	// replicated settings, because it determines what a removed node may still give out.
+	// DefaultMaxStaleness is how long a node may decide calls without hearing from a leader, by default. The setting is
+	// replicated, because it determines how long a removed node may go on spending its leases.
 	DefaultMaxStaleness = 10 * time.Second
 	// MaxClockSkew is how far the clocks of two nodes may differ.
 	MaxClockSkew = ClockSlack * time.Millisecond
 	// MaxFuture bounds how far an event's time may lie ahead of the node's clock.
 	MaxFuture = 5 * time.Minute
-	// MaxPast bounds how far back an event's time may lie.
+	// MaxPast bounds how far in the past an event's time may lie.
 	MaxPast = 400 * 24 * time.Hour
-	// MinReserveTTL and MaxReserveTTL bound a reservation's life.
+	// MinReserveTTL and MaxReserveTTL bound the time to live of a reservation.
 	MinReserveTTL = time.Second
 	MaxReserveTTL = 48 * time.Hour
-	// MaxLeasedTTL bounds the life of a reservation that is no row. Only replay.NoRows leaves such long ones.
+	// MaxLeasedTTL bounds the time to live of a reservation that only its own node knows. Only old releases
+	// (replay.NoRows) kept such reservations for that long; today's bound is MaxLocalTTL.
 	MaxLeasedTTL = time.Hour
 )
 
-// idMarks are the characters that an id may have besides ASCII letters and digits. So e-mail
-// addresses, host names, model names with a tag, and the subjects of identity providers
-// ("auth0|5f7c") are ids. A slash, a comma, a space or a quote is not allowed, because ids stand in
-// URL paths, in comma-separated queries and in CSV files. Other characters are not allowed, because
-// two different ids could look alike.
+// ClockSlack is how many milliseconds the clocks of two nodes may differ without breaking the guarantees about budget
+// periods. A period that has ended by the leader's clock may still be current on another node for that long. All
+// replicas must use the same value.
+const ClockSlack = 5_000
+
+// MaxCommandTime is the latest time that a command may carry, in Unix milliseconds. It is the end of the year 9999, as
+// in RFC 3339, which keeps sums of times far from overflow.
+const MaxCommandTime = int64(253402300799999)
+
+// idMarks are the characters that an ID may contain besides ASCII letters and digits. They make e-mail addresses, host
+// names, tagged model names and the subjects of identity providers ("auth0|5f7c") valid IDs. Slashes, commas, spaces
+// and double quotes are excluded, because IDs appear in URL paths, comma-separated queries and CSV files. Other
+// characters are excluded because two different IDs could look alike.
 const idMarks = "._-:@+~=|'"
 
-// ValidID reports whether id may name an entity, an account, a type, a capability or
-// anything else a caller names: 1 to MaxIDBytes ASCII letters, digits and any of . _ - : @ + ~ = | ',
-// and neither "." nor "..", which a URL path cannot carry. Case matters.
+// ValidID reports whether a caller may use id to name a resource, such as an entity or an account. A valid ID has 1 to
+// MaxIDBytes ASCII letters, digits and any of . _ - : @ + ~ = | ', and is neither "." nor "..", which a URL path cannot
+// carry. IDs are case-sensitive.
 func ValidID[T ~string | ~[]byte](id T) bool {
 	isPathStep := string(id) == "." || string(id) == ".."
 	return len(id) > 0 && len(id) <= MaxIDBytes && !isPathStep && firstNonIDByte(id) < 0
 }
 
-// firstNonIDByte returns the offset of the first character that no id may have, or -1.
+// firstNonIDByte returns the offset of the first byte that is not allowed in an ID, or -1 if all bytes are allowed.
 func firstNonIDByte[T ~string | ~[]byte](id T) int {
 	for i := range len(id) {
 		c := id[i]
@@ -87,7 +101,8 @@ func firstNonIDByte[T ~string | ~[]byte](id T) int {
 	return -1
 }
 
-// IDFault says what is wrong with an id, or returns nil. noun is what people call it, such as "parent's ID".
+// IDFault returns a message that says why an ID is invalid, or nil if the ID is valid. noun names the ID in the
+// message, as in "parent's ID".
 func IDFault(noun, id string) *message.Text {
 	switch {
 	case id == "":
@@ -105,7 +120,7 @@ func IDFault(noun, id string) *message.Text {
 	return message.New("The %[4]s %[5]q cannot contain %[1]q. Use only letters (A to Z, a to z), digits and these symbols: %[3]s", wrong, at, idMarks, noun, id)
 }
 
-// lengthFault says that a text is too long, or returns nil.
+// lengthFault returns an error message if text is longer than maxBytes, and nil otherwise.
 func lengthFault(noun, text string, maxBytes int) *message.Text {
 	if len(text) <= maxBytes {
 		return nil
@@ -113,12 +128,12 @@ func lengthFault(noun, text string, maxBytes int) *message.Text {
 	return message.New("The %[3]s has %[1]d bytes. Shorten it to at most %[2]d.", len(text), maxBytes, noun)
 }
 
-// NameFault says what is wrong with a display name, or returns nil. An empty name is fine.
+// NameFault returns a message that says why a display name is invalid, or nil. An empty name is valid.
 func NameFault(noun, name string) *message.Text {
 	return cmp.Or(lengthFault(noun, name, MaxNameBytes), TextFault(noun, name))
 }
 
-// TextFault says what is wrong with a text that people read, or returns nil.
+// TextFault returns an error message if a text is not valid UTF-8 or contains a control character, and nil otherwise.
 func TextFault(noun, s string) *message.Text {
 	if !utf8.ValidString(s) {
 		return message.New("The %s is not valid UTF-8. Send it as UTF-8.", noun)
@@ -131,17 +146,17 @@ func TextFault(noun, s string) *message.Text {
 	return nil
 }
 
-// Faults collects the errors in a request, field by field. The zero value is ready.
-type Faults struct {
-	fields []FieldError
-	more   int // faults that were not kept, because there were too many
-}
-
-// MaxFieldErrors bounds the errors in one answer. A caller with more of them is helped by the first
-// ones.
+// MaxFieldErrors is the most field errors that one rejection lists. Further errors are only counted.
 const MaxFieldErrors = 50
 
-// Add says what is wrong with a field, and how to correct it.
+// Faults collects the validation errors of a request, field by field. The zero value is ready to use.
+type Faults struct {
+	fields []FieldError
+	// more counts the errors that were dropped because the list already had MaxFieldErrors of them.
+	more int
+}
+
+// Add records a validation error for a field. The message should say what is wrong and how to correct it.
 func (f *Faults) Add(field, format string, args ...any) {
 	if len(f.fields) == MaxFieldErrors {
 		f.more++
@@ -151,13 +166,14 @@ func (f *Faults) Add(field, format string, args ...any) {
 	f.fields = append(f.fields, FieldError{Field: field, Message: text.Error(), Text: text})
 }
 
-// Err returns the rejection, or nil if nothing was wrong.
+// Err returns a rejection that lists the recorded validation errors, or nil if there are none.
 func (f *Faults) Err() *Error {
 	if len(f.fields) == 0 {
 		return nil
 	}
 	var e *Error
-	first := f.fields[0] // its name is an argument for the former words alone
+	// The field's name is passed as an argument only because the wording of old releases includes the name.
+	first := f.fields[0]
 	switch others := len(f.fields) - 1 + f.more; others {
 	case 0:
 		e = Refusal(CodeInvalid, "%[2]s", first.Field, first.Text)
@@ -170,33 +186,33 @@ func (f *Faults) Err() *Error {
 	return e
 }
 
-// Check adds a fault to field, unless fault is nil.
+// Check records fault as a validation error for a field, unless fault is nil.
 func (f *Faults) Check(field string, fault *message.Text) {
 	if fault != nil {
 		f.Add(field, "%s", fault)
 	}
 }
 
-// ID checks an id. noun is what people call it, such as "channel's ID".
+// ID records a validation error if id is not a valid ID. noun names the ID in the message, as in "channel's ID".
 func (f *Faults) ID(field, noun, id string) { f.Check(field, IDFault(noun, id)) }
 
-// Name checks a display name.
+// Name records a validation error if a display name is too long or contains invalid characters.
 func (f *Faults) Name(field, noun, name string) { f.Check(field, NameFault(noun, name)) }
 
-// Text checks a text that people read.
+// Text records a validation error if a text is longer than maxBytes or contains invalid characters.
 func (f *Faults) Text(field, noun, text string, maxBytes int) {
 	f.Check(field, lengthFault(noun, text, maxBytes))
 	f.Check(field, TextFault(noun, text))
 }
 
-// Size checks the number of items of a bulk write.
+// Size records a validation error unless a bulk write has between 1 and MaxBulk items.
 func (f *Faults) Size(field string, n int) {
 	if n < 1 || n > MaxBulk {
 		f.Add(field, "The list has %d items. Send 1 to %d at a time.", n, MaxBulk)
 	}
 }
 
-// Repeats adds a fault for every id that an earlier item of a bulk write has, too.
+// Repeats records a validation error for each item of a bulk write that repeats the ID of an earlier item.
 func (f *Faults) Repeats(list string, n int, id func(int) string) {
 	seen := make(map[string]int, n)
 	for i := range n {
@@ -208,6 +224,7 @@ func (f *Faults) Repeats(list string, n int, id func(int) string) {
 	}
 }
 
+// Metadata records a validation error if a metadata map is too large, or has an empty key or invalid characters.
 func (f *Faults) Metadata(field string, m map[string]string) {
 	if len(m) > MaxMetadataPairs {
 		f.Add(field, "The metadata has %d entries. Keep at most %d.", len(m), MaxMetadataPairs)
@@ -228,22 +245,13 @@ func (f *Faults) Metadata(field string, m map[string]string) {
 	}
 }
 
-// ItemField returns the name of a list's item in an error, such as entities[3].
+// ItemField returns the name by which a validation error refers to an item of a list, such as entities[3].
 func ItemField(list string, i int) string { return fmt.Sprintf("%s[%d]", list, i) }
 
-// FieldBelow returns the name of a field below prefix, which may be empty.
+// FieldBelow returns the dotted name of a nested field, such as cadence.every. An empty prefix adds nothing.
 func FieldBelow(prefix, field string) string {
 	if prefix == "" {
 		return field
 	}
 	return prefix + "." + field
 }
-
-// ClockSlack is how far the clocks of two nodes may differ, in milliseconds, for everything that is
-// promised about periods to hold. A period that has ended by the leader's clock may be another
-// node's present period for that long. All replicas must use the same value.
-const ClockSlack = 5_000
-
-// MaxCommandTime is the latest time that a command may carry, in Unix milliseconds: the end of
-// the year 9999, as in RFC 3339. It keeps sums of times far from overflow.
-const MaxCommandTime = int64(253402300799999)

@@ -11,9 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
-// valueVersion is the first byte of a stored value in msgpack. Packed values begin with
-// PackedVersion. If msgpack cannot read an old value into a changed struct, the struct needs a new
-// version and a case in DecodeValue.
+// valueVersion is the first byte of a stored value that is encoded in msgpack. If a struct changes so that msgpack
+// cannot read old values into it, the struct needs a new version byte and a case in DecodeValue.
 const valueVersion = 1
 
 // encoder is a msgpack encoder with its buffer. It writes maps in key order and integers in their
@@ -29,7 +28,7 @@ var encoders = sync.Pool{New: func() any {
 	return e
 }}
 
-// AppendMsgpack appends v to dst.
+// AppendMsgpack appends the msgpack encoding of v to dst, with sorted map keys and the shortest integers.
 func AppendMsgpack(dst []byte, v any) ([]byte, error) {
 	e := encoders.Get().(*encoder)
 	defer encoders.Put(e)
@@ -43,11 +42,11 @@ func AppendMsgpack(dst []byte, v any) ([]byte, error) {
 	return append(dst, e.buf.Bytes()...), nil
 }
 
-// EncodeValue encodes a stored value.
+// EncodeValue encodes a value for the store, as a version byte followed by msgpack.
 func EncodeValue(v any) ([]byte, error) { return AppendMsgpack([]byte{valueVersion}, v) }
 
-// DecodeValue decodes a stored value into the struct that into points to. The result does not refer
-// to v.
+// DecodeValue decodes a stored value, whether msgpack or packed, into the struct that into points to. The result shares
+// no memory with the input.
 func DecodeValue(v []byte, into any) error {
 	if len(v) == 0 {
 		return fmt.Errorf("stored value is empty")
@@ -61,26 +60,28 @@ func DecodeValue(v []byte, into any) error {
 	return UnknownFormat("a stored value", v[0])
 }
 
-// RowReader reads stored values: a txn as of its entry, a Machine as of now.
+// DecodeItem decodes a stored value as an item of an unfiltered listing, so keep is true unless decoding fails.
+func DecodeItem[T any](value []byte) (item T, keep bool, err error) {
+	err = DecodeValue(value, &item)
+	return item, err == nil, err
+}
+
+// RowReader reads records from the store. A transaction shows the records as of the log entry that is being applied,
+// and the state machine shows the latest records.
 type RowReader interface {
 	Get(key []byte, into any) (bool, error)
 	Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error
 }
 
-// GetFunc reads one stored value.
+// GetFunc decodes the value that is stored under a key, and reports whether the key exists.
 type GetFunc func(key []byte, into any) (bool, error)
 
-// CutUvarint splits a length-prefixed string off b.
+// CutUvarint splits b into a leading length-prefixed string and the rest. ok is false if the length is malformed or
+// exceeds the input.
 func CutUvarint(b []byte) (head, rest []byte, ok bool) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n > uint64(len(b)-size) {
 		return nil, nil, false
 	}
 	return b[size : size+int(n)], b[size+int(n):], true
-}
-
-// DecodeItem picks every value.
-func DecodeItem[T any](value []byte) (item T, keep bool, err error) {
-	err = DecodeValue(value, &item)
-	return item, err == nil, err
 }

@@ -2,40 +2,46 @@ package schema
 
 import "github.com/bursar-dev/bursar/fsm/replay"
 
-// Version is a cluster version: the forms of log entries and of stored state that every node of a
-// cluster can apply. It only rises, by an Upgrade entry. Until then a newer program writes exactly
-// what the older one does, so the two run side by side and their checksums agree.
+// Version is a cluster version. It names the formats of log entries and stored state that every node of a cluster
+// understands. Only an Upgrade entry raises the version, and nothing lowers it. Until the upgrade, a newer program
+// writes exactly the bytes that the older program writes, so both can run in one cluster and their checksums agree.
 type Version uint8
 
-// The cluster versions. docs/upgrading.md says which release has which.
+// The cluster versions, each with some of the features that it added. docs/upgrading.md maps releases to versions.
 const (
 	Version1  Version = iota + 1
-	Version2          // parts of a call, layers of prices, providers' price settings
-	Version3          // default budgets, subjects, budgets for some models, child keys, cloud providers
-	Version4          // reservations as rows of the state, tight budgets, batches, imported keys
-	Version5          // rows that any node can manage, and more
-	Version6          // segments that are written off, strict policies, and more
-	Version7          // members that move, who has set a binding, and more
-	Version8          // presets, stand-in prices, small slices, nodes that are replaced, and more
-	Version9          // the time zones of 2026f, and more
-	Version10         // prices with dates, credits that follow an estimate, and more
-	Version11         // reservations up to an output limit, the price of cached audio, and more
-	Version12         // tokens, roles and keys that end with what gave them, and more
-	Version13         // safe defaults in every account, and more
-	Version14         // the same forms as version 13 so far
+	Version2          // added calls with several parts, layers of prices, and price settings of providers
+	Version3          // added default budgets, subjects, budgets for some models, child keys and cloud providers
+	Version4          // added replicated reservations, budgets that stop leasing when low, batches and imported keys
+	Version5          // let any node manage a replicated reservation
+	Version6          // added the write-off of lost ledger segments, and strict policies
+	Version7          // let members move, and recorded who bound a policy
+	Version8          // added presets, fallback prices, smaller leases and the replacement of nodes
+	Version9          // adopted release 2026f of the time zone database
+	Version10         // added prices with dates, and credits that are charged by a call's estimated cost
+	Version11         // added reservations up to an output limit, and the price of cached audio
+	Version12         // made tokens, roles and keys end together with whatever granted them
+	Version13         // gave every account safe defaults
+	Version14         // has the same formats as version 13 so far
 
+	// LatestVersion is the highest cluster version that this program understands.
 	LatestVersion = Version14
 
-	// OldestServingVersion is the lowest cluster version at which this program serves: that of the previous release.
-	// Data of lower versions opens all the same, and the leader raises the version once every node runs this program.
+	// OldestServingVersion is the lowest cluster version at which this program serves requests, and is the version of
+	// the previous release. Older data still opens, and the leader upgrades the data once every node runs this program.
 	OldestServingVersion = Version13
 )
 
-// formats has the numbers that each version writes to disk. A number is never used twice: log
-// formats 2, 3 and 5 belong to the first release (replay_first_release.go).
+// AwaitsUpgrade is the message that tells an operator why a cluster below OldestServingVersion does not serve.
+const AwaitsUpgrade = "The cluster's data is from a release before 0.12.0, and is upgraded once every node runs this release. Start all nodes, or remove the lost ones with `bursar cluster remove`."
+
+// formats lists the format numbers that each cluster version writes to disk. A number is never reused: log formats 2, 3
+// and 5 belong to the first release (see fsm/replay_first_release.go).
 var formats = [LatestVersion + 1]struct {
-	log   byte   // second byte of an entry
-	store uint32 // of a state directory and a backup
+	// log is the format number in the second byte of each log entry.
+	log byte
+	// store is the format number of a state directory and of a backup.
+	store uint32
 }{
 	Version1:  {log: 1, store: 1},
 	Version2:  {log: 4, store: 2},
@@ -59,7 +65,20 @@ func (v Version) LogFormat() byte { return formats[v].log }
 // StoreFormat returns the format number of the version's state directories and backups.
 func (v Version) StoreFormat() uint32 { return formats[v].store }
 
-// VersionOfLog returns the version that has a log format, or 0.
+// Require returns nil if the cluster's version is at least needed. Otherwise it returns a conflict that tells the user
+// to finish the upgrade.
+func (v Version) Require(needed Version) *Error {
+	if v >= needed {
+		return nil
+	}
+	return Refusal(CodeConflict, "This feature needs cluster version %d, but your cluster is still at version %d. Finish upgrading every node, then retry.", needed, v).
+		WithNumbers(map[string]int64{"cluster_version": int64(v), "needed": int64(needed)})
+}
+
+// Old reports whether a cluster of this version still follows a rule that a later version has replaced.
+func (v Version) Old(rule replay.Rule) bool { return rule.HoldsAt(uint8(v)) }
+
+// VersionOfLog returns the cluster version that writes log entries of the given format, or 0 if no version does.
 func VersionOfLog(format byte) Version {
 	for v := Version1; v <= LatestVersion; v++ {
 		if formats[v].log == format {
@@ -69,8 +88,9 @@ func VersionOfLog(format byte) Version {
 	return 0
 }
 
-// Versioned is a command, of the core or of a module, that the previous release cannot apply. Needs may depend on the
-// command's content: one that uses no new field returns 0. Delete the method once the version that it names is the oldest that serves.
+// Versioned is implemented by a command that the previous release cannot apply. Needs returns the cluster version that
+// the command requires, or 0 if the command uses no new field. Delete a command's Needs method once
+// OldestServingVersion has reached the version that the method returns.
 type Versioned interface{ Needs() Version }
 
 // VersionFor returns the lowest cluster version that can apply a command.
@@ -81,21 +101,5 @@ func VersionFor(command any) Version {
 	return Version1
 }
 
-// Require returns nil if a cluster of version v has what came with version needed, and otherwise
-// the conflict that tells the user so.
-func (v Version) Require(needed Version) *Error {
-	if v >= needed {
-		return nil
-	}
-	return Refusal(CodeConflict, "This feature needs cluster version %d, but your cluster is still at version %d. Finish upgrading every node, then retry.", needed, v).
-		WithNumbers(map[string]int64{"cluster_version": int64(v), "needed": int64(needed)})
-}
-
-// AwaitsUpgrade says why a cluster below OldestServingVersion does not serve, and what to do.
-const AwaitsUpgrade = "The cluster's data is from a release before 0.12.0, and is upgraded once every node runs this release. Start all nodes, or remove the lost ones with `bursar cluster remove`."
-
-// Old reports whether a cluster of version v follows an old rule.
-func (v Version) Old(rule replay.Rule) bool { return rule.HoldsAt(uint8(v)) }
-
-// ClusterVersion returns the cluster version that the settings stand for.
+// ClusterVersion returns the cluster's version. Settings that store no version mean Version1.
 func (s Settings) ClusterVersion() Version { return max(Version1, s.Version) }
