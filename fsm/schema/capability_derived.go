@@ -11,26 +11,30 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// A capability can be derived from cost: each model of a call uses its usd times a rate, rounded up to the
-// capability's smallest unit. The node that accepts an event adds the amount to its usage and the rates to
-// its metadata. A correction reads the rates from there, so a later change of them alters no history.
+// A capability such as credits can be derived from cost. For each model of a call, the amount is the cost times a rate,
+// rounded up to the capability's smallest unit. The node that accepts an event adds the amount to the event's usage,
+// and the rates to its metadata. A correction reads the rates from the metadata, so changing a rate alters no history.
 
-// Limits of derived capabilities.
+// Limits on capabilities that are derived from cost.
 const (
-	MaxDerived        = 8 // of a cluster; every check computes each
+	// MaxDerived is the most derived capabilities in a cluster. The limit is low because every check computes them all.
+	MaxDerived = 8
+	// MaxRateExceptions is the most exceptions that a derived capability's rate per dollar can have.
 	MaxRateExceptions = 64
 
-	rateDigits = 9 // on each side of the point
+	// rateDigits is the most digits that a rate can have on each side of the decimal point.
+	rateDigits = 9
 )
 
-// MetadataRate, followed by a capability, is the name under which a line's metadata has its rates: one for
-// the whole call, or the call's own and then each part's, with commas. An amount that was given has none.
+// MetadataRate, followed by a capability's ID, is the metadata key under which a ledger line records the rates that
+// derived the capability. The value is one rate for the whole call, or a comma-separated list of the call's own rate
+// and each part's rate. An amount that the sender gave has no rate.
 const MetadataRate = "bursar.rate."
 
 // CostRate is how many units of a capability one dollar of cost uses, in billionths.
 type CostRate uint64
 
-// ParseCostRate reads a decimal such as 100 or 0.5.
+// ParseCostRate parses a rate that is written as a decimal number, such as 100 or 0.5.
 func ParseCostRate(text string) (r CostRate, ok bool) {
 	whole, fraction, _ := strings.Cut(text, ".")
 	if whole == "" || len(whole) > rateDigits || len(fraction) > rateDigits {
@@ -40,12 +44,13 @@ func ParseCostRate(text string) (r CostRate, ok bool) {
 	return CostRate(n), err == nil
 }
 
-// String returns the shortest decimal.
+// String returns the rate as a decimal number without trailing zeros.
 func (r CostRate) String() string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%09d", r/1e9, r%1e9), "0"), ".")
 }
 
-// Of returns what a cost in nano-dollars uses, in the smallest unit, rounded up; at most MaxAmount.
+// Of converts a cost in nano-dollars to an amount of a capability with the given decimals. The amount is in the
+// capability's smallest unit, rounded up, and at most MaxAmount.
 func (r CostRate) Of(nano int64, decimals uint8) int64 {
 	divisor := uint64(1)
 	for range MaxDecimals - decimals {
@@ -59,20 +64,22 @@ func (r CostRate) Of(nano int64, decimals uint8) int64 {
 	return min(int64(min(n, uint64(MaxAmount))+min(rest, 1)), MaxAmount)
 }
 
-// Derivation says how a capability follows from cost.
+// Derivation holds the rates at which a call's cost is converted to an amount of a capability, such as credits.
 type Derivation struct {
-	Rate       CostRate        `msgpack:"r"`
-	Exceptions []RateException `msgpack:"e,omitempty"` // the first that lists a model counts
-	End        bool            `msgpack:"x,omitempty"` // in a command: the capability is derived no longer
+	Rate CostRate `msgpack:"r"`
+	// Exceptions gives some models other rates. The first exception that lists a model applies.
+	Exceptions []RateException `msgpack:"e,omitempty"`
+	// End is set only in a command, and stops deriving the capability from cost.
+	End bool `msgpack:"x,omitempty"`
 }
 
-// RateException is the rate of some models.
+// RateException gives some models a rate per dollar that differs from the capability's usual rate.
 type RateException struct {
 	Models Models   `msgpack:"m"`
 	Rate   CostRate `msgpack:"r"`
 }
 
-// RateOf returns the rate of the model for which listed speaks.
+// RateOf returns the rate per dollar for a model. listed reports whether a list of models includes that model.
 func (d *Derivation) RateOf(listed func(Models) bool) CostRate {
 	for _, x := range d.Exceptions {
 		if listed(x.Models) {
@@ -82,7 +89,7 @@ func (d *Derivation) RateOf(listed func(Models) bool) CostRate {
 	return d.Rate
 }
 
-// String returns the rates as the audit trail has them: "100; claude-opus-*=150". It is empty for nil.
+// String formats the rates for the audit trail, as in "100; claude-opus-*=150". It returns "" for a nil Derivation.
 func (d *Derivation) String() string {
 	if d == nil {
 		return ""
@@ -94,21 +101,11 @@ func (d *Derivation) String() string {
 	return strings.Join(all, "; ")
 }
 
-// AdmittedAt returns the capability with the rates of a call that was admitted at a time, because its reservation holds
-// no more than those give. 0 stands for a call without a reservation.
-func (c *Capability) AdmittedAt(at int64) *Capability {
-	if at == 0 || at >= c.RateSince {
-		return c
-	}
-	was := *c
-	was.FromCost = c.Before
-	return &was
-}
-
-// LineRates are the texts of a line's rates; see MetadataRate.
+// LineRates holds the rates that a ledger line records for one derived capability, as text. It has one element for the
+// whole call, or else the call's own rate followed by each part's rate; see MetadataRate.
 type LineRates []string
 
-// Text returns the rates of a part, or for -1 those of the call itself.
+// Text returns the recorded rates of one part of a call, or "" if there are none. Part -1 stands for the call itself.
 func (l LineRates) Text(part int) string {
 	if len(l) == 1 {
 		return l[0]
@@ -119,24 +116,24 @@ func (l LineRates) Text(part int) string {
 	return l[part+1]
 }
 
-// At returns the rate per dollar of a part, or for -1 that of the call's own cost.
+// At returns the rate per dollar of one part of a call, or false if there is none. Part -1 stands for the call itself.
 func (l LineRates) At(part int) (CostRate, bool) { return ParseCostRate(l.Text(part)) }
 
-// IsGiven reports whether the sender gave the amount of a part, or for -1 of the call itself.
+// IsGiven reports whether the sender gave a part's amount, so that no rate derived it. Part -1 is the call itself.
 func (l LineRates) IsGiven(part int) bool {
 	return l.Text(part) == "" || strings.HasSuffix(l.Text(part), RateMark)
 }
 
-// SetRates gives an event new metadata, which has its rates for a capability.
+// SetRates records the rates of a derived capability in a copy of the event's metadata, which replaces the original.
 func (e *Event) SetRates(id string, rates LineRates) {
 	metadata := make(map[string]string, len(e.Metadata)+1)
 	maps.Copy(metadata, e.Metadata)
 	metadata[MetadataRate+id], e.Metadata = strings.Join(rates, ","), metadata
 }
 
-// Derive gives a priced event its amount of a derived capability, and returns that. What the sender gave
-// stays; what an earlier Derive added is computed again. ok is false if the event has no amount. An event
-// whose model has no price gets only the rates, for the day when it is repriced.
+// Derive computes a priced event's amount of a capability from the event's cost, adds the amount to the usage, and
+// returns it. An amount that the sender gave stays, and an amount from an earlier Derive is recomputed. ok is false if
+// the event ends up without an amount. An event whose model has no price gets only the rates, for a later repricing.
 func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, ok bool) {
 	if e.Model == "" && len(e.Parts()) == 0 && !HasCapability(e.Usage, CapUSD) {
 		return AmountOf(e.Usage, c.ID), HasCapability(e.Usage, c.ID)
@@ -164,7 +161,8 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 	if len(parts) > 0 {
 		b := *e.Billing
 		if b.Parts, e.Billing = parts, &b; parts[0].Model == own.Model {
-			own.Conditions = parts[0].Conditions // JoinParts has moved them there
+			// JoinParts has moved the call's own conditions to the first part.
+			own.Conditions = parts[0].Conditions
 		}
 	}
 	if _, derived := was.At(-1); derived || !HasCapability(e.Usage, c.ID) {
@@ -186,45 +184,4 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 	}
 	e.SetRates(c.ID, rates)
 	return amount, ok
-}
-
-// A slice is a lease that no call has asked for: at a period's start, with credits, after a node's start, or on top of an ask.
-//
-// The hazard: whatever a node has leased is in doubt when its machine is lost. So a slice covers a few
-// large calls, or a few seconds at the pace that would spend the limit. More comes only from demand (rule N11).
-//
-//	$20 a day            $2, which is limit/2S
-//	$10,000 prepaid      $5
-//	$1,000 a minute      $66.66, four seconds of it
-
-const (
-	sliceUSD    = 5_000_000_000 // the worst case of one call with 128,000 output tokens at $25 a million is $3.20
-	sliceTokens = 2_000_000     // twice the longest context
-	SliceUnits  = 100           // whole units of any other capability
-	sliceUses   = 10            // whole units of the dearest feature
-	SliceMS     = 4_000         // as long as rule N11 looks ahead
-)
-
-// FewCalls returns the amount of a few large calls. It never falls, because nodes may have spent the slices that they have
-// derived from it.
-func (c *Capability) FewCalls() int64 {
-	var amount int64
-	switch {
-	case c.FromCost != nil:
-		amount = c.FromCost.Rate.Of(sliceUSD, c.Decimals)
-	case c.ID == CapUSD:
-		amount = sliceUSD
-	case c.Builtin && (c.Unit == "token" || c.Unit == "character"):
-		amount = sliceTokens
-	default:
-		amount = SliceUnits
-		for range c.Decimals {
-			amount = saturate.Mul(amount, 10)
-		}
-	}
-	for _, f := range c.Features.Now() {
-		f.Decimals = 0
-		amount = max(amount, f.Of(sliceUses, c.Decimals))
-	}
-	return max(amount, c.FormerSlice)
 }

@@ -10,34 +10,41 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// A feature is a capability of the vendor's own, such as images, that has a price in another, such as credits. With
-// images at 10 credits, and credits at 100 a dollar:
+// A feature is a capability that a vendor defines, such as images, and that has a price in another capability, such as
+// credits. If an image costs 10 credits, and a dollar of cost uses 100 credits, then calls are charged as follows:
 //
 //	images: 3                30 credits
-//	images: 3, usd: $1       30 credits; the cost is the vendor's
+//	images: 3, usd: $1       30 credits; the vendor bears the dollar cost
 //	images: 0, usd: $1      100 credits
 //	images: 3, credits: 7     7 credits; an amount that the caller gives wins
 //
-// The line keeps the features and their rates under MetadataRate, in the place of a rate per dollar: "images*10 slides*2.5",
-// or "images*" where the caller gave the amount. A part without a feature has the rate 0 per dollar.
+// The ledger line records the features and their prices under MetadataRate, in place of a rate per dollar, as in
+// "images*10 slides*2.5". If the caller gave the amount, the price is left out, as in "images*". A part of the call
+// that uses no feature has the rate 0 per dollar.
 
 const (
-	maxFormerRates = 32  // changes of rates that a reservation or a late event can look back over
-	RateMark       = "*" // no id has it
+	// maxFormerRates is how many replaced price lists a capability keeps, for open reservations and late events.
+	maxFormerRates = 32
+	// RateMark separates a feature from its price in a ledger line's metadata. No capability's ID contains the mark.
+	RateMark = "*"
 )
 
-// FeatureRate is the price of one feature.
+// FeatureRate is the price of one feature, such as an image, in another capability, such as credits.
 type FeatureRate struct {
-	Feature  string   `msgpack:"f"`
-	Rate     CostRate `msgpack:"r"`           // for one whole unit of the feature
-	Decimals uint8    `msgpack:"d,omitempty"` // the feature's; a command leaves them out
+	Feature string `msgpack:"f"`
+	// Rate is the price of one whole unit of the feature.
+	Rate CostRate `msgpack:"r"`
+	// Decimals is copied from the feature's own capability. A command leaves the field out.
+	Decimals uint8 `msgpack:"d,omitempty"`
 }
 
-// Of returns the price of an amount of the feature, rounded up; at most MaxAmount. Both are in their smallest units.
+// Of returns the price of an amount of the feature, in a capability with the given decimals. The amount and the price
+// are in their capabilities' smallest units. The price is rounded up, and at most MaxAmount.
 func (f FeatureRate) Of(amount int64, decimals uint8) int64 {
 	hi, lo := bits.Mul64(uint64(max(0, amount)), uint64(f.Rate))
 	shift := rateDigits + int(f.Decimals) - int(decimals)
-	for ; shift > 0; shift-- { // rounding up at each digit is rounding up once
+	// Rounding up after each digit gives the same result as rounding up once.
+	for ; shift > 0; shift-- {
 		var rest, carry uint64
 		lo, rest = bits.Div64(hi%10, lo, 10)
 		lo, carry = bits.Add64(lo, min(rest, 1), 0)
@@ -53,10 +60,10 @@ func (f FeatureRate) Of(amount int64, decimals uint8) int64 {
 	return min(price, MaxAmount)
 }
 
-// FeatureRates is a price list, ascending by feature.
+// FeatureRates is a list of the prices of features, ascending by feature.
 type FeatureRates []FeatureRate
 
-// Find returns the price of a feature. It allocates nothing.
+// Find returns the price of a feature, or false if the list has no price for the feature. It allocates nothing.
 func (all FeatureRates) Find(feature string) (rate FeatureRate, ok bool) {
 	i, ok := slices.BinarySearchFunc(all, feature, func(f FeatureRate, id string) int { return cmp.Compare(f.Feature, id) })
 	if !ok {
@@ -65,7 +72,7 @@ func (all FeatureRates) Find(feature string) (rate FeatureRate, ok bool) {
 	return all[i], true
 }
 
-// Texts returns the rates as decimals, by feature; nil if there are none.
+// Texts returns a map from each feature to its price as a decimal number, or nil if the list is empty.
 func (all FeatureRates) Texts() map[string]string {
 	if len(all) == 0 {
 		return nil
@@ -77,7 +84,7 @@ func (all FeatureRates) Texts() map[string]string {
 	return texts
 }
 
-// UsedIn returns the features of which a usage has more than 0.
+// UsedIn returns the prices of those features that have a positive amount in the given usage.
 func (all FeatureRates) UsedIn(usage []Quantity) (used FeatureRates) {
 	for _, q := range usage {
 		if f, ok := all.Find(q.Capability); ok && q.Amount > 0 {
@@ -87,22 +94,44 @@ func (all FeatureRates) UsedIn(usage []Quantity) (used FeatureRates) {
 	return used
 }
 
-// FeaturePrices has the price list of a capability, and the lists before it.
-type FeaturePrices struct {
-	Rates  FeatureRates  `msgpack:"r,omitempty"`
-	Former []FormerRates `msgpack:"f,omitempty"` // oldest first; never in a command
+// charge adds the price of a usage's features to the usage, as an amount of the given capability. An amount that the
+// sender gave stays instead. charge also returns the features' prices as text, for the ledger line's metadata.
+func (all FeatureRates) charge(usage []Quantity, c *Capability) (_ []Quantity, text string) {
+	isGiven := HasCapability(usage, c.ID)
+	var price int64
+	var texts []string
+	for _, f := range all.UsedIn(usage) {
+		price = saturate.Add(price, f.Of(AmountOf(usage, f.Feature), c.Decimals))
+		if isGiven {
+			texts = append(texts, f.Feature+RateMark)
+		} else {
+			texts = append(texts, f.Feature+RateMark+f.Rate.String())
+		}
+	}
+	text = strings.Join(texts, " ")
+	if isGiven {
+		return usage, text
+	}
+	return AddUsage(usage, c.ID, min(price, MaxAmount)), cmp.Or(text, CostRate(0).String())
 }
 
-// FormerRates is a price list that has been replaced.
+// FeaturePrices holds the current prices of features in one capability, and the price lists that applied earlier.
+type FeaturePrices struct {
+	Rates FeatureRates `msgpack:"r,omitempty"`
+	// Former holds the replaced price lists, oldest first. A command never sets this field.
+	Former []FormerRates `msgpack:"f,omitempty"`
+}
+
+// FormerRates is a replaced list of the prices of features. The list applied before Until, in Unix milliseconds.
 type FormerRates struct {
 	Rates FeatureRates `msgpack:"r,omitempty"`
 	Until int64        `msgpack:"u"`
 }
 
-// Now returns the present price list. p may be nil.
+// Now returns the current prices of features. The receiver may be nil.
 func (p *FeaturePrices) Now() FeatureRates { return p.At(0) }
 
-// At returns the price list of a time, or for 0 the present one. p may be nil.
+// At returns the prices of features at a time in Unix milliseconds, or the current prices for 0. p may be nil.
 func (p *FeaturePrices) At(at int64) FeatureRates {
 	if p == nil {
 		return nil
@@ -114,7 +143,8 @@ func (p *FeaturePrices) At(at int64) FeatureRates {
 	return rates
 }
 
-// FollowedBy returns the prices after a write of a price list at a time. p may be nil.
+// FollowedBy returns the FeaturePrices in which a new price list replaces the current list at the time now. The
+// receiver is not changed, and may be nil.
 func (p *FeaturePrices) FollowedBy(rates FeatureRates, now int64) *FeaturePrices {
 	if slices.Equal(p.Now(), rates) {
 		return p
@@ -126,10 +156,9 @@ func (p *FeaturePrices) FollowedBy(rates FeatureRates, now int64) *FeaturePrices
 	return &FeaturePrices{Rates: rates, Former: append(slices.Clip(former), FormerRates{p.Now(), now})}
 }
 
-// IsComputed reports whether nodes may compute a call's amount of the capability, from its cost or from its features.
-func (c *Capability) IsComputed() bool { return c.FromCost != nil || c.Features != nil }
-
-// DeriveWith is Derive for a capability that may have features' prices. features is its price list for this call.
+// DeriveWith adds the event's amount of a computed capability to its usage, and returns the amount. features is the
+// price list for this call. If the call used a listed feature, the features' prices give the amount. Otherwise the
+// amount is derived from cost, as in Derive.
 func (e *Event) DeriveWith(features FeatureRates, c *Capability, estimated EstimatedCosts) (amount int64, ok bool) {
 	if c.Features == nil {
 		return e.Derive(c, estimated)
@@ -143,7 +172,8 @@ func (e *Event) DeriveWith(features FeatureRates, c *Capability, estimated Estim
 	return AmountOf(e.Usage, c.ID), HasCapability(e.Usage, c.ID)
 }
 
-// underive takes away what an earlier derivation has added to an event. It changes nothing that e points to.
+// underive removes the amounts and rates that an earlier derivation of a capability added to the event. It copies the
+// usage, parts and metadata that it changes, because other events may share them.
 func (e *Event) underive(id string) {
 	text, wasDerived := e.Metadata[MetadataRate+id]
 	if !wasDerived {
@@ -165,13 +195,14 @@ func (e *Event) underive(id string) {
 	delete(e.Metadata, MetadataRate+id)
 }
 
-// priceFeatures adds the price of an event's features to its usage, and their rates to its metadata.
+// priceFeatures adds the total price of the event's features to its usage, and records each price in its metadata.
 func (e *Event) priceFeatures(features FeatureRates, c *Capability) {
 	parts := slices.Clone(e.Parts())
 	rates := make(LineRates, 1+len(parts))
 	if len(parts) == 0 {
 		e.Usage, rates[0] = features.charge(e.Usage, c)
-	} else { // JoinParts has left the call no features of its own
+	} else {
+		// JoinParts has moved all usage of features into the parts.
 		var sum int64
 		for i := range parts {
 			parts[i].Usage, rates[i+1] = features.charge(parts[i].Usage, c)
@@ -183,34 +214,7 @@ func (e *Event) priceFeatures(features FeatureRates, c *Capability) {
 	e.SetRates(c.ID, rates)
 }
 
-// charge returns a usage with the price of its features, unless it has an amount of c, and the text of its rates.
-func (all FeatureRates) charge(usage []Quantity, c *Capability) (_ []Quantity, text string) {
-	isGiven := HasCapability(usage, c.ID)
-	var price int64
-	var texts []string
-	for _, f := range all.UsedIn(usage) {
-		price = saturate.Add(price, f.Of(AmountOf(usage, f.Feature), c.Decimals))
-		if isGiven {
-			texts = append(texts, f.Feature+RateMark)
-		} else {
-			texts = append(texts, f.Feature+RateMark+f.Rate.String())
-		}
-	}
-	text = strings.Join(texts, " ")
-	if isGiven {
-		return usage, text
-	}
-	return AddUsage(usage, c.ID, min(price, MaxAmount)), cmp.Or(text, CostRate(0).String())
-}
-
-func (e *Event) setParts(parts []CallPart) {
-	if len(parts) > 0 {
-		b := *e.Billing
-		b.Parts, e.Billing = parts, &b
-	}
-}
-
-// PricedFeatures returns the features that had a price when a line's call was made, in order.
+// PricedFeatures returns the sorted IDs of the features that the call used, and that had a price at the time.
 func (e *Event) PricedFeatures() (features []string) {
 	isSeparator := func(r rune) bool { return r == ',' || r == ' ' }
 	for name, rates := range e.Metadata {
@@ -227,5 +231,6 @@ func (e *Event) PricedFeatures() (features []string) {
 	return slices.Compact(features)
 }
 
-// FeatureGroup returns a line's group of ByFeature, such as images or images+slides; empty: it has no priced feature.
+// FeatureGroup returns the name under which a report by feature groups the event, such as "images" or "images+slides".
+// The name is empty if the call used no feature with a price.
 func (e *Event) FeatureGroup() string { return strings.Join(e.PricedFeatures(), "+") }

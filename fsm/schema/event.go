@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
@@ -8,18 +9,13 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// Quantity is an amount of one capability.
-type Quantity struct {
-	Capability string `msgpack:"c"`
-	Amount     int64  `msgpack:"a"`
-}
-
-// Event is one accepted event on its way into the ledger. It counts once, by (Account, ID).
+// Event records what one call used, from the time that a node accepts the report until the ledger stores it. An event
+// is charged only once for each Account and ID.
 type Event struct {
 	// Account and ID identify the event.
 	Account string `msgpack:"ac"`
 	ID      string `msgpack:"id"`
-	// Hash is the hash of the event's canonical body. It tells a duplicate from another event with the same ID.
+	// Hash is the hash of the event's canonical body. The hash tells a retry from another event with the same ID.
 	Hash [32]byte `msgpack:"h"`
 	// Entities lists the entities that the sender named.
 	Entities []string `msgpack:"en,omitempty"`
@@ -29,7 +25,7 @@ type Event struct {
 	Key string `msgpack:"ky,omitempty"`
 	// Member is the member who made the call, if any.
 	Member string `msgpack:"me,omitempty"`
-	// Subjects has the call's subjects, such as its end user. It is zero in older records.
+	// Subjects holds the call's tags, such as its end user. The field is empty in older records.
 	Subjects Subjects `msgpack:"su,omitempty"`
 	// Model is the model that was called.
 	Model string `msgpack:"mo,omitempty"`
@@ -39,16 +35,16 @@ type Event struct {
 	Basis Basis `msgpack:"ba,omitempty"`
 	// Pricing records how the cost was computed. It is nil if the sender gave the cost, or named no model.
 	Pricing *Pricing `msgpack:"pr,omitempty"`
-	// Billing has further details of the bill. It is nil for a call with one model, no price conditions and nothing
-	// uncertain.
+	// Billing holds further details of the bill. Billing is nil for a call with one model, no price conditions and no
+	// doubt about its cost.
 	Billing *Billing `msgpack:"bi,omitempty"`
 	// Usage lists what was used, including derived amounts such as the cost, ascending by capability.
 	Usage []Quantity `msgpack:"us"`
 	// At is the time of the call, in Unix milliseconds.
 	At int64 `msgpack:"at"`
-	// ReceivedAt is when a node accepted the event.
+	// ReceivedAt is when a node accepted the event, in Unix milliseconds.
 	ReceivedAt int64 `msgpack:"rt"`
-	// TimeFlag marks an exception to the rule of Untimed. It is zero in older records.
+	// TimeFlag reverses the rule that an event whose At equals ReceivedAt was sent without a time; see Untimed.
 	TimeFlag bool `msgpack:"tf,omitempty"`
 	// Node is the node that accepted the event.
 	Node lease.NodeNum `msgpack:"no"`
@@ -56,7 +52,7 @@ type Event struct {
 	Reservation string `msgpack:"rs,omitempty"`
 	// Unattributed is true if none of the event's entities exists.
 	Unattributed bool `msgpack:"un,omitempty"`
-	// Metadata has the sender's labels. Events may share the map, so replace it instead of changing it.
+	// Metadata holds the sender's labels. Events may share the map, so replace the map instead of changing it.
 	Metadata map[string]string `msgpack:"md,omitempty"`
 	// Charges lists what the event adds to each budget.
 	Charges []lease.Charge `msgpack:"ln,omitempty"`
@@ -72,7 +68,106 @@ func (event *Event) SetTime(at int64, untimed bool) {
 	event.TimeFlag = (at == event.ReceivedAt) != untimed
 }
 
-// EventOutcome is what happened to one event of a Reconcile.
+// Replaces reports whether the event may replace held, which the ledger already has under the same ID. Only an event
+// that was charged its reserved amounts can be replaced: by real usage for the same reservation, or by an event
+// without that reservation that names the same key and entities.
+func (e *Event) Replaces(held *Event) bool {
+	switch {
+	case held.Basis != Held || held.Reservation == "":
+		return false
+	case e.Reservation == held.Reservation:
+		// Another copy of the reserved amounts is no better than the amounts that the node recorded.
+		return e.Basis != Held
+	}
+	return slices.Equal(e.callers(), held.callers())
+}
+
+// callers returns the event's key and entities as one sorted set, because a gateway may name a key as an entity.
+func (e *Event) callers() []string {
+	names := slices.Clone(e.Entities)
+	if e.Key != "" {
+		names = append(names, e.Key)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Quantity is an amount of one capability (a metric, such as usd), in the capability's smallest unit.
+type Quantity struct {
+	Capability string `msgpack:"c"`
+	Amount     int64  `msgpack:"a"`
+}
+
+func findQuantity(usage []Quantity, capability string) (int, bool) {
+	return slices.BinarySearchFunc(usage, capability, func(q Quantity, c string) int { return cmp.Compare(q.Capability, c) })
+}
+
+// HasCapability reports whether a usage, which must be sorted by capability, lists the given capability.
+func HasCapability(usage []Quantity, capability string) bool {
+	_, found := findQuantity(usage, capability)
+	return found
+}
+
+// AmountOf returns the amount of a capability in a sorted usage, or 0 if the usage does not list the capability.
+func AmountOf(usage []Quantity, capability string) int64 {
+	if i, found := findQuantity(usage, capability); found {
+		return usage[i].Amount
+	}
+	return 0
+}
+
+// AddUsage returns a copy of a sorted usage, with amount added to one capability. The sum saturates on overflow.
+func AddUsage(usage []Quantity, capability string, amount int64) []Quantity {
+	i, found := findQuantity(usage, capability)
+	if !found {
+		return slices.Concat(usage[:i], []Quantity{{capability, amount}}, usage[i:])
+	}
+	usage = slices.Clone(usage)
+	usage[i].Amount = saturate.Add(usage[i].Amount, amount)
+	return usage
+}
+
+// without returns a copy of a usage from which one capability is removed.
+func without(usage []Quantity, capability string) []Quantity {
+	return slices.DeleteFunc(slices.Clone(usage), func(q Quantity) bool { return q.Capability == capability })
+}
+
+// Basis says whether the amounts of an event were reported (Told), estimated (Counted) or only reserved (Held).
+type Basis uint8
+
+// The values of Basis. Ledger lines store these numbers, so a number is never reused.
+const (
+	// Told means that the provider or the sender reported the amounts. Told is the default.
+	Told Basis = iota
+	// Counted means that the amounts were estimated from as much of the response as arrived.
+	Counted
+	// Held means that the usage is unknown, so the reserved amounts were charged.
+	Held
+
+	bases
+)
+
+var basisNames = [bases]string{"told", "counted", "held"}
+
+// String returns the name of the basis: "told", "counted" or "held". An unknown basis has the empty name.
+func (b Basis) String() string {
+	if b < bases {
+		return basisNames[b]
+	}
+	return ""
+}
+
+// BasisOf parses "told", "counted" or "held". It returns false for any other name.
+func BasisOf(name string) (b Basis, ok bool) {
+	for b := range bases {
+		if basisNames[b] == name {
+			return b, true
+		}
+	}
+	return 0, false
+}
+
+// EventOutcome says what the state machine did with one of the events that a node sent in a Reconcile command.
 type EventOutcome uint8
 
 // The outcomes of an event.
@@ -81,147 +176,11 @@ const (
 	Settled EventOutcome = iota + 1
 	// Duplicate means that the same event had been charged before.
 	Duplicate
-	// IDConflict means that the ID had been used for another body.
+	// IDConflict means that an event with different content already has the same ID.
 	IDConflict
 	// Dropped means that the event's account is gone, or that its ID is invalid.
 	Dropped
-	// TooOld means that retention or a write-off has removed the IDs of the event's time, so it might be a duplicate.
+	// TooOld means that the event was refused because it might be a duplicate: retention or a write-off has removed the
+	// IDs of events that old.
 	TooOld
 )
-
-// SameBody reports whether two hashes belong to the same body. Each may be a usual or a split hash. For two events with
-// the same ID, that tells a Duplicate from an IDConflict.
-func SameBody(a, b [32]byte) bool {
-	if a == b {
-		return true
-	}
-	splitA := IsSplitBodyHash(a)
-	splitB := IsSplitBodyHash(b)
-	switch {
-	case splitA && splitB:
-		return StoredBodyHash(a) == StoredBodyHash(b)
-	case splitA || splitB:
-		usual := [32 - UsualFrom]byte(a[UsualFrom:])
-		return usual == [32 - UsualFrom]byte(b[UsualFrom:]) && usual != [32 - UsualFrom]byte{}
-	}
-	return false
-}
-
-// The hazard: an event's body hash covers its member and subjects, and a line keeps that hash for good. After an
-// erasure, anybody could still confirm a guess at the name with it.
-//
-// So in an account with pseudonyms, the node that accepts an event gives it a hash of two parts:
-//
-//	bytes  0 to 11   of the hash of the body without member and subjects
-//	bytes 12 to 15   zero, which marks this form
-//	bytes 16 to 31   of the usual hash
-//
-// The ledger line keeps only the first part. The last part recognizes a retry of an event that was settled before the
-// account turned pseudonyms on.
-
-const (
-	namelessBytes = 12
-	UsualFrom     = 16
-)
-
-// SplitBodyHash returns the hash of two parts. nameless is the hash of the body without member and subjects.
-func SplitBodyHash(usual, nameless [32]byte) (hash [32]byte) {
-	copy(hash[:namelessBytes], nameless[:])
-	copy(hash[UsualFrom:], usual[UsualFrom:])
-	return hash
-}
-
-// IsSplitBodyHash reports whether a hash is of two parts, or is what a line keeps of such a hash.
-func IsSplitBodyHash(hash [32]byte) bool {
-	return [UsualFrom - namelessBytes]byte(hash[namelessBytes:]) == [UsualFrom - namelessBytes]byte{} &&
-		[namelessBytes]byte(hash[:]) != [namelessBytes]byte{}
-}
-
-// StoredBodyHash returns what a line keeps of a hash.
-func StoredBodyHash(hash [32]byte) [32]byte {
-	if IsSplitBodyHash(hash) {
-		clear(hash[UsualFrom:])
-	}
-	return hash
-}
-
-// Sums by model count each part of a call under its own model, and the call itself once, under the
-// model of its line.
-
-// EachShare splits a ledger line by model, and calls f with each model's share as an event without parts. events is the
-// line's effect on the count of events. Only the first share gets that count, and it has every capability of the line.
-// So a sum over all models counts the call once in each capability.
-func (event *Event) EachShare(events int64, f func(share *Event, events int64)) {
-	if len(event.Parts()) == 0 {
-		f(event, events)
-		return
-	}
-	shares := []Event{*event}
-	for _, p := range event.Parts() {
-		i := slices.IndexFunc(shares, func(s Event) bool { return s.Model == p.Model })
-		if i == 0 || len(p.Usage) == 0 {
-			continue
-		}
-		if i < 0 {
-			i = len(shares)
-			shares = append(shares, *event)
-			shares[i].Model = p.Model
-			shares[i].Usage = nil
-		}
-		for _, q := range p.Usage {
-			shares[i].Usage = AddUsage(shares[i].Usage, q.Capability, q.Amount)
-			shares[0].Usage = AddUsage(shares[0].Usage, q.Capability, -q.Amount)
-		}
-	}
-	for i := range shares {
-		shares[i].Billing = nil
-		f(&shares[i], events)
-		events = 0
-	}
-}
-
-// UsesModel reports whether a ledger line or one of its parts has the given model. ofLine is the line's own model.
-func UsesModel(model, ofLine string, parts []CallPart) bool {
-	for i := range parts {
-		if parts[i].Model == model {
-			return true
-		}
-	}
-	return ofLine == model
-}
-
-// KeepsID reports whether an event's ID stays in the state, because a copy may come with another time: the
-// event had no time of its own, or it stands in for one that its caller may still send.
-func KeepsID(e *Event) bool { return e.Untimed() || e.Basis == Held }
-
-// IsRecalled reports whether RecallEvents has written the row of an ID. Settling packs its rows.
-func IsRecalled(value []byte) bool { return len(value) > 0 && value[0] == valueVersion }
-
-// EventRow is what the store keeps under an event's ID, so that the event counts only once.
-type EventRow struct {
-	// Hash is the hash of the event's body, which tells a duplicate from a conflict.
-	Hash [32]byte `msgpack:"h"`
-	// Seq is the number of the event's ledger line. 0 records that a lookup has found no such event.
-	Seq uint64 `msgpack:"s"`
-}
-
-const (
-	MaxForgetLines = 4096 // in one entry
-	// MaxAwaitingRecall bounds the events that wait for a search. Others are noted when they are sent again.
-	MaxAwaitingRecall = 8192
-	// RecallMarginMS is how far from an event's time the search looks for its ID.
-	RecallMarginMS = 60 * MinuteMS
-	// RecallLifeMS is how long the result of a search stays at least. A node sends its event again within seconds.
-	RecallLifeMS = HourMS
-)
-
-// MayHaveForgotten reports whether an event may be in the ledger without a row for its ID.
-func (k *LedgerMark) MayHaveForgotten(e *Event) bool {
-	at := e.At
-	if e.Basis == Held { // it has its reservation's time, and the caller's own event may have another
-		at = saturate.Sub(at, RecallMarginMS)
-	}
-	return k.Forgotten > k.Dropped && at <= k.ForgottenAt
-}
-
-func (s TimeSpan) Overlaps(first, last int64) bool { return first <= s.Last && last >= s.First }

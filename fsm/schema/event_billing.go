@@ -9,68 +9,40 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
-	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// One call may be billed for several models and tools. It stays one event and one line, whose Usage is
-// the sum; Billing.Parts says which model used what. An event passes through three forms:
+// One call may be billed for several models and tools. The call is still one event and one ledger line, whose Usage is
+// the total. Billing.Parts says how much each model used. An event passes through three forms:
 //
-//	joined   the sender's own usage has become the first part, and Usage is the sum   (JoinParts)
-//	priced   each part has its Pricing and usd; Unprice leads back to joined          (Price)
-//	kept     as the ledger has it, without what was only needed to find the price     (keep)
+//	joined   the sender's own usage has become the first part, and Usage is the total   (JoinParts)
+//	priced   each part has its Pricing and its usd; Unprice leads back to joined        (Pricer.Price)
+//	kept     the ledger's form, without the data that only served to find the price     (Keep)
 //
-// The log and the outbox have priced events. A Billing is never changed once its event is joined:
-// copies of the event share it.
+// The Raft log and a node's outbox hold priced events. Copies of an event share its Billing, so a Billing is never
+// changed once the event is joined.
 
-// Conditions are what chooses a price besides the model and the tier.
-type Conditions struct {
-	PriceAs []string      `msgpack:"n,omitempty"` // names to look for before the model's own
-	Served  string        `msgpack:"m,omitempty"` // the model that the provider says it ran; not in a line
-	Speed   string        `msgpack:"s,omitempty"`
-	Region  string        `msgpack:"r,omitempty"`
-	Size    string        `msgpack:"z,omitempty"`
-	Quality string        `msgpack:"q,omitempty"`
-	Factor  price.Decimal `msgpack:"f"` // zero: 1
-}
-
-// CallPart is usage that is priced by itself.
-type CallPart struct {
-	Model      string     `msgpack:"m,omitempty"`
-	Tier       price.Tier `msgpack:"t,omitempty"`
-	Conditions Conditions `msgpack:"c"`
-	Usage      []Quantity `msgpack:"u,omitempty"` // including derived amounts, ascending by capability
-	Pricing    *Pricing   `msgpack:"p,omitempty"` // nil: its usd was given, or is in the stated cost
-}
-
-// ReportedNumber is one number of a provider's usage object.
-type ReportedNumber struct {
-	Name  string `msgpack:"n"`
-	Value string `msgpack:"v"` // as JSON writes it
-}
-
-// Billing is what an event says about its bill beyond one model, its tier and its usage.
+// Billing holds the details of an event's bill that go beyond one model, its service tier and its usage.
 type Billing struct {
-	Conditions Conditions       `msgpack:"c"` // empty if there are parts: each has its own
-	Parts      []CallPart       `msgpack:"p,omitempty"`
-	Stated     bool             `msgpack:"s,omitempty"` // usd is what the provider says the whole call cost
-	Uncertain  []string         `msgpack:"u,omitempty"` // why the cost may be wrong; ascending
-	Reported   []ReportedNumber `msgpack:"r,omitempty"` // ascending by name
-	Requested  string           `msgpack:"q,omitempty"` // in a line that counts under the served model: the one asked for
+	// Conditions select the call's price. They are empty if the call has parts, because each part has its own.
+	Conditions Conditions `msgpack:"c"`
+	// Parts divides the usage of a call that is billed for several models or tools.
+	Parts []CallPart `msgpack:"p,omitempty"`
+	// Stated is true if the event's usd is the provider's own figure for the cost of the whole call.
+	Stated bool `msgpack:"s,omitempty"`
+	// Uncertain lists, in ascending order, the reasons why the cost may be wrong.
+	Uncertain []string `msgpack:"u,omitempty"`
+	// Reported holds the numbers of the provider's usage object, ascending by name.
+	Reported []ReportedNumber `msgpack:"r,omitempty"`
+	// Requested is the model that the caller asked for, if the ledger line counts under another model that was served.
+	Requested string `msgpack:"q,omitempty"`
 }
 
-// plain reports whether the conditions have nothing but names.
-func (c *Conditions) plain() bool {
-	return c.Speed == "" && c.Region == "" && c.Size == "" && c.Quality == "" && c.Factor == price.Decimal{}
-}
-
-func (c *Conditions) empty() bool { return c.plain() && len(c.PriceAs) == 0 && c.Served == "" }
-
-// plain reports whether b has nothing but names to find a price by.
+// plain reports whether the Billing is nil, or holds nothing but model names under which to look for a price.
 func (b *Billing) plain() bool {
 	return b == nil || b.Conditions.plain() && len(b.Parts) == 0 && !b.Stated && len(b.Uncertain) == 0 && len(b.Reported) == 0 && b.Requested == ""
 }
 
-// OrNil returns nil for a Billing that says nothing.
+// OrNil returns nil if the Billing is empty, and otherwise the Billing itself.
 func (b *Billing) OrNil() *Billing {
 	if b == nil || b.plain() && b.Conditions.empty() {
 		return nil
@@ -78,7 +50,104 @@ func (b *Billing) OrNil() *Billing {
 	return b
 }
 
-// Parts returns the parts of the call; most calls have none.
+// Conditions holds the properties of a call that select its price, apart from the model and the service tier.
+type Conditions struct {
+	// PriceAs lists names to look up in the price book before the model's own name.
+	PriceAs []string `msgpack:"n,omitempty"`
+	// Served is the model that the provider says it ran. A ledger line does not store this field.
+	Served  string `msgpack:"m,omitempty"`
+	Speed   string `msgpack:"s,omitempty"`
+	Region  string `msgpack:"r,omitempty"`
+	Size    string `msgpack:"z,omitempty"`
+	Quality string `msgpack:"q,omitempty"`
+	// Factor multiplies every price. The zero value means 1.
+	Factor price.Decimal `msgpack:"f"`
+}
+
+// plain reports whether the conditions set no speed, region, size, quality or factor. Model names do not count.
+func (c *Conditions) plain() bool {
+	return c.Speed == "" && c.Region == "" && c.Size == "" && c.Quality == "" && c.Factor == price.Decimal{}
+}
+
+func (c *Conditions) empty() bool { return c.plain() && len(c.PriceAs) == 0 && c.Served == "" }
+
+// FactorText returns the price factor in plain decimal notation, or "" if no factor is set.
+func (c *Conditions) FactorText() string {
+	if c.Factor == (price.Decimal{}) {
+		return ""
+	}
+	return c.Factor.String()
+}
+
+// names returns the names to look up in the price book before the model's own name: PriceAs, then the served model.
+func (c *Conditions) names() []string {
+	if c.Served == "" || slices.Contains(c.PriceAs, c.Served) {
+		return c.PriceAs
+	}
+	return append(slices.Clip(c.PriceAs), c.Served)
+}
+
+// servedNames returns the names to look up in the price book, up to and including the served model's name.
+func (c *Conditions) servedNames() []string {
+	names := c.names()
+	return names[:slices.Index(names, c.Served)+1]
+}
+
+// CallPart is a portion of a call's usage that is priced separately, such as the usage of a second model or a tool.
+type CallPart struct {
+	Model      string     `msgpack:"m,omitempty"`
+	Tier       price.Tier `msgpack:"t,omitempty"`
+	Conditions Conditions `msgpack:"c"`
+	// Usage lists the part's amounts, including derived amounts such as the cost, ascending by capability.
+	Usage []Quantity `msgpack:"u,omitempty"`
+	// Pricing is nil if the sender gave the part's cost, or if the provider stated the cost of the whole call.
+	Pricing *Pricing `msgpack:"p,omitempty"`
+}
+
+// NamesStandIn reports whether the part names a fallback model, whose price applies if the part's model has no price.
+func (p *CallPart) NamesStandIn() bool {
+	return slices.ContainsFunc(p.Conditions.PriceAs, modelname.IsStandIn)
+}
+
+// HasMakersEntry reports whether a cloud sold the part, but the part was priced at the price of the model's maker.
+func (p *CallPart) HasMakersEntry() bool {
+	return p.Pricing != nil && price.IsMakersEntry(p.Pricing.Model, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.PriceAs})
+}
+
+// kept returns the part in the form that a ledger line stores. Of the part's PriceAs names, only the name that found
+// the price remains. An uncertain or unpriced part keeps all the names, because the part is likely to be repriced.
+func (p CallPart) kept(stated, uncertain bool) CallPart {
+	c := &p.Conditions
+	names, served := c.names(), c.Served
+	if p.Pricing != nil && p.Pricing.Served {
+		names = c.servedNames()
+	}
+	c.PriceAs, c.Served = nil, ""
+	if p.Pricing == nil {
+		if stated && served != "" && !sameModel(served, p.Model) {
+			p.Model = served
+		}
+		return p
+	}
+	pricing := *p.Pricing
+	if c.PriceAs = pricing.Names; uncertain || pricing.Unpriced {
+		c.PriceAs = names
+	}
+	if pricing.Served {
+		p.Model = served
+	}
+	pricing.Names, pricing.Served, pricing.Doubts = nil, false, nil
+	p.Pricing = &pricing
+	return p
+}
+
+// ReportedNumber is one named number from the usage object in a provider's response. Value is the number's JSON text.
+type ReportedNumber struct {
+	Name  string `msgpack:"n"`
+	Value string `msgpack:"v"`
+}
+
+// Parts returns the separately priced parts of the call. Most calls use one model, and have no parts.
 func (e *Event) Parts() []CallPart {
 	if e.Billing == nil {
 		return nil
@@ -86,17 +155,34 @@ func (e *Event) Parts() []CallPart {
 	return e.Billing.Parts
 }
 
-// Uncertain reports whether the sender, or the node that priced the event, doubts its cost.
+func (e *Event) setParts(parts []CallPart) {
+	if len(parts) > 0 {
+		b := *e.Billing
+		b.Parts, e.Billing = parts, &b
+	}
+}
+
+// Whole returns the event's model, tier, conditions, usage and pricing as one CallPart, for a call that has no parts.
+func (e *Event) Whole() CallPart {
+	p := CallPart{Model: e.Model, Tier: e.Tier, Usage: e.Usage, Pricing: e.Pricing}
+	if e.Billing != nil {
+		p.Conditions = e.Billing.Conditions
+	}
+	return p
+}
+
+// Uncertain reports whether the event's cost may be wrong, according to the sender or the node that priced the event.
 func (e *Event) Uncertain() bool {
 	return e.Billing != nil && len(e.Billing.Uncertain) > 0 || e.Pricing != nil && len(e.Pricing.Doubts) > 0
 }
 
-// IsUncertainFor reports whether an event's Billing has a reason to doubt its cost.
+// IsUncertainFor reports whether the given reason is among the reasons to doubt the cost in Billing.Uncertain.
 func (e *Event) IsUncertainFor(reason string) bool {
 	return e.Billing != nil && slices.Contains(e.Billing.Uncertain, reason)
 }
 
-// SetUncertainFor adds such a reason or removes it. It changes nothing that e points to.
+// SetUncertainFor adds a reason to doubt the event's cost, or removes the reason if applies is false. It replaces the
+// event's Billing with a copy, because other events may share the original.
 func (e *Event) SetUncertainFor(reason string, applies bool) {
 	if e.IsUncertainFor(reason) == applies {
 		return
@@ -110,22 +196,14 @@ func (e *Event) SetUncertainFor(reason string, applies bool) {
 	e.Billing = b.OrNil()
 }
 
+// saysAdmission reports whether any of the event's charges records the time at which the call was admitted.
 func (e *Event) saysAdmission() bool {
 	return slices.ContainsFunc(e.Charges, func(c lease.Charge) bool { return c.Admitted != 0 })
 }
 
-// Whole returns an event without parts as its only part.
-func (e *Event) Whole() CallPart {
-	p := CallPart{Model: e.Model, Tier: e.Tier, Usage: e.Usage, Pricing: e.Pricing}
-	if e.Billing != nil {
-		p.Conditions = e.Billing.Conditions
-	}
-	return p
-}
-
-// JoinParts brings an event from the form in which it was sent, where parts come on top of Usage, into
-// the joined one. Requests, and a stated cost, belong to the call and to no part. The error says which
-// sum is too large.
+// JoinParts merges an event's own usage with its parts. A sender reports parts in addition to Usage. Afterwards the
+// sender's own usage is the first part, and Usage is the total. The request count and a cost that the provider stated
+// belong to the whole call, and to no part. JoinParts returns an error if a total exceeds MaxAmount.
 func (e *Event) JoinParts() error {
 	if e.Billing = e.Billing.OrNil(); len(e.Parts()) == 0 {
 		return nil
@@ -158,9 +236,11 @@ func (e *Event) JoinParts() error {
 	return nil
 }
 
-// Keep turns a priced event into what its line has of it. It changes nothing that e points to.
+// Keep converts a priced event to the form that a ledger line stores, by dropping the data that only served to find the
+// price. Keep copies the Billing and Pricing that it changes, because other events may share them.
 func (e *Event) Keep() {
-	if e.Billing == nil && !e.Uncertain() { // without conditions, its Pricing has no names
+	// An event without a Billing has no PriceAs names, so its Pricing has no names to drop.
+	if e.Billing == nil && !e.Uncertain() {
 		return
 	}
 	var b Billing
@@ -179,7 +259,8 @@ func (e *Event) Keep() {
 	b.Parts = slices.Clone(b.Parts)
 	for i, p := range b.Parts {
 		if b.Parts[i] = p.kept(b.Stated, uncertain); p.Conditions.Served != "" {
-			e.Model = b.Parts[i].Model // only the sender's own part has a served model
+			// Only the part that holds the sender's own usage can name a served model.
+			e.Model = b.Parts[i].Model
 		}
 	}
 	if e.Model != asked {
@@ -188,88 +269,50 @@ func (e *Event) Keep() {
 	e.Billing = b.OrNil()
 }
 
-// kept returns a part as a line has it. Of its names, the one that found the price is enough. A part
-// that is likely to be priced again keeps all of them.
-func (p CallPart) kept(stated, uncertain bool) CallPart {
-	c := &p.Conditions
-	names, served := c.names(), c.Served
-	if p.Pricing != nil && p.Pricing.Served {
-		names = c.servedNames()
+// EachShare splits a ledger line's usage by model, and calls f with each model's share as an event without parts.
+// events is the line's effect on the count of events. Only the first share, which belongs to the line's own model, gets
+// that count and lists every capability of the line. So a sum over all models counts the call once in each capability.
+func (event *Event) EachShare(events int64, f func(share *Event, events int64)) {
+	if len(event.Parts()) == 0 {
+		f(event, events)
+		return
 	}
-	c.PriceAs, c.Served = nil, ""
-	if p.Pricing == nil {
-		if stated && served != "" && !sameModel(served, p.Model) {
-			p.Model = served
+	shares := []Event{*event}
+	for _, p := range event.Parts() {
+		i := slices.IndexFunc(shares, func(s Event) bool { return s.Model == p.Model })
+		if i == 0 || len(p.Usage) == 0 {
+			continue
 		}
-		return p
+		if i < 0 {
+			i = len(shares)
+			shares = append(shares, *event)
+			shares[i].Model = p.Model
+			shares[i].Usage = nil
+		}
+		for _, q := range p.Usage {
+			shares[i].Usage = AddUsage(shares[i].Usage, q.Capability, q.Amount)
+			shares[0].Usage = AddUsage(shares[0].Usage, q.Capability, -q.Amount)
+		}
 	}
-	pr := *p.Pricing
-	if c.PriceAs = pr.Names; uncertain || pr.Unpriced {
-		c.PriceAs = names
+	for i := range shares {
+		shares[i].Billing = nil
+		f(&shares[i], events)
+		events = 0
 	}
-	if pr.Served {
-		p.Model = served
-	}
-	pr.Names, pr.Served, pr.Doubts = nil, false, nil
-	p.Pricing = &pr
-	return p
 }
 
-// names returns the names to look for before the model's own.
-func (c *Conditions) names() []string {
-	if c.Served == "" || slices.Contains(c.PriceAs, c.Served) {
-		return c.PriceAs
+// UsesModel reports whether a ledger line, or any part of its call, used the given model.
+func UsesModel(model, lineModel string, parts []CallPart) bool {
+	for i := range parts {
+		if parts[i].Model == model {
+			return true
+		}
 	}
-	return append(slices.Clip(c.PriceAs), c.Served)
+	return lineModel == model
 }
 
-// servedNames returns the names up to the served model's own.
-func (c *Conditions) servedNames() []string {
-	names := c.names()
-	return names[:slices.Index(names, c.Served)+1]
-}
-
-// sameModel reports whether a provider's name is that of the model that was asked for, perhaps with a date.
+// sameModel reports whether the model that a provider served is the model that was asked for. A date at the end of the
+// served name and "-latest" at the end of the requested name are ignored.
 func sameModel(served, asked string) bool {
 	return served == asked || modelname.Undated(served) == strings.TrimSuffix(asked, "-latest")
-}
-
-func findQuantity(qs []Quantity, capability string) (int, bool) {
-	return slices.BinarySearchFunc(qs, capability, func(q Quantity, c string) int { return cmp.Compare(q.Capability, c) })
-}
-
-func HasCapability(qs []Quantity, capability string) bool {
-	_, found := findQuantity(qs, capability)
-	return found
-}
-
-func AmountOf(qs []Quantity, capability string) int64 {
-	if i, found := findQuantity(qs, capability); found {
-		return qs[i].Amount
-	}
-	return 0
-}
-
-// AddUsage returns a copy of qs with an amount added.
-func AddUsage(qs []Quantity, capability string, amount int64) []Quantity {
-	i, found := findQuantity(qs, capability)
-	if !found {
-		return slices.Concat(qs[:i], []Quantity{{capability, amount}}, qs[i:])
-	}
-	qs = slices.Clone(qs)
-	qs[i].Amount = saturate.Add(qs[i].Amount, amount)
-	return qs
-}
-
-// without returns a copy of qs that lacks a capability.
-func without(qs []Quantity, capability string) []Quantity {
-	return slices.DeleteFunc(slices.Clone(qs), func(q Quantity) bool { return q.Capability == capability })
-}
-
-func (p *CallPart) NamesStandIn() bool {
-	return slices.ContainsFunc(p.Conditions.PriceAs, modelname.IsStandIn)
-}
-
-func (p *CallPart) HasMakersEntry() bool {
-	return p.Pricing != nil && price.IsMakersEntry(p.Pricing.Model, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.PriceAs})
 }

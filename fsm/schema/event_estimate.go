@@ -8,23 +8,23 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// The hazard: a call without reported usage may be charged its worst case, so that no dollar limit is passed. If credits
-// followed that cost, a customer who stops a stream would pay for all the output that was allowed.
+// A call whose usage was not reported may be charged its worst-case cost, so that no dollar limit is exceeded. If
+// credits were derived from that cost, a customer who stops a stream would pay for all the output that was allowed.
 //
-// So such an event has an estimate, and derived capabilities follow that.
-//
-// Invariant: no part of a call uses more of a derived capability than its usd gives.
+// So such an event also carries an estimate of its real usage, and derived capabilities such as credits are computed
+// from the estimate. No part of a call ever uses more of a derived capability than the part's charged cost would give.
 
-// MetadataEstimate is the name of the estimate in an event's metadata. internal/modelcall/estimate explains its form.
+// MetadataEstimate is the metadata key under which an event carries an estimate of its real usage. Package
+// internal/modelcall/estimate describes the format.
 const MetadataEstimate = "bursar.estimate"
 
-// MaxEstimateBytes bounds the text of an estimate.
+// MaxEstimateBytes is the greatest length of the usage estimate in an event's metadata.
 const MaxEstimateBytes = 448
 
-// ValidEstimate reports whether a text is an estimate. It allocates nothing.
+// ValidEstimate reports whether a text is a well-formed usage estimate. It allocates nothing.
 func ValidEstimate(text string) bool { return readEstimate(text, func(int, string, int64) {}) }
 
-// readEstimate calls found with each amount, and reports whether all of the text is an estimate.
+// readEstimate parses a usage estimate, and calls found with each amount. It reports whether the text is well formed.
 func readEstimate(text string, found func(part int, capability string, amount int64)) bool {
 	if len(text) > MaxEstimateBytes || !strings.Contains(text, ",") {
 		return false
@@ -45,11 +45,17 @@ func readEstimate(text string, found func(part int, capability string, amount in
 	return true
 }
 
-// EstimatedCosts has what an event's estimate costs, in nano-dollars: first for what belongs to none of its parts, and then
-// for each part. nil stands for an event without an estimate.
+// HasEstimate reports whether the event's usage was not reported, and its metadata estimates the real usage.
+func (e *Event) HasEstimate() bool {
+	return e.Basis != Told && ValidEstimate(e.Metadata[MetadataEstimate])
+}
+
+// EstimatedCosts holds the cost of an event's estimated usage, in nano-dollars. Element 0 is the cost that belongs to
+// no part of the call, and element i+1 is the cost of part i. The slice is nil for an event without an estimate.
 type EstimatedCosts []int64
 
-// Bound returns how much of the usd of a part, or for -1 of the call itself, derived capabilities follow.
+// Bound returns the cost from which a part's derived amounts, such as credits, are computed: the lesser of the charged
+// cost usd and the estimated cost. Part -1 stands for the cost that belongs to no part of the call.
 func (c EstimatedCosts) Bound(part int, usd int64) int64 {
 	if part+1 >= len(c) {
 		return usd
@@ -57,12 +63,8 @@ func (c EstimatedCosts) Bound(part int, usd int64) int64 {
 	return min(usd, c[part+1])
 }
 
-// HasEstimate reports whether an event is charged a worst case, and says what it has probably used.
-func (e *Event) HasEstimate() bool {
-	return e.Basis != Told && ValidEstimate(e.Metadata[MetadataEstimate])
-}
-
-// Estimate prices the estimate of a priced event. A cost that was given or stated shrinks in the proportion of the price book.
+// Estimate returns the cost of the usage estimate in a priced event's metadata. It scales each charged cost by the
+// ratio of the estimated usage's price to the charged usage's price, which also works for a cost that the sender gave.
 func (r *Pricer) Estimate(e *Event) EstimatedCosts {
 	r.At = e.At
 	parts := e.Parts()
@@ -79,12 +81,12 @@ func (r *Pricer) Estimate(e *Event) EstimatedCosts {
 	unparted := AmountOf(e.Usage, CapUSD)
 	var allProbable, allCharged int64
 	for i, p := range parts {
-		ofProbable := r.costOf(p, probable[i])
-		ofCharged := r.costOf(p, p.Usage)
-		allProbable = saturate.Add(allProbable, ofProbable)
-		allCharged = saturate.Add(allCharged, ofCharged)
+		probableCost := r.costOf(p, probable[i])
+		chargedCost := r.costOf(p, p.Usage)
+		allProbable = saturate.Add(allProbable, probableCost)
+		allCharged = saturate.Add(allCharged, chargedCost)
 		if len(e.Parts()) > 0 {
-			costs[i+1] = shrink(AmountOf(p.Usage, CapUSD), ofProbable, ofCharged)
+			costs[i+1] = shrink(AmountOf(p.Usage, CapUSD), probableCost, chargedCost)
 			unparted -= AmountOf(p.Usage, CapUSD)
 		}
 	}
@@ -92,7 +94,7 @@ func (r *Pricer) Estimate(e *Event) EstimatedCosts {
 	return costs
 }
 
-// costOf returns what a part would cost by the price book with a usage.
+// costOf returns the cost of a usage at the prices of a part's model, in nano-dollars, or MaxAmount on overflow.
 func (r *Pricer) costOf(p CallPart, usage []Quantity) int64 {
 	p.Usage = without(usage, CapUSD)
 	if r.pricePart(&p, false, nil) != nil {

@@ -8,65 +8,87 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// Pricing says how the usd of an event, or of one of its parts, was derived. That of an event with
-// parts has no model and no terms.
+// Pricing records how the cost of an event, or of one part of its call, was computed. If an event has parts, the
+// event's own Pricing has no Model and no Terms.
 type Pricing struct {
-	Version  uint64       `msgpack:"v,omitempty"` // of the imported prices; 0: there were none at the event's time
-	Model    string       `msgpack:"m,omitempty"` // name under which the price book has the model; empty: it does not have it
-	Terms    []price.Term `msgpack:"t,omitempty"` // usd is their sum, rounded once
-	Unpriced bool         `msgpack:"u,omitempty"` // the model, or some of its usage, has no price
-	Revision uint64       `msgpack:"r,omitempty"` // of the other layers; 0: priced by price.Cost
-	Layer    price.Layer  `msgpack:"l,omitempty"` // that has Model, if there is a Revision
+	// Version is the version of the imported prices. 0 means that none had been imported at the event's time.
+	Version uint64 `msgpack:"v,omitempty"`
+	// Model is the name of the price book's entry that was used. Model is empty if the book lacks the model.
+	Model string `msgpack:"m,omitempty"`
+	// Terms lists each quantity with its price. The cost is the sum of the terms, rounded once.
+	Terms []price.Term `msgpack:"t,omitempty"`
+	// Unpriced is true if the model, or some of the usage, has no price.
+	Unpriced bool `msgpack:"u,omitempty"`
+	// Revision is the revision of the price overrides and the built-in catalog. 0 means that the cost was computed by
+	// the original pricing rule, price.Model.Cost.
+	Revision uint64 `msgpack:"r,omitempty"`
+	// Layer is the layer of the price book in which Model was found. Layer is meaningful only if Revision is not 0.
+	Layer price.Layer `msgpack:"l,omitempty"`
 
-	// What the node that priced the event tells the state machine; a line has none of it.
-	Names  []string `msgpack:"n,omitempty"` // enough to find Model, together with the line's model
-	Served bool     `msgpack:"s,omitempty"` // the line counts under the served model
-	Doubts []string `msgpack:"d,omitempty"` // reasons to call the line uncertain; only in the event's Pricing
+	// Names lists the PriceAs names that are needed to find the price again. The node that prices an event sets Names,
+	// Served and Doubts for the state machine, and a ledger line stores none of the three.
+	Names []string `msgpack:"n,omitempty"`
+	// Served is true if the ledger line counts under the model that was served, instead of the requested model.
+	Served bool `msgpack:"s,omitempty"`
+	// Doubts lists reasons why the cost may be wrong. Only an event's Pricing has doubts, and never a part's.
+	Doubts []string `msgpack:"d,omitempty"`
 }
 
-// maxDoubts bounds the reasons that pricing adds to those of the sender.
+// maxDoubts is the most reasons to doubt a cost that pricing adds to the reasons that the sender gave.
 const maxDoubts = 16
 
-// Reasons of uncertain lines.
+// Reasons why the cost of a ledger line may be wrong.
 const (
-	doubtModel = "price.model" // its model has no price
-	DoubtTotal = "usage.total" // some of its tokens are neither input nor output, and are priced as input
+	// doubtModel means that the line's model has no price.
+	doubtModel = "price.model"
+	// DoubtTotal means that some tokens were reported as neither input nor output, and were priced as input.
+	DoubtTotal = "usage.total"
 
-	// DoubtNoModel says that a hard budget could not count the cost of a line's tokens, because it names no model.
+	// DoubtNoModel means that the line names no model, so a hard budget could not count the cost of the line's tokens.
 	DoubtNoModel = "usage.no_model"
 )
 
-// Pricer derives the usd of events from one edition of the price book. Its errors are price.ErrTooLarge.
-type Pricer struct {
-	Book              *price.Book // may be nil
-	Version, Revision uint64
-	Decimals          func(capability string) uint8 // called for capabilities that have prices
+// DoubtTurns marks a ledger line that may have been wrongly charged the higher price of a long prompt. Anthropic
+// reports the total of a call's server-side turns, and each turn under usage.iterations. No source says whether the
+// total or each turn decides that a prompt is long. Bursar goes by the total.
+const DoubtTurns = "usage.iterations"
 
-	// MarksPlain says that a doubt about an event that cannot be called uncertain makes it unpriced.
+// Pricer computes the cost of events from one version and revision of the price book. The only error that its methods
+// return is price.ErrTooLarge.
+type Pricer struct {
+	// Book holds the prices. A nil Book has no price for any model.
+	Book              *price.Book
+	Version, Revision uint64
+	// Decimals returns a capability's number of decimals. It is called only for capabilities that can have a price.
+	Decimals func(capability string) uint8
+
+	// MarksPlain makes the Pricer mark a plain event as unpriced if its cost is in doubt. A plain event uses only the
+	// original pricing features (see Event.Extended), and cannot be marked as uncertain.
 	MarksPlain bool
 
-	// Former is price.Call's, to verify older lines.
+	// Former leaves out the fallback rules that cluster version 11 added, so that older ledger lines can be verified.
 	Former bool
 
-	// TotalsHaveNoPrice prices a line from before cluster version 13: tokens that are not split into input and output
-	// cost nothing.
+	// TotalsHaveNoPrice selects the rule from before cluster version 13, by which tokens cost nothing unless they are
+	// reported as input or output.
 	TotalsHaveNoPrice bool
 
-	At int64 // of the event that is being priced
+	// At is the time of the event that is being priced, in Unix milliseconds.
+	At int64
 
-	// ForPart chooses the prices for each part of an event that is repriced. nil: these are for all.
+	// ForPart chooses another Pricer for each part of an event that is repriced. If nil, this Pricer prices all parts.
 	ForPart func(p *CallPart, q price.Quantities) *Pricer
 }
 
-// Price turns a joined event into a priced one. It leaves alone what has been given its usd, or has
-// no model. After an error e must be thrown away.
+// Price computes the cost of an event that has been through JoinParts, and sets the event's usd and Pricing. It skips
+// any part that names no model or whose cost the sender gave. After an error, the event must be discarded.
 func (r *Pricer) Price(e *Event) error {
 	if e.Billing != nil && e.Billing.Stated {
 		return nil
 	}
 	r.At = e.At
-	// Programs that know nothing of uncertain lines compute their hashes without the mark, so an event
-	// that such a program could have sent is only called unpriced.
+	// Older releases leave the mark "uncertain" out of a line's hash. So an event that an older release could have sent
+	// collects no doubts, and can only be marked as unpriced.
 	var doubts *[]string
 	if e.Extended() || r.pricesTotal(e) {
 		doubts = new([]string)
@@ -90,13 +112,7 @@ func (r *Pricer) Price(e *Event) error {
 	return err
 }
 
-// pricesTotal reports whether an event without parts has tokens beyond its input and output, which get a price.
-func (r *Pricer) pricesTotal(e *Event) bool {
-	split := AmountOf(e.Usage, CapInputTokens) + AmountOf(e.Usage, CapOutputTokens)
-	return !r.TotalsHaveNoPrice && AmountOf(e.Usage, CapTokens) > split
-}
-
-// Again prices the event of a line once more, in the form of a line.
+// Again recomputes the cost of an event that was read from a ledger line, and leaves the event in the ledger's form.
 func (r *Pricer) Again(e *Event) (err error) {
 	e.Unprice()
 	if r.Revision != 0 || r.pricesTotal(e) {
@@ -104,16 +120,17 @@ func (r *Pricer) Again(e *Event) (err error) {
 		e.Keep()
 		return err
 	}
-	whole := e.Whole() // a line without a revision has nothing that needs the newer rule, whatever its capabilities are called
+	// A line without a price revision was priced by the original rule, whatever its capabilities are called.
+	whole := e.Whole()
 	err = r.pricePart(&whole, true, nil)
 	e.Usage, e.Pricing = whole.Usage, whole.Pricing
 	return err
 }
 
-// Extended reports whether an event has anything that price.Cost cannot price.
-func (e *Event) Extended() bool {
-	return e.Billing != nil || e.Tier.Extended() ||
-		slices.ContainsFunc(e.Usage, func(q Quantity) bool { return price.UsageOf([]byte(q.Capability)).Extended() })
+// pricesTotal reports whether an event's total of tokens exceeds its input plus output, and the excess is charged.
+func (r *Pricer) pricesTotal(e *Event) bool {
+	split := AmountOf(e.Usage, CapInputTokens) + AmountOf(e.Usage, CapOutputTokens)
+	return !r.TotalsHaveNoPrice && AmountOf(e.Usage, CapTokens) > split
 }
 
 func (r *Pricer) priceParts(e *Event, doubts *[]string) error {
@@ -141,8 +158,8 @@ func (r *Pricer) priceParts(e *Event, doubts *[]string) error {
 	return nil
 }
 
-// pricePart gives a part its Pricing, and usd unless none of it has a price. frozen chooses
-// price.Cost. doubts may be nil.
+// pricePart sets a part's Pricing, and adds the part's usd unless none of the usage has a price. If frozen is true, it
+// uses the original pricing rule, price.Model.Cost. Reasons to doubt the cost are appended to doubts, if not nil.
 func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err error) {
 	if p.Model == "" || HasCapability(p.Usage, CapUSD) {
 		return nil
@@ -177,7 +194,7 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 		cost.Model = m.Name
 		cost.Nano, cost.Complete, err = m.Cost(q, p.Tier, &p.Pricing.Terms)
 	}
-	// A tool's fee without a price makes a line uncertain. Only one that cannot say so is called unpriced.
+	// A tool's fee without a price makes the line uncertain. A line that cannot record doubts is unpriced instead.
 	priced := cost.Model != "" && (cost.Complete || cost.OnlyFees && doubts != nil)
 	p.Pricing.Model, p.Pricing.Unpriced = cost.Model, !priced
 	if priced || cost.Nano > 0 {
@@ -189,7 +206,8 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 	return err
 }
 
-// cost prices a part under its conditions, and fills in its Pricing.
+// cost looks up a part's price under the part's conditions, such as its region, and fills in the part's Pricing. It
+// returns the cost, and the reasons why the cost may be wrong.
 func (r *Pricer) cost(p *CallPart, q price.Quantities) (_ price.Cost, doubts []string, _ error) {
 	c := &p.Conditions
 	s := priceSearch{book: r.Book, q: q, call: price.Call[string]{
@@ -213,23 +231,50 @@ func (r *Pricer) cost(p *CallPart, q price.Quantities) (_ price.Cost, doubts []s
 	return cost, detail.Uncertain, nil
 }
 
-// priceSearch finds out which of a call's names leads to its price.
+// ListCost returns a part's cost at standard prices, ignoring its service tier and conditions such as region or factor.
+func (r *Pricer) ListCost(p *CallPart, q price.Quantities) price.Cost {
+	cost, _ := price.Of(r.Book, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.names()}, q, nil)
+	return cost
+}
+
+// HasOwnPrice reports whether the price book has a real price for a part's model, as opposed to a fallback price.
+// hadMakersPrice says that a cloud sold the part, and that the part was charged the price of the model's maker. Then
+// only the cloud's price is real. Otherwise the maker's price counts too, since the cloud's may never be listed.
+func (r *Pricer) HasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice bool) bool {
+	cost := r.ListCost(p, q)
+	waits := hadMakersPrice || p.NamesStandIn()
+	switch {
+	case cost.StandIn, cost.MakersPrice && hadMakersPrice:
+		return false
+	case cost.Complete || !waits:
+		return cost.Complete || cost.Nano > 0
+	}
+	// A price that replaces a fallback price must cover both input and output tokens. Rarer usage may never get a
+	// price, and must not delay the repricing of the other lines in its group.
+	var plain price.Quantities
+	plain.Set(price.InputTokens, AmountOf(p.Usage, CapInputTokens), 0)
+	plain.Set(price.OutputTokens, AmountOf(p.Usage, CapOutputTokens), 0)
+	return r.ListCost(p, plain).Complete && cost.Nano > 0
+}
+
+// priceSearch tries a call's model names against the price book, to learn which name leads to the call's price.
 type priceSearch struct {
 	book *price.Book
 	call price.Call[string]
 	q    price.Quantities
 }
 
-// by returns the cost of the call under other names.
+// by returns the cost that the call would have with another model and other PriceAs names.
 func (s *priceSearch) by(model string, priceAs ...string) price.Cost {
 	call := s.call
 	call.Model, call.PriceAs = model, priceAs
-	cost, _ := price.Of(s.book, &call, s.q, nil) // the call itself will be too large, too
+	// The only error is an overflow, which pricing the call itself will report.
+	cost, _ := price.Of(s.book, &call, s.q, nil)
 	return cost
 }
 
-// knowsServed reports whether the served model has a price of its own. Then that counts, in whichever
-// layer it is: an override for the model that was asked for says nothing about another one.
+// knowsServed reports whether the model that the provider served has its own price. If so, that price applies in
+// whichever layer of the price book it is, because an override for the requested model does not cover others.
 func (s *priceSearch) knowsServed(c *Conditions) bool {
 	names := c.servedNames()
 	cost := s.by(c.Served, names...)
@@ -238,19 +283,20 @@ func (s *priceSearch) knowsServed(c *Conditions) bool {
 	}
 	i := min(cost.Name, len(names)-1)
 	name := names[i]
-	if i > 0 && sameModel(names[i-1], name) { // a region has the served snapshot's price under the undated name
+	// A region lists the price of a dated model under the model's name without the date.
+	if i > 0 && sameModel(names[i-1], name) {
 		name = names[i-1]
 	}
 	return name == c.Served || strings.HasSuffix(name, "/"+c.Served)
 }
 
-// namesOf returns as few names as a line needs besides its model to find a cost again.
+// namesOf returns the fewest PriceAs names that a ledger line must store, beside its model, to find the same cost.
 func (s *priceSearch) namesOf(cost price.Cost) []string {
 	all := s.call.PriceAs
 	if len(all) == 0 {
 		return nil
 	}
-	// The entry's own name comes before the one that found it, because the line has that text already.
+	// The name of the price book's entry is tried before the name that found it, because the line already stores it.
 	for _, names := range [][]string{nil, {cost.Model}, {all[min(cost.Name, len(all)-1)]}} {
 		again := s.by(s.call.Model, names...)
 		if again.Name = cost.Name; again == cost {
@@ -260,7 +306,14 @@ func (s *priceSearch) namesOf(cost price.Cost) []string {
 	return all
 }
 
-// Unprice undoes Price. An amount of usd that the sender gave stays.
+// Extended reports whether the event has a Billing, a service tier or a kind of usage that the original pricing rule,
+// price.Model.Cost, does not know.
+func (e *Event) Extended() bool {
+	return e.Billing != nil || e.Tier.Extended() ||
+		slices.ContainsFunc(e.Usage, func(q Quantity) bool { return price.UsageOf([]byte(q.Capability)).Extended() })
+}
+
+// Unprice removes the Pricing and the cost that Pricer.Price added to the event. A cost that the sender gave stays.
 func (e *Event) Unprice() {
 	if e.Pricing == nil {
 		return
@@ -280,30 +333,8 @@ func (e *Event) Unprice() {
 	}
 }
 
-// Anthropic reports the sum of a call's server-side turns, and each turn under usage.iterations. No source says whether
-// the sum or each turn chooses the price of a long prompt. The sum chooses it here, and the line is marked.
-
-const DoubtTurns = "usage.iterations"
-
-// inputsOfTurns returns the input of each turn that the provider has reported, by its number.
-func inputsOfTurns(reported []ReportedNumber) (inputs map[string]int64) {
-	for _, n := range reported {
-		rest, isTurn := strings.CutPrefix(n.Name, "iterations.")
-		turn, field, _ := strings.Cut(rest, ".")
-		isInput := field == "input_tokens" || field == "cache_read_input_tokens" || field == "cache_creation_input_tokens"
-		if !isTurn || !isInput {
-			continue
-		}
-		if inputs == nil {
-			inputs = map[string]int64{}
-		}
-		tokens, _ := strconv.ParseInt(n.Value, 10, 32) // what is no count adds nothing
-		inputs[turn] += tokens
-	}
-	return inputs
-}
-
-// isLongBySum reports whether a priced event has a long prompt's price that one of its turns would not have had alone.
+// isLongBySum reports whether an event was charged the price of a long prompt for the total input of its server-side
+// turns, although at least one turn alone is too short for that price.
 func (e *Event) isLongBySum() bool {
 	if e.Billing == nil {
 		return false
@@ -323,31 +354,26 @@ func (e *Event) isLongBySum() bool {
 	for _, tokens := range inputsOfTurns(e.Billing.Reported) {
 		inputs = append(inputs, tokens)
 	}
-	isOneTurn := slices.Contains(inputs, AmountOf(main.Usage, CapInputTokens)) // the others are parts of their own
+	// If the main part's input is that of a single turn, then the other turns are priced as separate parts.
+	isOneTurn := slices.Contains(inputs, AmountOf(main.Usage, CapInputTokens))
 	return len(inputs) > 1 && !isOneTurn && slices.Min(inputs) <= threshold
 }
 
-// ListCost returns what a part costs without its conditions.
-func (r *Pricer) ListCost(p *CallPart, q price.Quantities) price.Cost {
-	cost, _ := price.Of(r.Book, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.names()}, q, nil)
-	return cost
-}
-
-// HasOwnPrice reports whether a part's model has a price that is not a stand-in's. For a part that hadMakersPrice, only
-// the cloud's price counts. For another the maker's does, too, since a cloud's may never be listed.
-func (r *Pricer) HasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice bool) bool {
-	cost := r.ListCost(p, q)
-	waits := hadMakersPrice || p.NamesStandIn()
-	switch {
-	case cost.StandIn, cost.MakersPrice && hadMakersPrice:
-		return false
-	case cost.Complete || !waits:
-		return cost.Complete || cost.Nano > 0
+// inputsOfTurns returns the input tokens of each server-side turn that the provider reported, by the turn's number.
+func inputsOfTurns(reported []ReportedNumber) (inputs map[string]int64) {
+	for _, n := range reported {
+		rest, isTurn := strings.CutPrefix(n.Name, "iterations.")
+		turn, field, _ := strings.Cut(rest, ".")
+		isInput := field == "input_tokens" || field == "cache_read_input_tokens" || field == "cache_creation_input_tokens"
+		if !isTurn || !isInput {
+			continue
+		}
+		if inputs == nil {
+			inputs = map[string]int64{}
+		}
+		// A value that is not a number counts as 0.
+		tokens, _ := strconv.ParseInt(n.Value, 10, 32)
+		inputs[turn] += tokens
 	}
-	// The correction of a stand-in must not leave its input or its output free. Rarer usage may never get a price,
-	// and must not hold up the other lines of its group.
-	var plain price.Quantities
-	plain.Set(price.InputTokens, AmountOf(p.Usage, CapInputTokens), 0)
-	plain.Set(price.OutputTokens, AmountOf(p.Usage, CapOutputTokens), 0)
-	return r.ListCost(p, plain).Complete && cost.Nano > 0
+	return inputs
 }

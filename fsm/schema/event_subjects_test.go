@@ -40,7 +40,7 @@ func FuzzSubjects(f *testing.F) {
 	})
 }
 
-// The bytes were written by hand from the form that ledger_hash.go documents. They never change.
+// The bytes were written by hand from the form that line_hash.go documents. They never change.
 func TestChainHashOfSubjectsIsThatOfTheDocumentedForm(t *testing.T) {
 	l := fullLine()
 	var s ChainScratch

@@ -6,124 +6,48 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
-// Line is an event as the ledger keeps it. Each event is one line, and each correction of it
-// another. Lines are only appended.
+// Line is one record of an account's ledger: an event, a correction of an event, or a booking. Lines are only appended.
 type Line struct {
 	// Seq numbers the account's lines: 1, 2, 3 and so on, without gaps.
 	Seq uint64 `msgpack:"seq"`
-	// Kind is KindUsage, or the kind of a correction.
+	// Kind is KindUsage, the kind of a correction such as KindVoid, or the kind of a booking such as KindBill.
 	Kind string `msgpack:"kind"`
-	// Index is the index of the log entry that wrote the line.
+	// Index is the index of the Raft entry that wrote the line.
 	Index uint64 `msgpack:"index"`
-	// Settled is the log's time at that entry.
+	// Settled is the Raft log's time when the line was written, in Unix milliseconds.
 	Settled int64 `msgpack:"settled"`
-	// Overage is true if one of the event's budgets was over its limit afterwards.
+	// Overage is true if one of the event's budgets was over its limit after the event was charged.
 	Overage bool `msgpack:"overage,omitempty"`
-	// Late is true if the period of one of the event's budgets had already ended.
+	// Late is true if the period of one of the event's budgets had ended before the event was charged.
 	Late bool `msgpack:"late,omitempty"`
-	// Event is the event. In a correction, its Usage and Charges are differences.
+	// Event is the recorded event. In a correction, the event's Usage and Charges are the changes in amount.
 	Event Event `msgpack:"event"`
 
-	// Corrects is the Seq of the line that this line corrects. It and the next two fields are set only in a correction.
+	// Corrects is the Seq of the line that this line corrects. Only a correction sets Corrects, Correction and Reason.
 	Corrects uint64 `msgpack:"corrects,omitempty"`
-	// Correction is the correction's ID.
+	// Correction is the ID of the correction that wrote the line.
 	Correction string `msgpack:"correction,omitempty"`
-	// Reason is the note of the correction's author.
+	// Reason is the explanation that the correction's author gave.
 	Reason string `msgpack:"reason,omitempty"`
 
-	// Hash chains the line to the one before it; see ledger_hash.go.
+	// Hash covers the line's content and the previous line's hash; see line_hash.go.
 	Hash [32]byte `msgpack:"hash"`
 }
 
-// CorrectionRow is what is stored under a correction's id.
-type CorrectionRow struct {
-	Hash [32]byte `msgpack:"h"` // of the correction; tells a repeat from another correction
-	Seq  uint64   `msgpack:"s"` // of its line; 0: it changed nothing
-}
-
-// KindUsage is the kind of a line that records an event. The kinds that correct one are in
-// ledger_correction.go.
+// KindUsage is the kind of a ledger line that records an event, as opposed to a correction or a booking.
 const KindUsage = "usage"
 
-// The kinds of ledger lines that correct an event.
+// The kinds of ledger lines that correct an event; see fsm/ledger_correction.go.
 const (
-	KindVoid    = "void"    // the event counts for nothing
-	KindAdjust  = "adjust"  // the event counts with other amounts
-	KindReprice = "reprice" // the event's usd was computed again
+	// KindVoid cancels the event's amounts.
+	KindVoid = "void"
+	// KindAdjust changes the event's amounts.
+	KindAdjust = "adjust"
+	// KindReprice changes the event's cost to a newly computed cost.
+	KindReprice = "reprice"
 )
 
-// Basis says how the amounts of an event are known.
-type Basis uint8
-
-// String returns the basis' name: "told", "counted" or "held".
-func (b Basis) String() string {
-	if b < bases {
-		return basisNames[b]
-	}
-	return ""
-}
-
-// The bases. Their numbers stand in ledger lines and are never reused.
-const (
-	// Told means that the provider or the sender reported the amounts. It is the basis of an event that names none.
-	Told Basis = iota
-	// Counted means that the amounts were estimated from as much of the response as arrived.
-	Counted
-	// Held means that the usage is unknown, so the reserved amounts were charged.
-	Held
-
-	bases
-)
-
-var basisNames = [bases]string{"told", "counted", "held"}
-
-// BasisOf returns the basis of a name.
-func BasisOf(name string) (b Basis, ok bool) {
-	for b := range bases {
-		if basisNames[b] == name {
-			return b, true
-		}
-	}
-	return 0, false
-}
-
-// WouldHaveCharged reports whether an assignment of the event's chain existed when the event was
-// accepted.
-func (a *Assignment) WouldHaveCharged(e *Event) bool {
-	// A default gives a budget at the first call, which may be a moment after the event was received.
-	return (a.CreatedAt <= e.ReceivedAt || a.Subject != "") && !slices.ContainsFunc(a.Scope, func(s string) bool { return !slices.Contains(e.Chain, s) })
-}
-
-// Backfilled is record.hasCounted for an assignment of the line's chain that was made before cluster version 13.
-func (a *Assignment) Backfilled(zones period.Rules, l *Line) bool {
-	start, end := zones.Period(a.Cadence, a.CreatedAt)
-	isOfCustomer := a.BackfillWithin == "" || slices.Contains(l.Event.Chain, a.BackfillWithin)
-	return a.Backfill && a.Count == BackfillNone && isOfCustomer && a.CreatedAt >= l.Settled && l.Event.At >= start &&
-		l.Event.At < end
-}
-
-// Replaces reports whether an event may take the place of one that the ledger has under its id.
-func (e *Event) Replaces(held *Event) bool {
-	switch {
-	case held.Basis != Held || held.Reservation == "":
-		return false
-	case e.Reservation == held.Reservation:
-		return e.Basis != Held // the node knows best what was reserved
-	}
-	return slices.Equal(e.callers(), held.callers())
-}
-
-// callers returns the key and the entities that an event names. A gateway may name a key as an entity.
-func (e *Event) callers() []string {
-	names := slices.Clone(e.Entities)
-	if e.Key != "" {
-		names = append(names, e.Key)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// Counts returns how many events a line adds: 1 for an event, -1 for a void, otherwise 0.
+// Counts returns the line's effect on the number of events: 1 for an event, -1 for a void, and otherwise 0.
 func (l *Line) Counts() int64 {
 	switch l.Kind {
 	case KindUsage:
@@ -134,10 +58,26 @@ func (l *Line) Counts() int64 {
 	return 0
 }
 
-// AddEvent adds the usage of a line.
-func (r *Rollup) AddEvent(e *Event, events int64) {
-	r.Events += events
-	for _, q := range e.Usage {
-		r.Add(q.Capability, q.Amount, events)
-	}
+// CorrectionRow is the record that the store keeps under a correction's ID, so that the correction applies only once.
+type CorrectionRow struct {
+	// Hash is the hash of the correction, which tells a retry from a different correction with the same ID.
+	Hash [32]byte `msgpack:"h"`
+	// Seq is the number of the correction's ledger line, or 0 if the correction changed nothing.
+	Seq uint64 `msgpack:"s"`
+}
+
+// WouldHaveCharged reports whether the assignment existed when an event was accepted, and the event's chain includes
+// every entity of the assignment's scope. The caller must check that the assignment's own entity is in the chain.
+func (a *Assignment) WouldHaveCharged(e *Event) bool {
+	// A default creates a subject's budget at the first call, which may be just after the event was received.
+	return (a.CreatedAt <= e.ReceivedAt || a.Subject != "") && !slices.ContainsFunc(a.Scope, func(s string) bool { return !slices.Contains(e.Chain, s) })
+}
+
+// Backfilled reports whether an assignment that was created before cluster version 13 began with a ledger line's usage
+// already counted. The assignment's entity must be in the line's chain. For newer assignments, see hasCounted in fsm.
+func (a *Assignment) Backfilled(zones period.Rules, l *Line) bool {
+	start, end := zones.Period(a.Cadence, a.CreatedAt)
+	isOfCustomer := a.BackfillWithin == "" || slices.Contains(l.Event.Chain, a.BackfillWithin)
+	return a.Backfill && a.Count == BackfillNone && isOfCustomer && a.CreatedAt >= l.Settled && l.Event.At >= start &&
+		l.Event.At < end
 }

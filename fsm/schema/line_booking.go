@@ -9,90 +9,55 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
-// The kinds of lines that are bookings.
+// The kinds of ledger lines that are bookings: costs from a provider's bill or a manual entry, and not from a call.
 const (
 	KindBill   = "bill"
 	KindManual = "manual"
 )
 
-// CapBookedUSD is the part of CapUSD that bookings have.
+// CapBookedUSD counts the part of CapUSD that comes from bills and manual entries, and not from calls.
 const CapBookedUSD = "booked_usd"
 
-// CapExemptUSD is the part of CapBookedUSD that no budget counts. It is an amount, so that a backfill finds it in sums.
+// CapExemptUSD counts the part of CapBookedUSD that is exempt from every budget. The exemption is recorded as an
+// amount, so that a new budget can subtract it when the budget counts earlier usage from sums.
 const CapExemptUSD = "booked_exempt_usd"
 
-// MetadataDays is the name under which a booking's line has its Days.
+// MetadataDays is the metadata key under which a booking's ledger line records the dates it covers, as "FIRST/LAST".
 const MetadataDays = "bursar.days"
 
-// BookingIDPrefix and the number of its first line are a booking's event id. Erasure does not reach ids.
+// BookingIDPrefix, followed by the number of a booking's first ledger line, is the booking's event ID. The ID contains
+// no name, because erasing a person does not change IDs.
 const BookingIDPrefix = "booked~"
 
-// Days are consecutive dates of an account, each as 2026-01-31. Both ends are included.
-type Days struct {
-	First string `msgpack:"f"`
-	Last  string `msgpack:"l"`
-}
-
-// Holds reports whether all of some other days are among these.
-func (d Days) Holds(o Days) bool { return d.First <= o.First && o.Last <= d.Last }
-
-// Overlaps reports whether any of them is.
-func (d Days) Overlaps(o Days) bool { return d.First <= o.Last && o.First <= d.Last }
-
-// Noons returns noon of the first and of the last day. Unlike midnight, noon has the same date in most other zones.
-func (d Days) Noons(zone period.Zone) (first, last int64) {
-	noon := func(date string) int64 {
-		t, _ := time.ParseInLocation(time.DateTime, date+" 12:00:00", zone.Location()) // CheckBookable refuses the zero time
-		return t.UnixMilli()
-	}
-	return noon(d.First), noon(d.Last)
-}
-
-// Booking is one line to book.
+// Booking describes a ledger line to write for a cost that is not a call: a row of a provider's bill, or a manual
+// entry. USD is in nano-dollars, and may be negative. See fsm/ledger_booking.go.
 type Booking struct {
-	Kind     string   `msgpack:"k"`
-	Key      string   `msgpack:"i,omitempty"` // counts once, and finds the line by Machine.Correction
-	Provider string   `msgpack:"p"`
-	Chain    []string `msgpack:"c"`           // its entity, and that one's ancestors
-	Member   string   `msgpack:"m,omitempty"` // with Corrects: as that line has it
-	Model    string   `msgpack:"o,omitempty"`
-	Days     Days     `msgpack:"d"`
-	USD      int64    `msgpack:"u"`
-	Reason   string   `msgpack:"r,omitempty"`
-	Exempt   bool     `msgpack:"x,omitempty"` // from every budget
+	Kind string `msgpack:"k"`
+	// Key is an idempotency key: a booking is written once for each key. fsm.Machine.Correction finds the line by it.
+	Key      string `msgpack:"i,omitempty"`
+	Provider string `msgpack:"p"`
+	// Chain lists the entity that is charged, followed by the entity's ancestors.
+	Chain []string `msgpack:"c"`
+	// Member is the member who is charged. If Corrects is set, Member is in the form that the earlier line stores.
+	Member string `msgpack:"m,omitempty"`
+	Model  string `msgpack:"o,omitempty"`
+	Days   Days   `msgpack:"d"`
+	USD    int64  `msgpack:"u"`
+	Reason string `msgpack:"r,omitempty"`
+	// Exempt is true if no budget counts the booking.
+	Exempt bool `msgpack:"x,omitempty"`
 
-	// Of one that changes an earlier booking.
-	Corrects uint64         `msgpack:"s,omitempty"`
-	At       int64          `msgpack:"t,omitempty"`
-	Undoes   bool           `msgpack:"n,omitempty"` // it makes Charges, and no others
-	Charges  []lease.Charge `msgpack:"h,omitempty"`
+	// Corrects is the first ledger line of an earlier booking that this booking changes. Only such a change sets
+	// Corrects, At, Undoes and Charges.
+	Corrects uint64 `msgpack:"s,omitempty"`
+	At       int64  `msgpack:"t,omitempty"`
+	// Undoes is true if the booking takes back an earlier amount. Then only the budgets in Charges are changed.
+	Undoes  bool           `msgpack:"n,omitempty"`
+	Charges []lease.Charge `msgpack:"h,omitempty"`
 }
 
-// IsBooking reports whether a line is from a vendor's bill or a manual entry.
-func (l *Line) IsBooking() bool { return l.Kind == KindBill || l.Kind == KindManual }
-
-// Booking returns what a line has booked, as a correction of it begins.
-func (l *Line) Booking() Booking {
-	e := &l.Event
-	first, last, _ := strings.Cut(e.Metadata[MetadataDays], "/")
-	return Booking{
-		Kind: l.Kind, Provider: e.Metadata[MetadataProvider], Chain: e.Chain, Member: e.Member, Model: e.Model,
-		Days: Days{first, last}, USD: AmountOf(e.Usage, CapUSD), Corrects: BookingLine(e.ID), At: e.At,
-		Exempt: HasCapability(e.Usage, CapExemptUSD),
-	}
-}
-
-// BookingLine returns the first line of the booking with an event id, or 0.
-func BookingLine(id string) uint64 {
-	number, isBooking := strings.CutPrefix(id, BookingIDPrefix)
-	seq, err := strconv.ParseUint(number, 10, 64)
-	if !isBooking || err != nil {
-		return 0
-	}
-	return seq
-}
-
-// Spenders returns those whose budgets a booking concerns. member is its member's name.
+// Spenders returns the spenders whose budgets the booking may charge: each entity of its chain, and the named member at
+// each of those entities. An exempt booking has no spenders.
 func (b *Booking) Spenders(member string) (all []Spender) {
 	if b.Exempt {
 		return nil
@@ -106,8 +71,56 @@ func (b *Booking) Spenders(member string) (all []Spender) {
 	return all
 }
 
-// AmountInPeriod returns how much of a sum counts in a new budget's period. Sums do not say which days a booking has, so a period
-// that is shorter than a month takes none.
+// IsBooking reports whether the ledger line comes from a provider's bill or a manual entry.
+func (l *Line) IsBooking() bool { return l.Kind == KindBill || l.Kind == KindManual }
+
+// Booking rebuilds the Booking that a ledger line records. Corrects is set, so the result can amend the line.
+func (l *Line) Booking() Booking {
+	e := &l.Event
+	first, last, _ := strings.Cut(e.Metadata[MetadataDays], "/")
+	return Booking{
+		Kind: l.Kind, Provider: e.Metadata[MetadataProvider], Chain: e.Chain, Member: e.Member, Model: e.Model,
+		Days: Days{first, last}, USD: AmountOf(e.Usage, CapUSD), Corrects: BookingLine(e.ID), At: e.At,
+		Exempt: HasCapability(e.Usage, CapExemptUSD),
+	}
+}
+
+// BookingLine returns the number of a booking's first ledger line, given its event ID. It returns 0 for any other ID.
+func BookingLine(id string) uint64 {
+	number, isBooking := strings.CutPrefix(id, BookingIDPrefix)
+	seq, err := strconv.ParseUint(number, 10, 64)
+	if !isBooking || err != nil {
+		return 0
+	}
+	return seq
+}
+
+// Days is a range of dates in the account's time zone, each written as 2026-01-31. Both ends are included.
+type Days struct {
+	First string `msgpack:"f"`
+	Last  string `msgpack:"l"`
+}
+
+// Holds reports whether this range of dates contains the whole of the other range.
+func (d Days) Holds(other Days) bool { return d.First <= other.First && other.Last <= d.Last }
+
+// Overlaps reports whether the two ranges of dates have a day in common.
+func (d Days) Overlaps(other Days) bool { return d.First <= other.Last && other.First <= d.Last }
+
+// Noons returns noon of the first and of the last day, in Unix milliseconds. Unlike midnight, noon has the same date in
+// most other time zones.
+func (d Days) Noons(zone period.Zone) (first, last int64) {
+	noon := func(date string) int64 {
+		// A malformed date yields the zero time, which CheckBookable refuses.
+		t, _ := time.ParseInLocation(time.DateTime, date+" 12:00:00", zone.Location())
+		return t.UnixMilli()
+	}
+	return noon(d.First), noon(d.Last)
+}
+
+// AmountInPeriod returns the amount of a capability that a new budget for the period [start, end) takes from summed
+// usage. Exempt bookings never count. A period shorter than a month counts no bookings at all, because sums do not
+// record which days a booking covers.
 func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amount int64) {
 	leftOut := CapExemptUSD
 	if IsBookedAs(capability) && !HoldsAMonth(start, end) {
@@ -124,11 +137,11 @@ func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amou
 	return amount
 }
 
-// HoldsAMonth reports whether a period is at least as long as some month.
+// HoldsAMonth reports whether the period [start, end), in Unix milliseconds, is longer than 27 days, as any month is.
 func HoldsAMonth(start, end int64) bool { return end-27*MsPerDay > start }
 
-// IsDollars reports whether a capability counts what providers cost.
+// IsDollars reports whether a capability counts providers' costs in dollars: CapUSD, CapBookedUSD or CapExemptUSD.
 func IsDollars(capability string) bool { return IsBookedAs(capability) || capability == CapExemptUSD }
 
-// IsBookedAs reports whether every booking has its amount in a capability.
+// IsBookedAs reports whether a capability is CapUSD or CapBookedUSD. Every booking records its amount under both.
 func IsBookedAs(capability string) bool { return capability == CapUSD || capability == CapBookedUSD }

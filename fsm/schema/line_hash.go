@@ -6,21 +6,17 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
-
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// The lines of an account's ledger are chained: the hash of each line covers the line and the hash
-// of the line before. A line that is altered, removed or inserted later breaks the chain from there
-// on. One hash proves all lines up to it.
+// The lines of an account's ledger form a hash chain: each line's hash covers the line and the previous line's hash. A
+// line that is later altered, removed or inserted breaks the chain from there on. So one hash proves all earlier lines.
 //
-//	hash = SHA-256(hash of the line before, 32 zeros for the first of the chain | content)
+//	hash = SHA-256(hash of the previous line, or 32 zeros for the first line | content)
 //
-// The content has only what an export of the ledger shows, so anybody can compute it from one. It
-// is the fields below, in this order. A number has 8 bytes, big-endian, in two's complement if it
-// is negative. A text is its length as a number, then its bytes. A flag is the number 0 or 1. A
-// list is the number of its elements, then the elements. A field that the line does not have is an
-// empty text, an empty list or 0.
+// The content includes only fields that an export of the ledger shows, so anybody can recompute the hashes from an
+// export. A number has 8 bytes, big-endian, in two's complement if it is negative. A text is its length as a number,
+// then its bytes. A flag is the number 0 or 1. A list is the number of its elements, then the elements. Names are
+// sorted by their bytes. A field that the line lacks is an empty text, an empty list or 0. The fields, in order:
 //
 //	number  1: the form of the content
 //	text    account
@@ -43,45 +39,58 @@ import (
 //	text    reservation
 //	flag    overage, late, unattributed
 //	list    metadata, ascending by name: text name, text value
-//	list    charges: number assignment_number, number period_start in Unix milliseconds, number amount, number drawn, number drawn_on
+//	list    charges: number assignment_number, number period_start in Unix milliseconds, number amount,
+//	                 number drawn, number drawn_on
 //	number  corrects
 //	text    correction, reason
-//	        and, only in a line that has any of them, the fields of appendBilling
-//	        and, only in a line that has subjects:
-//	number  -1, which no text has as its length
+//
+// The billing fields follow only if the line has any of them, so that lines without them keep their earlier hashes:
+//
+//	text    requested_model
+//	text    speed, region, size, quality, price_factor
+//	flag    cost_stated
+//	list    uncertain: text
+//	list    provider_usage, ascending by name: text name, text number
+//	list    parts: text model, service_tier, speed, region, size, quality, price_factor, list usage,
+//	               number price_version, text price_model, list price_terms, flag unpriced
+//
+// The subjects come last, and only if the line has any:
+//
+//	number  -1, which cannot be the length of a text
 //	list    subjects, ascending by name: text name, text value
 //
-// Lists are sorted by bytes.
+// price_as, price_source and price_revision only say where the prices were found, and are not hashed.
 
-// chainForm is the form of a line's content.
+// chainForm is the version of the format in which a ledger line is hashed. The hashed content begins with it.
 const chainForm = 1
 
-// LedgerChain is the present end of the chain of one account's lines.
+// LedgerChain is the current end of the hash chain of one account's ledger.
 type LedgerChain struct {
-	// Head is the hash of the last line.
+	// Head is the hash of the account's last ledger line.
 	Head [32]byte
 }
 
-// ChainScratch is working memory for the hashes of lines.
-type ChainScratch struct {
-	content []byte
-	names   []string
-}
-
-// ChainHash returns the hash that a line has after a line with the hash prev. prev is zero for the
-// first line of a chain. Every field but Hash counts.
+// ChainHash computes the line's hash, given the hash prev of the previous line. prev is zero for an account's first
+// line. The line's own Hash field is ignored.
 func (line *Line) ChainHash(prev [32]byte) [32]byte {
 	var s ChainScratch
 	return s.Hash(&prev, line, false)
 }
 
-// Hash is ChainHash without allocation. If legacy is true, it computes the hash as the first release did.
+// ChainScratch holds buffers that are reused for hashing ledger lines. The zero value is ready to use.
+type ChainScratch struct {
+	content []byte
+	names   []string
+}
+
+// Hash computes a line's hash as Line.ChainHash does, but reuses buffers. If legacy is true, Hash uses the format of
+// the first release, which leaves out the basis "told".
 func (s *ChainScratch) Hash(prev *[32]byte, line *Line, legacy bool) [32]byte {
 	s.content = s.appendContent(append(s.content[:0], prev[:]...), line, legacy)
 	return sha256.Sum256(s.content)
 }
 
-// appendContent appends what the hash of a line covers.
+// appendContent appends the fields of a ledger line that the line's hash covers.
 func (s *ChainScratch) appendContent(b []byte, line *Line, legacy bool) []byte {
 	event := &line.Event
 	b = AppendNumber(b, chainForm)
@@ -127,43 +136,6 @@ func (s *ChainScratch) appendContent(b []byte, line *Line, legacy bool) []byte {
 	return appendSubjects(b, event.Subjects)
 }
 
-func appendSubjects(b []byte, s Subjects) []byte {
-	if len(s) == 0 {
-		return b
-	}
-	b = AppendNumber(b, math.MaxUint64)
-	b = AppendNumber(b, uint64(bytes.Count(s, []byte("\n"))))
-	for name, value := range s.All() {
-		b = AppendText(b, name)
-		b = AppendText(b, value)
-	}
-	return b
-}
-
-// appendPricing appends price_version, price_model, price_terms and unpriced.
-func appendPricing(b []byte, p *Pricing) []byte {
-	if p == nil {
-		b = AppendNumber(b, 0)
-		b = AppendText(b, "")
-		b = AppendNumber(b, 0)
-		return appendFlag(b, false)
-	}
-	b = AppendNumber(b, p.Version)
-	b = AppendText(b, p.Model)
-	b = AppendNumber(b, uint64(len(p.Terms)))
-	// The buffer is longer than any field's name and any price.
-	var scratch [64]byte
-	for i := range p.Terms {
-		t := &p.Terms[i]
-		b = AppendText(b, t.Usage.String())
-		b = AppendText(b, t.Field.Append(scratch[:0]))
-		b = AppendNumber(b, uint64(t.Quantity))
-		b = AppendNumber(b, uint64(t.Decimals))
-		b = AppendText(b, t.Price.Append(scratch[:0]))
-	}
-	return appendFlag(b, p.Unpriced)
-}
-
 func (s *ChainScratch) appendMetadata(b []byte, metadata map[string]string) []byte {
 	b = AppendNumber(b, uint64(len(metadata)))
 	s.names = s.names[:0]
@@ -180,39 +152,38 @@ func (s *ChainScratch) appendMetadata(b []byte, metadata map[string]string) []by
 	return b
 }
 
-func AppendNumber(b []byte, n uint64) []byte { return binary.BigEndian.AppendUint64(b, n) }
-
-func AppendText[T ~string | ~[]byte](b []byte, s T) []byte {
-	return append(AppendNumber(b, uint64(len(s))), s...)
+// appendPricing appends the hashed fields price_version, price_model, price_terms and unpriced.
+func appendPricing(b []byte, p *Pricing) []byte {
+	if p == nil {
+		b = AppendNumber(b, 0)
+		b = AppendText(b, "")
+		b = AppendNumber(b, 0)
+		return appendFlag(b, false)
+	}
+	b = AppendNumber(b, p.Version)
+	b = AppendText(b, p.Model)
+	b = AppendNumber(b, uint64(len(p.Terms)))
+	// The buffer is longer than the name of any price field, and than the text of any price.
+	var scratch [64]byte
+	for i := range p.Terms {
+		t := &p.Terms[i]
+		b = AppendText(b, t.Usage.String())
+		b = AppendText(b, t.Field.Append(scratch[:0]))
+		b = AppendNumber(b, uint64(t.Quantity))
+		b = AppendNumber(b, uint64(t.Decimals))
+		b = AppendText(b, t.Price.Append(scratch[:0]))
+	}
+	return appendFlag(b, p.Unpriced)
 }
 
-func AppendTexts(b []byte, list []string) []byte {
-	b = AppendNumber(b, uint64(len(list)))
-	for _, s := range list {
-		b = AppendText(b, s)
+func appendUsage(b []byte, usage []Quantity) []byte {
+	b = AppendNumber(b, uint64(len(usage)))
+	for i := range usage {
+		b = AppendText(b, usage[i].Capability)
+		b = AppendNumber(b, uint64(usage[i].Amount))
 	}
 	return b
 }
-
-func appendFlag(b []byte, f bool) []byte {
-	if f {
-		return AppendNumber(b, 1)
-	}
-	return AppendNumber(b, 0)
-}
-
-// The content of a line (see above) goes on with these fields if the line has any of them. So the
-// hash of every other line is what it has always been.
-//
-//	text    requested_model
-//	text    speed, region, size, quality, price_factor
-//	flag    cost_stated
-//	list    uncertain: text
-//	list    provider_usage, ascending by name: text name, text number
-//	list    parts: text model, service_tier, speed, region, size, quality, price_factor, list usage,
-//	               number price_version, text price_model, list price_terms, flag unpriced
-//
-// price_as, price_source and price_revision only say where the terms were found, and are left out.
 
 func appendBilling(b []byte, billing *Billing) []byte {
 	if billing.plain() {
@@ -246,19 +217,39 @@ func appendConditions(b []byte, c *Conditions) []byte {
 	return b
 }
 
-// FactorText returns the factor in plain decimal notation, or "" if there is none.
-func (c *Conditions) FactorText() string {
-	if c.Factor == (price.Decimal{}) {
-		return ""
+func appendSubjects(b []byte, s Subjects) []byte {
+	if len(s) == 0 {
+		return b
 	}
-	return c.Factor.String()
-}
-
-func appendUsage(b []byte, usage []Quantity) []byte {
-	b = AppendNumber(b, uint64(len(usage)))
-	for i := range usage {
-		b = AppendText(b, usage[i].Capability)
-		b = AppendNumber(b, uint64(usage[i].Amount))
+	b = AppendNumber(b, math.MaxUint64)
+	b = AppendNumber(b, uint64(bytes.Count(s, []byte("\n"))))
+	for name, value := range s.All() {
+		b = AppendText(b, name)
+		b = AppendText(b, value)
 	}
 	return b
+}
+
+// AppendNumber appends a number to content that will be hashed, as 8 big-endian bytes.
+func AppendNumber(b []byte, n uint64) []byte { return binary.BigEndian.AppendUint64(b, n) }
+
+// AppendText appends a text to content that will be hashed: the text's length in 8 bytes, and then its bytes.
+func AppendText[T ~string | ~[]byte](b []byte, s T) []byte {
+	return append(AppendNumber(b, uint64(len(s))), s...)
+}
+
+// AppendTexts appends a list to content that will be hashed: the number of texts in 8 bytes, and then each text.
+func AppendTexts(b []byte, list []string) []byte {
+	b = AppendNumber(b, uint64(len(list)))
+	for _, s := range list {
+		b = AppendText(b, s)
+	}
+	return b
+}
+
+func appendFlag(b []byte, f bool) []byte {
+	if f {
+		return AppendNumber(b, 1)
+	}
+	return AppendNumber(b, 0)
 }

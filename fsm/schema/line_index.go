@@ -9,76 +9,52 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// The ledger index finds the lines of an account that a query may want, without reading the others.
-// It indexes blocks of 64 lines instead of lines. A line adds an entry only for a value that is new
-// in its block. So a project or a model that every call names costs 1/64 of an entry for each line,
-// and a reader reads at most 64 lines for one that it wants.
+// The ledger index lets a query skip the lines of an account that cannot match. The index describes blocks of 64 lines
+// instead of single lines, so a reader reads at most 64 lines for each line that it wants. The index has these rows:
 //
-//	- Under each value of each dimension (the entities charged, the model, …) are the blocks
-//	  that have a line with it. Filters take their place (see below).
-//	- For each whole block, for each 64 blocks, and so on, the index has the range of the
-//	  lines' times. A query for a span of time skips everything else in large strides.
+//   - A filter (FilterKey) holds a hash of each value in one complete block, such as an entity or a model. A query
+//     reads the filters in order, which is cheap because the store has only unsealed lines.
+//   - Blocks before LedgerMark.Filtered have no filter, but one row for each of their values (IndexPrefix). Such rows
+//     would be most of what an event writes, and sealing would delete them all again, so newer blocks do without them.
+//   - A time span (TimesKey) holds the range of the events' times in one block, in 64 blocks, and so on. A query for a
+//     range of time skips other lines in large strides.
 //
-// The state of the present block is in memory, and is read from the store after a restart.
+// The index of the current, incomplete block is kept in memory, and is rebuilt from the store after a restart.
 
-// The sizes of the index.
+// The sizes of the ledger index. A block has BlockLines lines. Time spans are kept at SpanLevels levels, for 64 lines
+// at the lowest level and 64^4 lines at the highest.
 const (
-	BlockShift = 6 // a block is 64 lines
+	BlockShift = 6
 	BlockLines = 1 << BlockShift
-	SpanLevels = 4 // the widest stride is 64^4 lines
+	SpanLevels = 4
 )
 
-// The dimensions of the index, as they are written in keys.
 const (
-	IndexEntity       = 'e' // in the event's chain; without the root, which every chain has
-	IndexModel        = 'm'
-	IndexKey          = 'k'
-	IndexMember       = 'b'
-	IndexSubject      = 's' // name:value
+	// TermBytes is the size of one hash in the filter of a block of ledger lines.
+	TermBytes = 4
+	// FiltersPerStep is how many blocks' filters a ledger query reads in one step.
+	FiltersPerStep = 64
+)
+
+// The dimensions by which the ledger index finds lines, as bytes in a key. IndexUnattributed, IndexUnpriced and
+// IndexUncertain are flags, whose only value is the empty text.
+const (
+	// IndexEntity finds lines by each entity of their chain, except the account's root, which every chain includes.
+	IndexEntity = 'e'
+	IndexModel  = 'm'
+	IndexKey    = 'k'
+	IndexMember = 'b'
+	// IndexSubject finds lines by a subject, written as "name:value".
+	IndexSubject      = 's'
 	IndexCapability   = 'c'
-	IndexUnattributed = 'u' // has the empty value only, like the next two
+	IndexUnattributed = 'u'
 	IndexUnpriced     = 'p'
 	IndexUncertain    = 'q'
-	IndexBasis        = 'h' // of lines whose amounts nobody has told, which are few
+	// IndexBasis finds the few lines whose usage was estimated or only reserved, and not reported.
+	IndexBasis = 'h'
 )
 
-// BlockOf returns the block of a line, from 0 on.
-func BlockOf(seq uint64) uint64 { return (seq - 1) >> BlockShift }
-
-// FirstLineOf returns the first line of a block.
-func FirstLineOf(block uint64) uint64 { return block<<BlockShift + 1 }
-
-func IndexPrefix(account string, dimension byte, value string) []byte {
-	return append(append(append(AccountPrefix(TableIndex, account), dimension), value...), 0)
-}
-
-// TimesKey is the key of a stride's range of times. Level 0 has blocks, the next one strides of 64
-// blocks, and so on.
-func TimesKey(account string, level int, block uint64) []byte {
-	return binary.BigEndian.AppendUint64(append(AccountPrefix(TableTimes, account), byte(level)), block)
-}
-
-// TimeSpan is a range of times, both ends included.
-type TimeSpan struct {
-	First int64 `msgpack:"f"`
-	Last  int64 `msgpack:"l"`
-}
-
-// NoTimes is the span of no lines.
-var NoTimes = TimeSpan{math.MaxInt64, math.MinInt64}
-
-func (s TimeSpan) With(o TimeSpan) TimeSpan {
-	return TimeSpan{min(s.First, o.First), max(s.Last, o.Last)}
-}
-
-// LedgerIndex is the state of the present block of one account.
-type LedgerIndex struct {
-	Block map[string]struct{} // dimensions and values of its lines
-	Terms BlockTerms          // in place of those, if the block gets a filter
-	Times [SpanLevels]TimeSpan
-}
-
-// EachIndexed calls f with every dimension and value under which an event is found.
+// EachIndexed calls f with every dimension and value under which the ledger index lists an event.
 func EachIndexed(e *Event, f func(dimension byte, value string)) {
 	for _, id := range e.Chain {
 		if id != e.Account {
@@ -119,31 +95,61 @@ func EachIndexed(e *Event, f func(dimension byte, value string)) {
 	}
 }
 
-// The index has one row for a whole block: its filter, with a hash of each of the block's
-// values. A row for each value would be most of what an event writes, and sealing would delete them all again.
-// A query reads the filters in order, which is cheap because the store has only unsealed lines.
-//
-// Blocks from ledgerMark.Filtered on have a filter once they are complete, and no other rows. Earlier blocks keep
-// the rows that the head of this file describes.
+// BlockOf returns the number of the index block that holds a ledger line. Lines 1 to 64 are in block 0.
+func BlockOf(seq uint64) uint64 { return (seq - 1) >> BlockShift }
 
-const (
-	TermBytes      = 4
-	FiltersPerStep = 64 // reading so many counts as one step of a query
-)
+// FirstLineOf returns the number of the first ledger line in an index block.
+func FirstLineOf(block uint64) uint64 { return block<<BlockShift + 1 }
 
+// IndexPrefix returns the prefix of the keys that list the blocks of ledger lines with one value of a dimension.
+func IndexPrefix(account string, dimension byte, value string) []byte {
+	return append(append(append(AccountPrefix(TableIndex, account), dimension), value...), 0)
+}
+
+// TimesKey returns the key of the TimeSpan of a run of ledger lines. A run is one block at level 0, 64 blocks at level
+// 1, and so on.
+func TimesKey(account string, level int, block uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(AccountPrefix(TableTimes, account), byte(level)), block)
+}
+
+// FilterKey returns the key of the filter that holds the hashes of the values in one block of ledger lines.
 func FilterKey(account string, block uint64) []byte {
 	return binary.BigEndian.AppendUint64(AccountPrefix(TableFilter, account), block)
 }
 
-// HasFilter reports whether a line's block is indexed by a filter.
-func (k *LedgerMark) HasFilter(seq uint64) bool { return k.Filtered != 0 && seq >= k.Filtered }
+// LedgerIndex is the in-memory index of the current, incomplete block of an account's ledger lines.
+type LedgerIndex struct {
+	// Block is the set of dimensions and values in the block's lines, if the block gets no filter.
+	Block map[string]struct{}
+	// Terms collects the hashes of the values in the block's lines, if the block gets a filter.
+	Terms BlockTerms
+	Times [SpanLevels]TimeSpan
+}
 
-// BlockTerms collects the hashes of a block's values.
+// TimeSpan is a range of times in Unix milliseconds. Both ends are included.
+type TimeSpan struct {
+	First int64 `msgpack:"f"`
+	Last  int64 `msgpack:"l"`
+}
+
+// NoTimes is the empty TimeSpan. Joining NoTimes with another span yields the other span.
+var NoTimes = TimeSpan{math.MaxInt64, math.MinInt64}
+
+// With returns the smallest TimeSpan that covers both spans.
+func (s TimeSpan) With(other TimeSpan) TimeSpan {
+	return TimeSpan{min(s.First, other.First), max(s.Last, other.Last)}
+}
+
+// Overlaps reports whether the span includes any time from first through last.
+func (s TimeSpan) Overlaps(first, last int64) bool { return first <= s.Last && last >= s.First }
+
+// BlockTerms builds the filter of one block of ledger lines, by collecting a hash of each indexed value.
 type BlockTerms struct {
 	Hashes []uint32
 	text   []byte
 }
 
+// Add collects the hashes of all values under which the ledger index lists an event.
 func (b *BlockTerms) Add(e *Event) {
 	EachIndexed(e, func(dimension byte, value string) {
 		b.text = append(append(b.text[:0], dimension), value...)
@@ -151,7 +157,7 @@ func (b *BlockTerms) Add(e *Event) {
 	})
 }
 
-// Take appends the filter, which has each hash once and ascending, and begins the next block.
+// Take appends the collected hashes to filter, sorted and without duplicates, and starts the next block.
 func (b *BlockTerms) Take(filter []byte) []byte {
 	slices.Sort(b.Hashes)
 	for _, hash := range slices.Compact(b.Hashes) {
@@ -161,7 +167,8 @@ func (b *BlockTerms) Take(filter []byte) []byte {
 	return filter
 }
 
-// FilterHas reports false if the block has no line with one of the terms.
+// FilterHas reports whether a block's filter contains every one of the hashed values in terms. If not, no line of the
+// block has all the values. If so, the lines must still be read to find a match.
 func FilterHas(filter []byte, terms []uint64) bool {
 	n, at := len(filter)/TermBytes, func(i int) uint32 { return binary.BigEndian.Uint32(filter[i*TermBytes:]) }
 	for _, term := range terms {

@@ -7,13 +7,14 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// LedgerMark is what is stored about an account's ledger as a whole.
+// LedgerMark is the stored state of an account's ledger as a whole: how far its lines have been dropped, exported,
+// sealed and indexed. Lines are named by their Seq, and times are in Unix milliseconds.
 type LedgerMark struct {
-	// Dropped is the last line that retention has dropped, or 0.
+	// Dropped is the last line that retention has deleted, or 0 if no line was deleted.
 	Dropped uint64 `msgpack:"d,omitempty"`
-	// DroppedHash is the hash of that line, from which the chain continues.
+	// DroppedHash is the hash of the last line that retention has deleted. The hash chain continues from this hash.
 	DroppedHash [32]byte `msgpack:"h"`
-	// DroppedLast is the latest time of a dropped event, in Unix milliseconds.
+	// DroppedLast is the latest time of any event that retention has deleted.
 	DroppedLast int64 `msgpack:"l,omitempty"`
 
 	// Retention says how long the account keeps its lines.
@@ -21,37 +22,71 @@ type LedgerMark struct {
 	// Exported is the last line whose export was acknowledged.
 	Exported uint64 `msgpack:"e,omitempty"`
 
-	// Sealed is the last line that is in a segment; see ledger_seal.go.
+	// Sealed is the last line that was written to a segment file; see fsm/ledger_seal.go.
 	Sealed uint64 `msgpack:"s,omitempty"`
-	// Evicted is the last line that has left the store, and so is only in a segment.
+	// Evicted is the last line that has left the store, and so is only in a segment file.
 	Evicted uint64 `msgpack:"v,omitempty"`
 
-	// Filtered is the first line whose block has a filter, or 0; see ledger_index.go.
+	// Filtered is the first line whose index block has a filter, or 0 if no block has a filter; see line_index.go.
 	Filtered uint64 `msgpack:"f,omitempty"`
 
-	// BrokenDown is the first line that the breakdowns include, or 0; see ledger_rollup_breakdown.go.
+	// BrokenDown is the first line that the breakdowns (sums by provider, member and so on) include, or 0 if they
+	// include no line; see rollup_breakdown.go.
 	BrokenDown uint64 `msgpack:"b,omitempty"`
-	// Gap is the latest time of an event that was gone before the breakdowns could include it.
+	// Gap is the latest time of an event that the breakdowns lack, because its line was dropped or lost too early.
 	Gap int64 `msgpack:"n,omitempty"`
 
-	// Forgotten is the last line whose event ID may have left the store; see event_ids.go.
+	// Forgotten is the last line whose event ID may have left the store; see fsm/event_ids.go.
 	Forgotten uint64 `msgpack:"g,omitempty"`
-	// ForgottenAt is the latest time of such an event, in Unix milliseconds.
+	// ForgottenAt is the latest time of any event whose ID has left the store.
 	ForgottenAt int64 `msgpack:"t,omitempty"`
 
-	// PrunedBefore is the time before which the budgets of old periods may be gone; see store_prune.go.
+	// PrunedBefore is the time before which the budgets of old periods may have been deleted; see fsm/store_prune.go.
 	PrunedBefore int64 `msgpack:"p,omitempty"`
 
-	// WriteOffs lists the ranges of lines that were written off, ascending, with no two adjacent; see
-	// ledger_write_off.go.
+	// WriteOffs lists the ranges of lines that were declared lost for good. The ranges ascend, and no two are adjacent.
 	WriteOffs []WriteOff `msgpack:"w,omitempty"`
-	// Closed lists the times of written-off events whose IDs had left the store. Its tag is "x" because legacyMark uses
-	// "c".
+	// Closed lists the spans of time in which new events are refused, because lines were lost together with their event
+	// IDs. The tag is "x" because the first release's form of this record uses "c".
 	Closed []TimeSpan `msgpack:"x,omitempty"`
 }
 
-// LostUntil returns the latest time of an event that was dropped or written off. If there is none, it returns
-// period.MinTime.
+// UnsealedAfter returns the last line that is sealed in a segment or dropped. The next segment begins after that line.
+func (k *LedgerMark) UnsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
+
+// StoredAfter returns the last ledger line that has left the store. The store holds every later line.
+func (k *LedgerMark) StoredAfter() uint64 { return max(k.Evicted, k.Dropped) }
+
+// HasFilter reports whether the block of a ledger line is indexed by one filter, instead of by a row for each value.
+func (k *LedgerMark) HasFilter(seq uint64) bool { return k.Filtered != 0 && seq >= k.Filtered }
+
+// IsBrokenDown reports whether the breakdowns (sums by provider, member and so on) include the given ledger line.
+func (k *LedgerMark) IsBrokenDown(seq uint64) bool { return k.BrokenDown != 0 && seq >= k.BrokenDown }
+
+// NotBrokenDown returns the last ledger line that is not yet summed in the breakdowns, or 0 if they include every line.
+// last is the account's last line.
+func (k *LedgerMark) NotBrokenDown(last uint64) uint64 {
+	if k.BrokenDown == 0 {
+		return last
+	}
+	return k.BrokenDown - 1
+}
+
+// NoteGap raises Gap if any ledger line in [from, through] was dropped or written off, and so could not be added to the
+// breakdowns.
+func (k *LedgerMark) NoteGap(from, through uint64) {
+	if from <= k.Dropped {
+		k.Gap = max(k.Gap, k.DroppedLast)
+	}
+	for _, w := range k.WriteOffs {
+		if w.From <= through && w.Through >= from {
+			k.Gap = max(k.Gap, w.LastAt)
+		}
+	}
+}
+
+// LostUntil returns the latest time of an event that retention has dropped or that was written off as lost. If there is
+// no such event, it returns period.MinTime.
 func (k *LedgerMark) LostUntil() int64 {
 	until := int64(period.MinTime)
 	if k.Dropped > 0 {
@@ -63,59 +98,8 @@ func (k *LedgerMark) LostUntil() int64 {
 	return until
 }
 
-// The bounds of retention.
-const (
-	MinRetentionDays = 30     // longer than any event takes to arrive
-	MaxRetentionDays = 36_500 // a hundred years
-	MaxDropLines     = 4096   // in one entry, because applying reads each of them
-)
-
-func WriteOffOf(s *Segment) WriteOff {
-	return WriteOff{s.File.From, s.File.Through, s.FirstAt, s.LastAt}
-}
-
-// Retention is how long an account's ledger lines are kept.
-type Retention struct {
-	Days          int  `msgpack:"d,omitempty"` // since a line was settled; 0: for ever
-	RequireExport bool `msgpack:"x,omitempty"` // drop only lines that MarkExported has acknowledged
-
-	Paused bool `msgpack:"p,omitempty"` // by a restore: nothing is dropped until the next SetRetention
-}
-
-func (r Retention) Document() any { return retentionDocument(r) }
-
-type retentionDocument struct {
-	Days          int  `json:"days"`
-	RequireExport bool `json:"require_export"`
-	Paused        bool `json:"paused,omitempty"`
-}
-
-// WriteOff describes consecutive lines that are written off.
-type WriteOff struct {
-	From    uint64 `msgpack:"f"`
-	Through uint64 `msgpack:"t"`
-	FirstAt int64  `msgpack:"a"` // the earliest time of their events, in Unix milliseconds
-	LastAt  int64  `msgpack:"b"` // the latest
-}
-
-// Text names the lines within a sentence.
-func (w WriteOff) Text() *message.Text {
-	return message.New("calls from %[3]s to %[4]s", w.From, w.Through, message.Time(w.FirstAt), message.Time(w.LastAt))
-}
-
-func (w WriteOff) Refusal() *Error {
-	return Conflict("This request needs the records of %s, which were permanently lost. Choose another time range, or view hourly usage totals, which still include those calls.", w.Text())
-}
-
-type WriteOffDocument struct {
-	Segment string `json:"segment,omitempty"`
-	Hash    string `json:"hash,omitempty"`
-	From    uint64 `json:"from_seq"`
-	Through uint64 `json:"through_seq"`
-	Reason  string `json:"reason,omitempty"`
-}
-
-// WriteOff adds a write-off. It replaces the lists, because readers share them with copies of the mark.
+// WriteOff records that a range of ledger lines is lost, and merges the range with adjacent ranges. It replaces the
+// mark's slices instead of changing them, because readers hold copies of the mark that share the slices.
 func (k *LedgerMark) WriteOff(w WriteOff) {
 	if someForgotten := w.From <= k.Forgotten && w.FirstAt <= k.ForgottenAt; someForgotten {
 		k.Closed = append(slices.Clip(k.Closed), TimeSpan{w.FirstAt, min(w.LastAt, k.ForgottenAt)})
@@ -134,19 +118,21 @@ func (k *LedgerMark) WriteOff(w WriteOff) {
 	k.WriteOffs = slices.Concat(before, []WriteOff{w}, after)
 }
 
-// DropWriteOffs forgets what retention has overtaken.
+// DropWriteOffs removes the records of lost lines, and the closed spans of time, that retention has since passed.
 func (k *LedgerMark) DropWriteOffs() {
 	k.WriteOffs = slices.DeleteFunc(slices.Clone(k.WriteOffs), func(w WriteOff) bool { return w.Through <= k.Dropped })
 	k.Closed = slices.DeleteFunc(slices.Clone(k.Closed), func(s TimeSpan) bool { return s.Last <= k.DroppedLast })
 }
 
+// IsWrittenOff reports whether a ledger line is in a range that was declared lost for good.
 func (k *LedgerMark) IsWrittenOff(seq uint64) bool {
 	return slices.ContainsFunc(k.WriteOffs, func(w WriteOff) bool { return seq >= w.From && seq <= w.Through })
 }
 
-// IsLost reports whether a line is written off and has left the store.
+// IsLost reports whether a ledger line cannot be read, because its segment is written off and the store has no copy.
 func (k *LedgerMark) IsLost(seq uint64) bool { return seq <= k.Evicted && k.IsWrittenOff(seq) }
 
+// WriteOffsOf returns the ranges of lost ledger lines that may include lines of the given statement.
 func (k *LedgerMark) WriteOffsOf(s *StatementHead) (all []WriteOff) {
 	for _, w := range k.WriteOffs {
 		inRange, adjusts := w.LastAt >= s.From, !s.Loose && w.Through > s.After
@@ -157,22 +143,65 @@ func (k *LedgerMark) WriteOffsOf(s *StatementHead) (all []WriteOff) {
 	return all
 }
 
-// NotBrokenDown returns the last line that the breakdowns lack, or 0.
-func (k *LedgerMark) NotBrokenDown(last uint64) uint64 {
-	if k.BrokenDown == 0 {
-		return last
-	}
-	return k.BrokenDown - 1
+// The limits of the retention of ledger lines.
+const (
+	// MinRetentionDays is the shortest retention, which is longer than any event takes to arrive.
+	MinRetentionDays = 30
+	// MaxRetentionDays is the longest retention that can be set, a hundred years.
+	MaxRetentionDays = 36_500
+	// MaxDropLines is the most ledger lines that one Raft entry deletes, because applying the entry reads each line.
+	MaxDropLines = 4096
+)
+
+// Retention says how long an account's ledger lines are kept.
+type Retention struct {
+	// Days is how long a ledger line is kept after it was written. 0 keeps lines for ever.
+	Days int `msgpack:"d,omitempty"`
+	// RequireExport keeps each ledger line until fsm.MarkExported has acknowledged the line's export.
+	RequireExport bool `msgpack:"x,omitempty"`
+
+	// Paused is set by a restore from a backup. No ledger line is then deleted until the retention is set again.
+	Paused bool `msgpack:"p,omitempty"`
 }
 
-// NoteGap widens the gap by those of some lines that were dropped or written off, and so could not be summed.
-func (k *LedgerMark) NoteGap(from, through uint64) {
-	if from <= k.Dropped {
-		k.Gap = max(k.Gap, k.DroppedLast)
-	}
-	for _, w := range k.WriteOffs {
-		if w.From <= through && w.Through >= from {
-			k.Gap = max(k.Gap, w.LastAt)
-		}
-	}
+// Document returns the retention setting in the form that the audit trail records.
+func (r Retention) Document() any { return retentionDocument(r) }
+
+type retentionDocument struct {
+	Days          int  `json:"days"`
+	RequireExport bool `json:"require_export"`
+	Paused        bool `json:"paused,omitempty"`
+}
+
+// WriteOff describes a range of ledger lines that were declared lost for good; see fsm/ledger_write_off.go.
+type WriteOff struct {
+	From    uint64 `msgpack:"f"`
+	Through uint64 `msgpack:"t"`
+	// FirstAt and LastAt are the earliest and the latest time of the lost events, in Unix milliseconds.
+	FirstAt int64 `msgpack:"a"`
+	LastAt  int64 `msgpack:"b"`
+}
+
+// WriteOffOf returns the WriteOff that covers all ledger lines of a segment.
+func WriteOffOf(s *Segment) WriteOff {
+	return WriteOff{s.File.From, s.File.Through, s.FirstAt, s.LastAt}
+}
+
+// Text describes the lost lines for use within a message, as "calls from TIME to TIME".
+func (w WriteOff) Text() *message.Text {
+	return message.New("calls from %[3]s to %[4]s", w.From, w.Through, message.Time(w.FirstAt), message.Time(w.LastAt))
+}
+
+// Refusal returns the error for a request that needs the lost ledger lines.
+func (w WriteOff) Refusal() *Error {
+	return Conflict("This request needs the records of %s, which were permanently lost. Choose another time range, or view hourly usage totals, which still include those calls.", w.Text())
+}
+
+// WriteOffDocument describes a range of lost ledger lines in the form that the audit trail records.
+type WriteOffDocument struct {
+	Segment string `json:"segment,omitempty"`
+	Hash    string `json:"hash,omitempty"`
+	From    uint64 `json:"from_seq"`
+	Through uint64 `json:"through_seq"`
+	Reason  string `json:"reason,omitempty"`
 }

@@ -7,66 +7,76 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// Segment is an entry of the replicated list of segments.
+// Segment describes one immutable file of old ledger lines, in the replicated list of such files.
 type Segment struct {
-	File         segment.File `msgpack:"f"`
-	LastHash     [32]byte     `msgpack:"h"`           // of its last line
-	FirstAt      int64        `msgpack:"a"`           // the earliest time of its events, in Unix milliseconds
-	LastAt       int64        `msgpack:"b"`           // the latest
-	FirstSettled int64        `msgpack:"s"`           // the earliest time at which one of its lines was settled
-	LastSettled  int64        `msgpack:"t"`           // the latest
-	Archive      string       `msgpack:"r,omitempty"` // the ArchiveMark of an archive that has the file
+	File segment.File `msgpack:"f"`
+	// LastHash is the hash of the segment's last ledger line.
+	LastHash [32]byte `msgpack:"h"`
+	// FirstAt and LastAt are the earliest and the latest time of the segment's events, in Unix milliseconds.
+	FirstAt int64 `msgpack:"a"`
+	LastAt  int64 `msgpack:"b"`
+	// FirstSettled and LastSettled are the earliest and the latest time at which a line of the segment was written.
+	FirstSettled int64 `msgpack:"s"`
+	LastSettled  int64 `msgpack:"t"`
+	// Archive names the archive that holds a copy of the file, and the cluster that put it there; see fsm.ArchiveMark.
+	Archive string `msgpack:"r,omitempty"`
 
 	Digests []StatementDigest `msgpack:"d,omitempty"`
 
-	WrittenOff bool `msgpack:"w,omitempty"` // its file is lost for good; see ledger_write_off.go
+	// WrittenOff is true if the segment's file is lost for good; see fsm/ledger_write_off.go.
+	WrittenOff bool `msgpack:"w,omitempty"`
 }
 
-// IsAt reports whether the file was put into the archive at a location.
+// IsAt reports whether the segment's file was copied to the archive at the given location.
 func (s *Segment) IsAt(location string) bool {
 	at, _, _ := strings.Cut(s.Archive, "\x00")
 	return at != "" && at == location
 }
 
-// SegmentKey has the last line, so that the first key from a line on is the segment with that line.
+// SegmentKey returns the key of the segment whose last ledger line is through. Since keys hold the last line, a seek to
+// any line's number finds the segment that contains the line.
 func SegmentKey(account string, through uint64) []byte {
 	return binary.BigEndian.AppendUint64(AccountPrefix(TableSegment, account), through)
 }
 
+// StatementDigest saves the progress of hashing one month's ledger lines, up to the end of a segment. With the digest,
+// the month's statement can be hashed without reading the segment's file; see fsm/ledger/segment_digest.go.
+type StatementDigest struct {
+	// From is the start of the statement's month, in Unix milliseconds.
+	From int64 `msgpack:"f"`
+	// Lines is how many of the segment's lines belong to the statement.
+	Lines uint64 `msgpack:"n"`
+	// Before is the SHA-256 of the hash function's internal state before the segment's lines were added.
+	Before [32]byte `msgpack:"b"`
+	// After is the hash function's internal state after the segment's lines, as crypto/sha256 marshals it.
+	After []byte `msgpack:"a"`
+}
+
+// RowFile describes a file of old usage sums or audit entries that have left the store. The file holds the rows with
+// the keys from First through Last; see fsm/ledger_seal_rows.go.
+type RowFile struct {
+	File segment.File `msgpack:"f"`
+	// Series is the prefix that the keys of all rows in the file share.
+	Series []byte `msgpack:"s"`
+	First  []byte `msgpack:"a"`
+	Last   []byte `msgpack:"b"`
+}
+
+// RowFileKey returns the start of the key under which the store lists a RowFile, given the last key in the file.
 func RowFileKey(last []byte) []byte { return append([]byte{TableAging, 'f'}, last...) }
 
-func SealedTrailKey(account string) []byte { return append([]byte{TableAging, 't'}, account...) }
-
-// IsSealable reports whether a key is of a table whose rows may be in files.
+// IsSealable reports whether a key belongs to a table whose old rows may move to files: audit entries or usage sums.
 func IsSealable(key []byte) bool {
 	return len(key) > 0 && (key[0] == TableAudit || key[0] == TableAccountAudit || key[0] == TableRollup)
 }
 
-// UnsealedAfter returns the line after which the next segment begins.
-func (k *LedgerMark) UnsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
-
-// StoredAfter returns the line after which the store has all lines.
-func (k *LedgerMark) StoredAfter() uint64 { return max(k.Evicted, k.Dropped) }
-
-// RowFile is a file with the rows of a series from the key First to Last.
-type RowFile struct {
-	File   segment.File `msgpack:"f"`
-	Series []byte       `msgpack:"s"` // what all keys of the series begin with
-	First  []byte       `msgpack:"a"`
-	Last   []byte       `msgpack:"b"`
-}
-
-// SealedTrail is the latest sealed entry of an account's audit trail, from which the next is chained.
+// SealedTrail identifies the latest audit entry of an account that has moved from the store to a file. The next entry's
+// hash is chained to that entry's Hash.
 type SealedTrail struct {
 	Account string   `msgpack:"a"`
 	Seq     uint64   `msgpack:"s"`
 	Hash    [32]byte `msgpack:"h"`
 }
 
-// StatementDigest is the hash of one future statement's lines, up to the end of a segment.
-type StatementDigest struct {
-	From   int64    `msgpack:"f"` // the start of the statement's month
-	Lines  uint64   `msgpack:"n"` // of the segment that are in it
-	Before [32]byte `msgpack:"b"` // SHA-256 of the state before them
-	After  []byte   `msgpack:"a"` // the state after them, as crypto/sha256 marshals it
-}
+// SealedTrailKey returns the key of an account's SealedTrail.
+func SealedTrailKey(account string) []byte { return append([]byte{TableAging, 't'}, account...) }

@@ -1294,7 +1294,7 @@ var coreBugs = []bug{
 	{
 		name:   "parts: each counts as a request",
 		breaks: "sums over all models count a call twice",
-		file:   "fsm/schema/event.go",
+		file:   "fsm/schema/event_billing.go",
 		old:    "\t\tevents = 0\n",
 		new:    "",
 		test:   "TestEachPartCountsUnderItsModelThroughCorrections",

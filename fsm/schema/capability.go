@@ -1,0 +1,143 @@
+package schema
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// Capability is a metric that budgets can limit, such as tokens or dollars. Amounts are integers in the capability's
+// smallest unit, and 10^Decimals of those make one Unit.
+type Capability struct {
+	ID       string `msgpack:"id"`
+	Unit     string `msgpack:"unit"`
+	Decimals uint8  `msgpack:"decimals"`
+	Builtin  bool   `msgpack:"builtin,omitempty"`
+
+	// FromCost holds the rates at which the capability is derived from a call's cost. If nil, callers give the amounts.
+	FromCost *Derivation `msgpack:"from_cost,omitempty"`
+
+	// Before is the value that FromCost had until RateSince, in Unix milliseconds. A command sets neither field.
+	Before    *Derivation `msgpack:"before,omitempty"`
+	RateSince int64       `msgpack:"rate_since,omitempty"`
+
+	// Features holds the prices of features, such as images, in this capability. It is nil if no feature has ever had a
+	// price. In a command, nil keeps the stored prices.
+	Features *FeaturePrices `msgpack:"features,omitempty"`
+
+	// FormerSlice is the result of FewCalls before the capability last changed, and keeps that result from falling. A
+	// command never sets this field.
+	FormerSlice int64 `msgpack:"former_slice,omitempty"`
+}
+
+// MaxDecimals is the most decimals that a capability can have. With 18 decimals, MaxAmount is one whole unit.
+const MaxDecimals = 18
+
+// The built-in capabilities.
+const (
+	CapRequests     = "requests"
+	CapInputTokens  = "input_tokens"
+	CapOutputTokens = "output_tokens"
+	// CapCachedTokens counts the input tokens that were read from the provider's cache. Input tokens include them.
+	CapCachedTokens = "cached_tokens"
+	// CapTokens counts all tokens. Unless the caller gives an amount, the amount is input plus output tokens.
+	CapTokens = "tokens"
+	// CapUSD counts cost, in nano-dollars.
+	CapUSD = "usd"
+)
+
+// Builtins returns the capabilities that every cluster has, in display order. The capabilities that nearly every call
+// uses come first, followed by every other kind of usage that the price book knows.
+func Builtins() []Capability { return BuiltinsAt(LatestVersion) }
+
+// BuiltinsAt returns the built-in capabilities of the given cluster version.
+func BuiltinsAt(v Version) []Capability {
+	all := []Capability{
+		{ID: CapRequests, Unit: "request", Builtin: true},
+		{ID: CapInputTokens, Unit: "token", Builtin: true},
+		{ID: CapOutputTokens, Unit: "token", Builtin: true},
+		{ID: CapCachedTokens, Unit: "token", Builtin: true},
+		{ID: CapTokens, Unit: "token", Builtin: true},
+		{ID: CapUSD, Unit: "USD", Decimals: 9, Builtin: true},
+	}
+	for u := range price.Usages {
+		if (!v.Old(replay.NoExtendedUsages) || !u.Extended()) && !slices.ContainsFunc(all, func(c Capability) bool { return c.ID == u.String() }) {
+			all = append(all, Capability{ID: u.String(), Unit: u.Unit(), Decimals: u.Decimals(), Builtin: true})
+		}
+	}
+	if !v.Old(replay.NoBookings) {
+		all = append(all, Capability{ID: CapBookedUSD, Unit: "USD", Decimals: 9, Builtin: true})
+	}
+	if !v.Old(replay.BookingsAreNotKeptApart) {
+		all = append(all, Capability{ID: CapExemptUSD, Unit: "USD", Decimals: 9, Builtin: true})
+	}
+	return all
+}
+
+// IsComputed reports whether nodes may compute a call's amount of the capability, from the call's cost or from the
+// prices of the features that the call used.
+func (c *Capability) IsComputed() bool { return c.FromCost != nil || c.Features != nil }
+
+// AdmittedAt returns the capability with the rates per dollar that applied when a call was admitted, because the call's
+// reservation covers only those rates. at is in Unix milliseconds. A call without a reservation passes 0, and gets the
+// current rates.
+func (c *Capability) AdmittedAt(at int64) *Capability {
+	if at == 0 || at >= c.RateSince {
+		return c
+	}
+	was := *c
+	was.FromCost = c.Before
+	return &was
+}
+
+// A slice is a lease that a node gets although no call has asked for it: at the start of a period, when credits are
+// granted, after the node starts, or on top of a requested lease.
+//
+// If a node's machine is lost, nobody can spend what the node has leased. So a slice covers only a few large calls, or
+// a few seconds at the pace that would spend the whole limit. A node gets more only on demand (rule N11 in
+// enforcer/LEASES.md). For example:
+//
+//	$20 a day            $2, because a slice is at most limit/2S
+//	$10,000 prepaid      $5
+//	$1,000 a minute      $66.66, which lasts four seconds
+
+// The sizes of a slice, which is the lease that a node gets without asking.
+const (
+	// sliceUSD is $5. One call with 128,000 output tokens at $25 a million costs at most $3.20.
+	sliceUSD = 5_000_000_000
+	// sliceTokens is twice the longest context of a model.
+	sliceTokens = 2_000_000
+	// SliceUnits is the size of an unrequested lease, in whole units, for a capability without a size of its own.
+	SliceUnits = 100
+	// sliceUses is how many whole units of the most expensive feature an unrequested lease pays for.
+	sliceUses = 10
+	// SliceMS is how long an unrequested lease lasts at the pace that would spend the budget's whole limit. A node's
+	// own requests for leases look equally far ahead (rule N11).
+	SliceMS = 4_000
+)
+
+// FewCalls returns the amount of the capability that a few large calls use, which sizes the leases that nodes get
+// without asking. The amount never falls, because nodes may already have spent leases of the earlier size.
+func (c *Capability) FewCalls() int64 {
+	var amount int64
+	switch {
+	case c.FromCost != nil:
+		amount = c.FromCost.Rate.Of(sliceUSD, c.Decimals)
+	case c.ID == CapUSD:
+		amount = sliceUSD
+	case c.Builtin && (c.Unit == "token" || c.Unit == "character"):
+		amount = sliceTokens
+	default:
+		amount = SliceUnits
+		for range c.Decimals {
+			amount = saturate.Mul(amount, 10)
+		}
+	}
+	for _, f := range c.Features.Now() {
+		f.Decimals = 0
+		amount = max(amount, f.Of(sliceUses, c.Decimals))
+	}
+	return max(amount, c.FormerSlice)
+}
