@@ -15,7 +15,7 @@ func (m *Machine) WriteBackup(ctx context.Context, w io.Writer) (index uint64, e
 }
 
 // WriteBackupState is WriteBackup without the segments. It becomes a backup when each that it lists is appended to it,
-// by CompressSegment.
+// by store.CompressSegment.
 func (m *Machine) WriteBackupState(ctx context.Context, w io.Writer) (index uint64, err error) {
 	return m.writeBackup(ctx, w, false)
 }

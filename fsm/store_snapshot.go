@@ -23,7 +23,7 @@ func (m *Machine) WriteSnapshot(w io.Writer) (index uint64, err error) {
 // verifies it, and switches to it. After any error but a failed store, the present state is still
 // in use. The observer is told with Full. It must not run together with Apply.
 //
-// A crash leaves either state, because one rename of CURRENT decides (see store/store.go).
+// A crash leaves either state, because one rename of CURRENT decides (see package store).
 func (m *Machine) InstallSnapshot(r io.Reader) error {
 	if err := m.fail.Err(); err != nil {
 		return err

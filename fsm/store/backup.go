@@ -16,54 +16,46 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// A backup is a snapshot, followed by the file of each segment that the snapshot lists, in that order. The
-// list has each file's size and hash, so the files need no framing. A segment that is written off has no file. In place
-// of one that is lost stands lostMarker, with which no file begins.
-//
-// The whole is compressed with Zstandard. Backups of releases up to 0.3.0 are bare snapshots.
-
+// zstdMagic begins every Zstandard stream. A backup that begins with other bytes is read as uncompressed.
 var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
 
+// lostMarker takes the place of a lost segment file in a backup. No segment file begins with these bytes.
 const lostMarker = "bursar: lost segment, form 1\n"
 
-// maxBackupWindow bounds the memory of decompressing.
+// maxBackupWindow is the largest Zstandard window, in bytes, that a backup may use. It bounds the decoder's memory.
 const maxBackupWindow = 64 << 20
 
-// CompressSegment writes a segment as a part of a backup. It fails unless r has the file's content.
-func CompressSegment(w io.Writer, f *segment.File, r io.Reader) error {
-	compressor, err := newCompressor(w)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Copy(compressor, r), compressor.Close())
-}
+// ErrLostBeforeBackup reports that a backup lacks a segment file because the cluster had already lost the file. The
+// backup itself is not damaged.
+var ErrLostBeforeBackup = errors.New("the cluster had lost it when the backup was taken")
 
-func newCompressor(w io.Writer) (*zstd.Encoder, error) {
-	return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
-}
+// ActionBackupStore is the action of the audit entry that records a stored scheduled backup. The entry's JSON document
+// gives the backup's "location".
+const ActionBackupStore = "backup.store"
 
-// BackupWriter writes a backup in order: WriteState, WriteSegments, and Close.
+// BackupWriter writes a backup. Call WriteState, WriteSegments and Close, in that order.
 type BackupWriter struct {
 	compressor *zstd.Encoder
 	files      segmentList
 }
 
-// NewBackupWriter begins a backup.
+// NewBackupWriter returns a writer that compresses a backup into w.
 func NewBackupWriter(w io.Writer) (*BackupWriter, error) {
 	compressor, err := newCompressor(w)
 	return &BackupWriter{compressor: compressor}, err
 }
 
-// WriteState writes a snapshot of the state, and returns the state's applied index.
+// WriteState writes a snapshot of the state into the backup, and returns the state's applied log index.
 func (b *BackupWriter) WriteState(source SnapshotSource) (index uint64, err error) {
 	return WriteSnapshot(b.compressor, source, b.files.note)
 }
 
-// WriteSegments writes the file of each segment that the state lists, or a marker for a file that is lost.
+// WriteSegments appends each segment file that the backup's snapshot lists. It writes a marker in place of a lost file.
 func (b *BackupWriter) WriteSegments(ctx context.Context, segments *segment.Dir) error {
 	for i := range b.files {
 		err := segments.Export(ctx, &b.files[i], b.compressor)
-		if errors.Is(err, segment.ErrLost) { // nothing of the file was written
+		// Export writes no byte of a lost file, so the marker can take the file's place.
+		if errors.Is(err, segment.ErrLost) {
 			_, err = io.WriteString(b.compressor, lostMarker)
 		}
 		if err != nil {
@@ -73,42 +65,20 @@ func (b *BackupWriter) WriteSegments(ctx context.Context, segments *segment.Dir)
 	return nil
 }
 
-// Close ends the backup.
+// Close ends the backup's compressed stream. It does not close the underlying writer.
 func (b *BackupWriter) Close() error { return b.compressor.Close() }
 
-// segmentList collects the segments among the pairs of a snapshot.
-type segmentList []segment.File
-
-func (l *segmentList) note(key, value []byte) error {
-	if len(key) == 0 || key[0] != schema.TableSegment {
-		return nil
-	}
-	var s schema.Segment
-	if err := schema.DecodeValue(value, &s); err != nil {
-		return BadSnapshot("its list of segments cannot be read: %v", err)
-	}
-	if !s.WrittenOff {
-		*l = append(*l, s.File)
-	}
-	return nil
-}
-
-// ErrLostBeforeBackup is the error of a segment that a backup lacks by no fault of its own.
-var ErrLostBeforeBackup = errors.New("the cluster had lost it when the backup was taken")
-
-// BackupOrigin says whose a backup is.
+// BackupOrigin identifies the cluster from which a backup was taken.
 type BackupOrigin struct {
 	Cluster string
 	Lineage schema.Lineage
-	// Stored has the locations of the scheduled backups that this cluster, and no ancestor, has reported, as far as its
-	// audit trail is not sealed.
+	// Stored lists the locations of the scheduled backups that the cluster has recorded in its audit trail. The list
+	// omits backups from before the cluster's last restore, and audit entries that were moved into segment files.
 	Stored []string
 }
 
-// ActionBackupStore is the audit action of a scheduled backup that was stored. Its document has the "location".
-const ActionBackupStore = "backup.store"
-
-// note looks at a pair of a snapshot. Audit entries come in their order.
+// note updates the origin from one key and value of a snapshot, if they hold the cluster's settings or an audit entry.
+// It relies on receiving the audit entries oldest first.
 func (o *BackupOrigin) note(key, value []byte) error {
 	if bytes.Equal(key, schema.KeySettings) {
 		var s schema.Settings
@@ -133,25 +103,32 @@ func (o *BackupOrigin) note(key, value []byte) error {
 	return nil
 }
 
-// BackupInfo describes a backup.
+// BackupInfo describes a backup. A BackupReader fills in the fields as it reads.
 type BackupInfo struct {
-	Origin   BackupOrigin // CheckState finds it
-	Index    uint64       // up to which its state was applied
-	Pairs    uint64       // keys with their values; CheckState counts them
+	// Origin identifies the cluster from which the backup was taken. Only CheckState sets Origin.
+	Origin BackupOrigin
+	// Index is the last Raft log index that the backup's state includes.
+	Index uint64
+	// Pairs is the number of key-value pairs in the backup's state. Only CheckState sets Pairs.
+	Pairs uint64
+	// Segments lists the segment files that the backup's state refers to.
 	Segments []segment.File
-	Lost     []segment.File // those of them that the cluster had lost when the backup was taken
-	Bytes    int64          // as it is stored
+	// Lost lists the segment files that the cluster had already lost when the backup was taken.
+	Lost []segment.File
+	// Bytes is the size of the backup as stored, before decompression.
+	Bytes int64
 }
 
-// BackupReader reads a backup in order: CheckState or State, Next for each of Segments, and End. Its errors wrap
-// ErrSnapshot, or say that this program does not read the format, or come from the stream.
+// BackupReader reads a backup. Call CheckState or State first, then Next for each file in Segments, and then End. An
+// error wraps ErrSnapshot if the backup is damaged. Other errors report an unknown format or a failed read.
 type BackupReader struct {
 	BackupInfo
-	r       *bufio.Reader
-	decoder *zstd.Decoder // nil: the backup is not compressed
+	r *bufio.Reader
+	// decoder is nil if the backup is not compressed.
+	decoder *zstd.Decoder
 }
 
-// OpenBackup begins to read a backup. Close the reader.
+// OpenBackup returns a reader for a compressed or uncompressed backup. The caller must close the reader.
 func OpenBackup(stored io.Reader) (b *BackupReader, err error) {
 	b = &BackupReader{}
 	source := &readFailure{r: io.TeeReader(stored, (*byteCount)(&b.Bytes))}
@@ -172,7 +149,7 @@ func (b *BackupReader) Close() {
 	}
 }
 
-// CheckState reads the state, and reports whether it is whole.
+// CheckState reads the backup's snapshot without installing it, and returns an error if the snapshot is damaged.
 func (b *BackupReader) CheckState() error {
 	h, err := ReadSnapshot(b.r, func(key, value []byte) error {
 		b.Pairs++
@@ -182,10 +159,11 @@ func (b *BackupReader) CheckState() error {
 	return err
 }
 
-// State returns the stream at the backup's snapshot. After installing that snapshot, call NoteInstalled.
+// State returns the decompressed stream, positioned at the backup's snapshot. The caller installs the snapshot, and
+// then calls NoteInstalled.
 func (b *BackupReader) State() io.Reader { return b.r }
 
-// NoteInstalled takes the backup's index and its list of segments from the state that was installed.
+// NoteInstalled sets the reader's Index and Segments from the state that the caller has installed from the backup.
 func (b *BackupReader) NoteInstalled(index uint64, installed schema.RowReader) error {
 	b.Index = index
 	lower, upper := schema.TableRange(schema.TableSegment)
@@ -194,21 +172,23 @@ func (b *BackupReader) NoteInstalled(index uint64, installed schema.RowReader) e
 	})
 }
 
-// Next is the segment.Source of the next file. The error is ErrLostBeforeBackup if the backup says that the file was lost.
-// What receive leaves unread is passed over.
+// Next passes the content of the backup's next segment file to receive, and skips any bytes that receive leaves unread.
+// It returns ErrLostBeforeBackup if the backup marks the file as lost. Next is a segment.Source.
 func (b *BackupReader) Next(_ context.Context, f *segment.File, receive func(io.Reader) error) error {
 	if begins, _ := b.r.Peek(len(lostMarker)); string(begins) == lostMarker {
 		b.Lost = append(b.Lost, *f)
-		_, _ = b.r.Discard(len(lostMarker)) // they are buffered
+		// Discard cannot fail, because Peek has buffered the marker.
+		_, _ = b.r.Discard(len(lostMarker))
 		return ErrLostBeforeBackup
 	}
 	file := io.LimitReader(b.r, f.Bytes)
 	err := receive(file)
-	_, _ = io.Copy(io.Discard, file) // the next read repeats an error
+	// A read error can be ignored here, because the backup's next read returns the same error.
+	_, _ = io.Copy(io.Discard, file)
 	return err
 }
 
-// End reports whether the backup ends here. Bytes after its end are damage, too.
+// End returns an error unless the backup ends at the reader's position. Extra bytes count as damage.
 func (b *BackupReader) End() error {
 	switch _, err := b.r.ReadByte(); {
 	case err == nil:
@@ -221,40 +201,32 @@ func (b *BackupReader) End() error {
 	return nil
 }
 
-// DecompressSegment reverses CompressSegment, and calls receive with the result.
-func DecompressSegment(stored io.Reader, receive func(io.Reader) error) error {
-	b, err := OpenBackup(stored)
-	if err != nil {
-		return err
-	}
-	defer b.Close()
-	return receive(b.r)
-}
-
-// CheckBackup reads a backup to its end and reports whether it is whole. Its errors are those of a BackupReader.
+// CheckBackup reads a whole backup, and returns an error if the snapshot or a segment file is damaged. BackupReader
+// describes the errors.
 func CheckBackup(r io.Reader) (BackupInfo, error) {
 	return ReadBackup(r, (*BackupReader).CheckState,
 		func(f *segment.File, r io.Reader) error { return f.Copy(io.Discard, r) })
 }
 
-// CheckBackupState is CheckBackup for what WriteBackupState has written.
+// CheckBackupState is like CheckBackup for a backup without segment files, as fsm.Machine.WriteBackupState writes it.
 func CheckBackupState(r io.Reader) (BackupInfo, error) {
 	return ReadBackup(r, (*BackupReader).CheckState, nil)
 }
 
-// ReadBackup reads a whole backup. file is nil if it has the state alone.
+// ReadBackup reads a whole backup. It calls readState to consume the snapshot, and then readFile for each segment file
+// that is not lost. Pass a nil readFile for a backup that holds only the snapshot.
 func ReadBackup(
-	stored io.Reader, state func(*BackupReader) error, file func(*segment.File, io.Reader) error,
+	stored io.Reader, readState func(*BackupReader) error, readFile func(*segment.File, io.Reader) error,
 ) (BackupInfo, error) {
 	b, err := OpenBackup(stored)
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer b.Close()
-	err = state(b)
-	for i := 0; err == nil && file != nil && i < len(b.Segments); i++ {
+	err = readState(b)
+	for i := 0; err == nil && readFile != nil && i < len(b.Segments); i++ {
 		f := &b.Segments[i]
-		switch err = b.Next(context.Background(), f, func(r io.Reader) error { return file(f, r) }); {
+		switch err = b.Next(context.Background(), f, func(r io.Reader) error { return readFile(f, r) }); {
 		case errors.Is(err, ErrLostBeforeBackup):
 			err = nil
 		case errors.Is(err, segment.ErrDamaged):
@@ -269,7 +241,50 @@ func ReadBackup(
 	return b.BackupInfo, err
 }
 
-// readFailure remembers the first error of a reader other than its end, and repeats it.
+// CompressSegment compresses one segment file, so that the result can be appended to the state part of a backup. It
+// fails if the content of r does not match the file's recorded size and hash.
+func CompressSegment(w io.Writer, f *segment.File, r io.Reader) error {
+	compressor, err := newCompressor(w)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Copy(compressor, r), compressor.Close())
+}
+
+// DecompressSegment decompresses a segment file that CompressSegment wrote, and passes the file's content to receive.
+func DecompressSegment(stored io.Reader, receive func(io.Reader) error) error {
+	b, err := OpenBackup(stored)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	return receive(b.r)
+}
+
+func newCompressor(w io.Writer) (*zstd.Encoder, error) {
+	return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
+}
+
+// segmentList collects the segment files that a snapshot lists, which are the files that follow it in a backup.
+type segmentList []segment.File
+
+// note adds a file to the list if the key and value describe a segment that was not written off as lost for good.
+func (l *segmentList) note(key, value []byte) error {
+	if len(key) == 0 || key[0] != schema.TableSegment {
+		return nil
+	}
+	var s schema.Segment
+	if err := schema.DecodeValue(value, &s); err != nil {
+		return BadSnapshot("its list of segments cannot be read: %v", err)
+	}
+	if !s.WrittenOff {
+		*l = append(*l, s.File)
+	}
+	return nil
+}
+
+// readFailure wraps a reader. It remembers the first error other than io.EOF, and returns that error from every later
+// read.
 type readFailure struct {
 	r   io.Reader
 	err error
@@ -285,7 +300,8 @@ func (f *readFailure) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// decompressed tells damage of a compressed stream from a failure to read it.
+// decompressed wraps a Zstandard decoder. It reports a decoding error as a damaged backup, unless the cause was a
+// failure to read the compressed source.
 type decompressed struct {
 	r      io.Reader
 	source *readFailure
@@ -300,4 +316,12 @@ func (d decompressed) Read(b []byte) (int, error) {
 	default:
 		return n, BadSnapshot("it cannot be decompressed: %v", err)
 	}
+}
+
+// byteCount is an io.Writer that only counts the bytes written.
+type byteCount int64
+
+func (c *byteCount) Write(b []byte) (int, error) {
+	*c += byteCount(len(b))
+	return len(b), nil
 }

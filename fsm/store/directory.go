@@ -14,24 +14,19 @@ import (
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
-// The directory of a Machine:
-//
-//	CURRENT        text: what this is, and the name of the present store
-//	store-000001   a Pebble database
-//	segments       sealed ledger lines (package segment)
-//
-// A snapshot is installed as the next store-N. One rename replaces CURRENT and makes it the present
-// store. A store that CURRENT does not name was left by a crash, and is deleted at the next Open.
+// Names of the files and folders in a state directory. The package comment draws the directory.
 const (
-	currentFile  = "CURRENT"
-	currentTemp  = "CURRENT.new"
+	currentFile = "CURRENT"
+	currentTemp = "CURRENT.new"
+	// currentTitle is the first line of the file CURRENT. The line ends with the directory's format number.
 	currentTitle = "bursar state 1"
+	// SegmentsDir is the folder of the segment files, which hold old ledger lines.
 	SegmentsDir  = "segments"
 	storePattern = "store-%06d"
 )
 
-// Current returns the name of the present store in dir, and deletes what a crash has left
-// behind. It creates dir and CURRENT if they do not exist.
+// Current returns the name of the current store in a state directory, and deletes any other store or temporary file
+// that a crash left there. It creates the directory and the file CURRENT if they do not exist.
 func Current(fs vfs.FS, dir string) (string, error) {
 	if err := durable.MakeDir(fs, dir); err != nil {
 		return "", fmt.Errorf("create the state directory: %w", err)
@@ -60,8 +55,8 @@ func Current(fs vfs.FS, dir string) (string, error) {
 	return name, nil
 }
 
-// firstStore begins a new state directory. It overwrites what a crash at this point may have left,
-// and refuses a directory with anything else.
+// firstStore initializes a state directory that has no file CURRENT, and returns the name of the first store. It reuses
+// the files of an initialization that crashed, and refuses a directory with any other content.
 func firstStore(fs vfs.FS, dir string, names []string) (string, error) {
 	name := fmt.Sprintf(storePattern, 1)
 	for _, n := range names {
@@ -81,7 +76,8 @@ func firstStore(fs vfs.FS, dir string, names []string) (string, error) {
 	return name, WriteCurrent(fs, dir, name)
 }
 
-// debris reports whether a crash of ours may have left a file with this name.
+// debris reports whether name is the name of a store or of the temporary file CURRENT.new. A crash can leave files with
+// these names in a state directory.
 func debris(name string) bool {
 	if name == currentTemp {
 		return true
@@ -91,13 +87,15 @@ func debris(name string) bool {
 	return err == nil && name == fmt.Sprintf(storePattern, n)
 }
 
-// NextName returns the name of the store after name.
+// NextName returns the name of the store that follows the named store, such as store-000002 for store-000001.
 func NextName(name string) string {
 	var n int
-	_, _ = fmt.Sscanf(name, storePattern, &n) // readCurrent has checked the name
+	// The scan cannot fail, because readCurrent has validated the store's name.
+	_, _ = fmt.Sscanf(name, storePattern, &n)
 	return fmt.Sprintf(storePattern, n+1)
 }
 
+// readCurrent validates the file CURRENT of a state directory, and returns the store name that the file contains.
 func readCurrent(fs vfs.FS, dir string) (string, error) {
 	p := fs.PathJoin(dir, currentFile)
 	f, err := fs.Open(p)
@@ -121,7 +119,7 @@ func readCurrent(fs vfs.FS, dir string) (string, error) {
 	return name, nil
 }
 
-// WriteCurrent makes name the present store, durably, at once or not at all.
+// WriteCurrent makes the named store the current store, by replacing the file CURRENT atomically and durably.
 func WriteCurrent(fs vfs.FS, dir, name string) error {
 	temp := fs.PathJoin(dir, currentTemp)
 	f, err := fs.Create(temp, vfs.WriteCategoryUnspecified)
@@ -132,7 +130,8 @@ func WriteCurrent(fs vfs.FS, dir, name string) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := durable.SyncDir(fs, dir); err != nil { // the store's own name must be on disk before CURRENT refers to it
+	// The store's directory entry must be on disk before CURRENT refers to the store.
+	if err := durable.SyncDir(fs, dir); err != nil {
 		return err
 	}
 	if err := fs.Rename(temp, fs.PathJoin(dir, currentFile)); err != nil {
@@ -141,7 +140,7 @@ func WriteCurrent(fs vfs.FS, dir, name string) error {
 	return durable.SyncDir(fs, dir)
 }
 
-// HasOther reports whether a state directory holds a store besides the named one.
+// HasOther reports whether a state directory holds a store besides the store named present.
 func HasOther(fs vfs.FS, dir, present string) (bool, error) {
 	names, err := fs.List(dir)
 	isOther := func(name string) bool { return name != present && name != currentTemp && debris(name) }

@@ -17,27 +17,29 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A failed disk must stop the node with an error that says so. Pebble reports a failure in three
-// ways: as a returned error, as an event of its background work, and by calling Logger.Fatalf and
-// relying on it not to return. A failure of its log is kept from Pebble (see walfs). All four latch
-// here. After that, every call on the Machine returns the latched error and leaves Pebble alone.
-// What Pebble calls done counts only if nothing has latched by then.
-
-// ErrClosed is returned by calls on a closed Machine.
+// ErrClosed is the error of every call on a state machine (fsm.Machine) that was closed.
 var ErrClosed = errors.New("the state machine is closed")
 
-// Failure latches the first error of the store.
+// Failure records the first error of a node's store, so that a failed disk stops the node with a clear error. It is
+// safe for concurrent use.
+//
+// Pebble reports a failure in three ways: by returning an error, by an event from its background work, and by calling
+// Logger.Fatalf, which must not return. A failure of the write-ahead log is a fourth case, which package walfs hides
+// from Pebble. Failure records all four. Afterwards every call on fsm.Machine returns the recorded error and does not
+// touch Pebble. A success that Pebble reports counts only if no error has been recorded by then.
 type Failure struct {
 	first atomic.Pointer[error]
-	Ended chan struct{} // closed once first is set
+	// Ended is closed when the first error is recorded.
+	Ended chan struct{}
 	log   *slog.Logger
 }
 
+// NewFailure returns a Failure without an error. The logger receives the store's failure and Pebble's messages.
 func NewFailure(log *slog.Logger) *Failure {
 	return &Failure{Ended: make(chan struct{}), log: log}
 }
 
-// Set latches err, unless an error has latched before.
+// Set records err as the store's failure, unless an error was recorded earlier.
 func (f *Failure) Set(err error) {
 	if !f.first.CompareAndSwap(nil, &err) {
 		return
@@ -48,7 +50,7 @@ func (f *Failure) Set(err error) {
 	}
 }
 
-// Err returns the latched error, or nil.
+// Err returns the first recorded error, or nil if the store has neither failed nor been closed.
 func (f *Failure) Err() error {
 	if p := f.first.Load(); p != nil {
 		return *p
@@ -56,11 +58,11 @@ func (f *Failure) Err() error {
 	return nil
 }
 
-// logFailed latches a failure of the store's log.
+// logFailed records a failure of Pebble's write-ahead log.
 func (f *Failure) logFailed(err error) { f.Set(fmt.Errorf("the store's log: %w", err)) }
 
-// Guard turns a Fatalf of Pebble below the deferring function into that function's error. Other
-// panics go on.
+// Guard, when deferred, recovers the panic that a fatal Pebble error causes, and stores the error in *err. A runtime
+// error, or a panic whose value is not an error, continues to panic.
 func Guard(err *error) {
 	p := recover()
 	if p == nil {
@@ -73,34 +75,35 @@ func Guard(err *error) {
 	*err = failed
 }
 
-// storeLogger is Pebble's logger. It logs Pebble's many ordinary messages at level debug.
-type storeLogger struct{ f *Failure }
+// storeLogger passes Pebble's messages to the node's logger. Pebble's many routine messages get the debug level.
+type storeLogger struct{ failure *Failure }
 
 // Infof implements pebble.Logger.
 func (l storeLogger) Infof(format string, args ...any) {
-	if l.f.log.Enabled(context.Background(), slog.LevelDebug) {
-		l.f.log.Debug("pebble", "message", fmt.Sprintf(format, args...))
+	if l.failure.log.Enabled(context.Background(), slog.LevelDebug) {
+		l.failure.log.Debug("pebble", "message", fmt.Sprintf(format, args...))
 	}
 }
 
 // Errorf implements pebble.Logger.
 func (l storeLogger) Errorf(format string, args ...any) {
-	l.f.log.Warn("pebble", "message", fmt.Sprintf(format, args...))
+	l.failure.log.Warn("pebble", "message", fmt.Sprintf(format, args...))
 }
 
-// Fatalf implements pebble.Logger. It latches the failure and does not return. If a guarded
-// function of this package is on the stack, it unwinds to there. Otherwise it ends the goroutine,
-// which is one of Pebble's own.
+// Fatalf implements pebble.Logger. It records the failure and does not return. If package fsm or one of its layers
+// called Pebble, Fatalf panics, and the caller's Guard recovers the error. Otherwise the goroutine belongs to Pebble,
+// and Fatalf ends the goroutine.
 func (l storeLogger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("the store can no longer be trusted: "+format, args...)
-	l.f.Set(err)
+	l.failure.Set(err)
 	if calledByUs() {
 		panic(err)
 	}
 	runtime.Goexit()
 }
 
-// calledByUs reports whether a function of this package is on the stack below Fatalf.
+// calledByUs reports whether a function of package fsm or of its layers called Pebble on this goroutine. It returns
+// false on Pebble's background goroutines.
 func calledByUs() bool {
 	pcs := make([]uintptr, 64)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs)])
@@ -115,17 +118,18 @@ func calledByUs() bool {
 	}
 }
 
-// isLayerOfFSM reports whether a function belongs to package fsm, or to one of its layers that read the store.
+// isLayerOfFSM reports whether the named function belongs to package fsm, store, ledger or verify.
 func isLayerOfFSM(function string) bool {
 	layers := []string{"bursar/fsm.", "bursar/fsm/store.", "bursar/fsm/ledger.", "bursar/fsm/verify."}
 	return slices.ContainsFunc(layers, func(layer string) bool { return strings.Contains(function, layer) })
 }
 
-// nothingToFlush recognizes the error with which Pebble ends a flush that has nothing to write,
-// such as the first one of a new store. Pebble exports no error for it.
+// nothingToFlush reports whether err only says that a flush had nothing to write, as the first flush of a new store
+// does. Pebble exports no value for this error, so the text is compared.
 func nothingToFlush(err error) bool { return err != nil && err.Error() == "pebble: empty table" }
 
-// failureListener latches the failures of Pebble's background work. Package kv says why it is no method.
+// failureListener returns a Pebble event listener that records background errors and corruption as the store's failure.
+// It is not a method, so that importers of this package need not load Pebble's types (see package kv).
 func failureListener(f *Failure) *pebble.EventListener {
 	failed := func(what string, err error) {
 		if err != nil {
@@ -136,7 +140,8 @@ func failureListener(f *Failure) *pebble.EventListener {
 		BackgroundError: func(err error) {
 			f.Set(fmt.Errorf("background work of the store: %w", err))
 			if !errors.Is(f.Err(), ErrClosed) && !calledByUs() {
-				runtime.Goexit() // Pebble would retry a failed flush at once, and for ever; a closed store does not
+				// End the goroutine, because Pebble would retry a failed flush forever. A closed store does not retry.
+				runtime.Goexit()
 			}
 		},
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
@@ -155,10 +160,11 @@ func failureListener(f *Failure) *pebble.EventListener {
 	}
 }
 
-// The hazard: a node cannot know whether its data directory is the last good copy. Advice that assumes a healthy
-// majority destroys the data of a cluster that has none. So every damaged file of a node gets the same advice.
-
-// DamageError says that a node's data directory is not as the node has written it, and what to do.
+// DamageError reports that the files in a node's data directory differ from what the node wrote. Its message tells the
+// operator how to recover.
+//
+// A node cannot know whether its data directory is the cluster's last good copy. Advice that assumes a healthy majority
+// would destroy the data of a cluster without a majority. So every damaged file gets the same advice.
 type DamageError struct{ Cause error }
 
 // Error implements error.
@@ -167,18 +173,20 @@ func (e *DamageError) Error() string {
 		"otherwise run `bursar salvage` (see docs/runbook.md#a-data-directory-is-damaged)"
 }
 
-// Unwrap returns the cause.
+// Unwrap returns the error that revealed the damage.
 func (e *DamageError) Unwrap() error { return e.Cause }
 
-// Damaged makes a DamageError of a failure to read a node's files. It returns nil and failures with another remedy as
-// they are: a newer format, and the system's refusals, such as a full disk or a missing permission.
+// Damaged wraps an error from reading a node's files in a DamageError. It returns nil, a DamageError, and errors that
+// need another remedy unchanged: a newer format, or a refusal by the operating system, such as a full disk or a missing
+// permission.
 func Damaged(err error) error {
 	var errno syscall.Errno
 	isRefusal := errors.As(err, &errno) && errno != syscall.EIO && !errors.Is(errno, fs.ErrNotExist)
 	if err == nil || isRefusal || errors.Is(err, schema.ErrFormat) || errors.As(err, new(*DamageError)) {
 		return err
 	}
-	if table := pebble.ExtractDataCorruptionInfo(err); table != nil { // Pebble's own text lacks the file, and has a placeholder
+	// Pebble's own message about corruption omits the file's name and contains a placeholder, so replace the message.
+	if table := pebble.ExtractDataCorruptionInfo(err); table != nil {
 		err = fmt.Errorf("the store is damaged in %s: %w", table.Path, table.Details)
 	}
 	return &DamageError{Cause: err}

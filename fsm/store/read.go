@@ -10,8 +10,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// Scan iterates over [lower, upper) of a database, a snapshot of one, or an indexed batch.
-func Scan(r kv.Reader, lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) (err error) {
+// Scan calls visit with each key and value in [lower, upper) of a database, a Pebble snapshot or an indexed batch. A
+// nil bound leaves that end of the range open. The scan stops when visit returns false or an error. The key and the
+// value are valid only during the call to visit.
+func Scan(r kv.Reader, lower, upper []byte, reverse bool, visit func(key, value []byte) (bool, error)) (err error) {
 	it, err := r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return err
@@ -26,7 +28,7 @@ func Scan(r kv.Reader, lower, upper []byte, reverse bool, f func(key, value []by
 		if err != nil {
 			return err
 		}
-		more, err := f(it.Key(), v)
+		more, err := visit(it.Key(), v)
 		if err != nil || !more {
 			return err
 		}
@@ -34,7 +36,7 @@ func Scan(r kv.Reader, lower, upper []byte, reverse bool, f func(key, value []by
 	return it.Error()
 }
 
-// Get reads one value of a database or a snapshot of one.
+// Get decodes the value that is stored under key into the given pointer. It reports whether the key exists.
 func Get(r kv.Reader, key []byte, into any) (bool, error) {
 	v, closer, err := r.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -50,7 +52,8 @@ func Get(r kv.Reader, key []byte, into any) (bool, error) {
 	return err == nil, err
 }
 
-// GetAndUnpin reads one value of a store that the caller has pinned, and unpins the store.
+// GetAndUnpin reads one value like Get, and then releases the caller's pin on the store. The caller must have pinned
+// the store with Users.Add.
 func (s *Store) GetAndUnpin(key []byte, into any) (ok bool, err error) {
 	defer s.Users.Done()
 	defer Guard(&err)

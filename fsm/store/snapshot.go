@@ -15,45 +15,42 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A snapshot is every key and value of the store at one applied index. It is a stream whose numbers
-// are big-endian:
-//
-//	"BURSNAP1" | format u32 | index u64 | term u64 | checksum u64
-//	frame:  length u32 > 0 | length bytes of: key length uvarint, key, value length uvarint, value
-//	…
-//	end:    0 u32 | pairs u64 | xxhash64 of all that precedes it
-//
-// Keys ascend. Frames bound the reader's memory. The end tells a whole stream from one that was cut
-// off.
+// snapshotMagic is the first eight bytes of every snapshot stream. The package comment draws the stream.
 const snapshotMagic = "BURSNAP1"
 
 const (
-	frameTarget = 256 << 10                  // bytes after which a frame is closed
-	frameMax    = 2 * schema.MaxCommandBytes // bytes; the largest value is a ledger line, smaller than the command that brought it
+	// frameTarget is the size in bytes at which the writer ends a frame of a snapshot.
+	frameTarget = 256 << 10
+	// frameMax is the size in bytes of the largest frame that the reader accepts. The largest stored value is a ledger
+	// line, which is smaller than the command that carried the line's event.
+	frameMax = 2 * schema.MaxCommandBytes
 )
 
-// ErrSnapshot is wrapped by every error about a damaged snapshot.
+// ErrSnapshot is wrapped by every error that reports a damaged snapshot or backup.
 var ErrSnapshot = errors.New("the snapshot is damaged")
 
+// BadSnapshot returns an error that wraps ErrSnapshot and describes the damage.
 func BadSnapshot(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrSnapshot, fmt.Sprintf(format, args...))
 }
 
-// snapshotHeader is the header of a snapshot.
+// snapshotHeader begins a snapshot. It holds the store format number, the index and term of the last applied log entry,
+// and the state's checksum after that entry.
 type snapshotHeader struct {
 	Format           uint32
 	Index, Term, Sum uint64
 }
 
-// SnapshotSource is the state at one applied index.
+// SnapshotSource is a consistent view of the state at one applied log index, from which a snapshot is written.
 type SnapshotSource interface {
 	kv.Reader
-	// EachReplicatedRow visits the rows that are the same on every replica, in the order of their keys.
+	// EachReplicatedRow calls visit with each key and value that is the same on every replica, in key order.
 	EachReplicatedRow(visit func(key, value []byte) error) error
 }
 
-// WriteSnapshot streams a state as a snapshot, and returns the state's applied index. It shows each pair to note before
-// it writes the pair.
+// WriteSnapshot writes the state as a snapshot stream, and returns the state's applied log index. It calls note with
+// each key and value before writing them. The snapshot has the format number of the cluster version, so that the
+// cluster's older nodes can read the snapshot.
 func WriteSnapshot(w io.Writer, source SnapshotSource, note func(key, value []byte) error) (index uint64, err error) {
 	at, err := ReadApplied(source)
 	if err != nil {
@@ -81,13 +78,14 @@ func WriteSnapshot(w io.Writer, source SnapshotSource, note func(key, value []by
 	return at.Index, sw.end()
 }
 
-// snapshotWriter writes pairs as frames.
+// snapshotWriter groups key-value pairs into the frames of a snapshot stream, and computes the stream's checksum.
 type snapshotWriter struct {
 	w     io.Writer
 	sum   hash.Hash64
 	frame []byte
 	pairs uint64
-	err   error // the first one; nothing is written after it
+	// err is the first write error. Nothing is written after an error.
+	err error
 }
 
 func newSnapshotWriter(w io.Writer, h snapshotHeader) *snapshotWriter {
@@ -107,7 +105,7 @@ func (s *snapshotWriter) write(b []byte) {
 	}
 }
 
-// pair adds a pair. It has the signature of a scan's callback.
+// pair appends a key and its value to the current frame, and writes the frame once the frame is full.
 func (s *snapshotWriter) pair(key, value []byte) (bool, error) {
 	for _, b := range [][]byte{key, value} {
 		s.frame = binary.AppendUvarint(s.frame, uint64(len(b)))
@@ -129,6 +127,7 @@ func (s *snapshotWriter) flush() {
 	s.frame = s.frame[:0]
 }
 
+// end writes the last frame and the snapshot's trailer, and returns the first write error.
 func (s *snapshotWriter) end() error {
 	s.flush()
 	s.write(binary.BigEndian.AppendUint64(make([]byte, 4), s.pairs))
@@ -136,9 +135,10 @@ func (s *snapshotWriter) end() error {
 	return s.err
 }
 
-// ReadSnapshot decodes a stream and calls pair for each pair, in order. If it returns an error, the
-// stream was not whole, and all pairs are void. Key and value are valid during the call only.
-func ReadSnapshot(r io.Reader, pair func(key, value []byte) error) (h snapshotHeader, err error) {
+// ReadSnapshot decodes a snapshot stream, and calls visit with each key and value in key order. The key and the value
+// are valid only during the call. The checksum comes last in the stream, so after an error the caller must discard
+// every pair that it has received.
+func ReadSnapshot(r io.Reader, visit func(key, value []byte) error) (h snapshotHeader, err error) {
 	sr := snapshotReader{r: r, sum: xxhash.New()}
 	if h, err = sr.header(); err != nil {
 		return h, err
@@ -151,31 +151,23 @@ func ReadSnapshot(r io.Reader, pair func(key, value []byte) error) (h snapshotHe
 		if frame == nil {
 			return h, sr.trailer()
 		}
-		if err := sr.split(frame, pair); err != nil {
+		if err := sr.split(frame, visit); err != nil {
 			return h, err
 		}
 	}
 }
 
-// byteCount counts what is written to it.
-type byteCount int64
-
-func (c *byteCount) Write(b []byte) (int, error) {
-	*c += byteCount(len(b))
-	return len(b), nil
-}
-
-// snapshotReader reads a stream and computes its checksum.
+// snapshotReader decodes a snapshot stream and computes the stream's checksum.
 type snapshotReader struct {
-	r     io.Reader
-	sum   hash.Hash64
-	buf   bytes.Buffer
-	last  []byte // key before
-	pairs uint64
+	r           io.Reader
+	sum         hash.Hash64
+	buf         bytes.Buffer
+	previousKey []byte
+	pairs       uint64
 }
 
-// read returns the next n bytes, which are valid until the next read. It allocates as data arrives,
-// so a damaged length costs nothing.
+// read returns the stream's next n bytes, which are valid until the next call. The buffer grows only as data arrives,
+// so a damaged length cannot cause a large allocation.
 func (s *snapshotReader) read(n int64) ([]byte, error) {
 	s.buf.Reset()
 	if _, err := io.CopyN(&s.buf, s.r, n); err != nil {
@@ -205,7 +197,7 @@ func (s *snapshotReader) header() (h snapshotHeader, err error) {
 	return h, checkStoreFormat("the snapshot", h.Format)
 }
 
-// frame returns the next frame's bytes, or nil at the end.
+// frame returns the content of the snapshot's next frame, or nil after the last frame.
 func (s *snapshotReader) frame() ([]byte, error) {
 	b, err := s.read(4)
 	if err != nil {
@@ -221,7 +213,8 @@ func (s *snapshotReader) frame() ([]byte, error) {
 	}
 }
 
-func (s *snapshotReader) split(frame []byte, pair func(key, value []byte) error) error {
+// split calls visit with each key and value of a frame, and checks that the keys ascend.
+func (s *snapshotReader) split(frame []byte, visit func(key, value []byte) error) error {
 	for len(frame) > 0 {
 		key, rest, ok := schema.CutUvarint(frame)
 		if !ok {
@@ -231,19 +224,20 @@ func (s *snapshotReader) split(frame []byte, pair func(key, value []byte) error)
 		if !ok {
 			return BadSnapshot("a value is longer than its frame")
 		}
-		if s.pairs > 0 && bytes.Compare(s.last, key) >= 0 {
+		if s.pairs > 0 && bytes.Compare(s.previousKey, key) >= 0 {
 			return BadSnapshot("its keys do not ascend")
 		}
-		if err := pair(key, value); err != nil {
+		if err := visit(key, value); err != nil {
 			return err
 		}
-		s.last = append(s.last[:0], key...)
+		s.previousKey = append(s.previousKey[:0], key...)
 		s.pairs++
 		frame = rest
 	}
 	return nil
 }
 
+// trailer reads the end of the snapshot, and checks the number of pairs and the checksum.
 func (s *snapshotReader) trailer() error {
 	b, err := s.read(8)
 	if err != nil {
@@ -262,12 +256,13 @@ func (s *snapshotReader) trailer() error {
 	return nil
 }
 
-// installBatchBytes bounds the memory of loading a snapshot.
+// installBatchBytes is the size at which Fill commits a batch. It bounds the memory needed to load a snapshot.
 const installBatchBytes = 4 << 20
 
-// Fill writes a snapshot's pairs into an empty store.
-func (st *Store) Fill(r io.Reader) (snapshotHeader, error) {
-	batch := st.Db.NewBatch()
+// Fill writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header. Fill
+// does not sync, so the caller must flush the store afterwards.
+func (s *Store) Fill(r io.Reader) (snapshotHeader, error) {
+	batch := s.Db.NewBatch()
 	defer func() { _ = batch.Close() }()
 	h, err := ReadSnapshot(r, func(key, value []byte) error {
 		if err := batch.Set(key, value, nil); err != nil {
