@@ -7,45 +7,35 @@ import (
 	"math"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
-	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// budgetCheck recomputes what budgets have used:
+// budgetCheck recomputes the used amount of each budget. A budget is one period of an assignment, which is a configured
+// limit.
 //
-//	used = what its backfill counted or it resumed of a plan + what its lines charged, in their order + Forfeited
+//	used = initial usage + the charges of the ledger lines, in order + forfeited leases
 //
-// Usage adds, and a correction adds its difference but never goes below zero, as txn.charge does. The charges stand
-// in the lines. A backfill counted the lines before the entry that made the assignment which name its
-// entity, in the present period. Budgets of assignments that are gone are gone with them.
+// The initial usage is either stored as a schema.ResumedUsage, or was counted by a backfill. A backfill counts the
+// lines that name the assignment's entity, fall into the assignment's first period, and were settled before the
+// assignment was created. A correction adds its difference but never takes the used amount below zero, as in package
+// fsm. The budgets of a deleted assignment are deleted too, so charges to such budgets are ignored.
 type budgetCheck struct {
 	v      *verifier
 	passes int
 	pass   int
 
-	assignments map[uint64]*checkedAssignment   // of this pass
-	backfilled  map[string][]*checkedAssignment // of those, by entity
-	used        map[lease.BudgetKey]*checkedBudget
+	// assignments holds the assignments that the current pass checks, by assignment number.
+	assignments map[uint64]*checkedAssignment
+	// backfilled holds the current pass's assignments whose backfill must be recomputed, by entity ID.
+	backfilled map[string][]*checkedAssignment
+	used       map[lease.BudgetKey]*checkedBudget
 }
 
-type checkedAssignment struct {
-	schema.Assignment
-	made       uint64 // log index of the entry that made it, where it matters
-	start, end int64  // the period that it was made in
-	pruned     int64  // periods before this time cannot be checked
-}
-
-type checkedBudget struct {
-	used     int64
-	backfill int64 // negative if refunds exceed the spend; used then begins at zero
-	clamped  bool  // a correction would have gone below zero
-}
-
-// newBudgetCheck counts the account's budgets to decide how many passes they take.
+// newBudgetCheck counts the account's assignments and budgets, to decide how many passes over the ledger lines are
+// needed to check them within the memory limit.
 func newBudgetCheck(v *verifier) (*budgetCheck, error) {
 	c := &budgetCheck{v: v}
 	rows := 0
@@ -57,12 +47,12 @@ func newBudgetCheck(v *verifier) (*budgetCheck, error) {
 			return true, v.step()
 		})
 	})
-	c.passes = 1 + rows/v.limit
+	c.passes = 1 + rows/v.maxRows
 	return c, err
 }
 
-// each calls f with each of the account's assignments.
-func (c *budgetCheck) each(f func(a *schema.Assignment) error) error {
+// each calls visit with each of the account's assignments, and skips assignments that cannot be read.
+func (c *budgetCheck) each(visit func(a *schema.Assignment) error) error {
 	v := c.v
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableAssignmentID, v.account))
 	return v.Scan(lower, upper, false, func(key, value []byte) (bool, error) {
@@ -77,7 +67,8 @@ func (c *budgetCheck) each(f func(a *schema.Assignment) error) error {
 			return false, err
 		}
 		if err != nil || !ok || a.Num != num {
-			if c.passes == 0 { // once
+			// Report an unreadable assignment only during the initial count, and not again in every pass.
+			if c.passes == 0 {
 				v.fault(Fault{
 					Kind: FaultUnreadable, Where: fmt.Sprintf("budget %q", key[len(lower):]),
 					Found: fmt.Sprintf("number %d, stored %v, %v", num, ok, err),
@@ -85,7 +76,7 @@ func (c *budgetCheck) each(f func(a *schema.Assignment) error) error {
 			}
 			return true, nil
 		}
-		return true, errors.Join(f(&a), v.step())
+		return true, errors.Join(visit(&a), v.step())
 	})
 }
 
@@ -95,9 +86,10 @@ func (c *budgetCheck) begin(pass int) {
 	c.assignments = nil
 }
 
+// mine reports whether the current pass over the ledger lines checks the assignment with the given number.
 func (c *budgetCheck) mine(num uint64) bool { return num%uint64(c.passes) == uint64(c.pass) }
 
-// load reads the pass's assignments, the first time that they are needed.
+// load reads the assignments that the current pass checks, unless they are already loaded.
 func (c *budgetCheck) load() error {
 	if c.assignments != nil {
 		return nil
@@ -111,25 +103,26 @@ func (c *budgetCheck) load() error {
 		if !c.mine(a.Num) {
 			return nil
 		}
-		x := &checkedAssignment{Assignment: *a}
-		c.assignments[a.Num] = x
+		checked := &checkedAssignment{Assignment: *a}
+		c.assignments[a.Num] = checked
 		err := c.resume(a)
 		if err != nil {
 			return err
 		}
-		if x.pruned, err = c.v.prunedBefore(a.Num); err != nil || !a.Backfill || a.Count != schema.BackfillNone ||
-			a.IsBackfilledByDefault() {
+		if checked.pruned, err = c.v.prunedBefore(a.Num); err != nil ||
+			!a.Backfill || a.Count != schema.BackfillNone || a.IsBackfilledByDefault() {
 			return err
 		}
-		x.start, x.end = c.v.zone.Rules.Period(a.Cadence, a.CreatedAt)
-		c.backfilled[a.Entity] = append(c.backfilled[a.Entity], x)
-		x.made, err = c.v.auditIndex(schema.ActionAssignmentPut, a.ID, a.CreatedAt)
+		checked.start, checked.end = c.v.zone.Rules.Period(a.Cadence, a.CreatedAt)
+		c.backfilled[a.Entity] = append(c.backfilled[a.Entity], checked)
+		checked.made, err = c.v.auditIndex(schema.ActionAssignmentPut, a.ID, a.CreatedAt)
 		return err
 	})
 }
 
-// resume adds what a budget began with; see budget_policy_usage.go, plan_adopt.go, budget_successor.go and
-// budget_count.go.
+// resume starts a recomputed budget at the stored usage with which its assignment began. No ledger line charges that
+// usage to the assignment. See fsm/budget_policy_usage.go, fsm/plan_adopt.go, fsm/budget_successor.go and
+// fsm/budget_count.go.
 func (c *budgetCheck) resume(a *schema.Assignment) error {
 	var resumed schema.ResumedUsage
 	found, err := c.v.Get(schema.ResumedUsageKey(a.Account, a.Num), &resumed)
@@ -139,7 +132,7 @@ func (c *budgetCheck) resume(a *schema.Assignment) error {
 	return err
 }
 
-// line adds what a line charged.
+// line adds a ledger line's charges to the recomputed budgets of the current pass.
 func (c *budgetCheck) line(l *schema.Line) error {
 	if err := c.load(); err != nil {
 		return err
@@ -170,7 +163,8 @@ func (c *budgetCheck) budget(k lease.BudgetKey) *checkedBudget {
 	return b
 }
 
-// count adds a line to the backfills that have counted it.
+// count adds a ledger line to the backfill of each assignment that was created after the line was settled, and whose
+// entity and first period match the line.
 func (c *budgetCheck) count(l *schema.Line) {
 	e := &l.Event
 	for i, id := range e.Chain {
@@ -189,7 +183,8 @@ func (c *budgetCheck) count(l *schema.Line) {
 	}
 }
 
-// compare compares the budgets of the pass.
+// compare compares the stored budgets of the current pass with the recomputed budgets. It also reports each budget that
+// ledger lines have charged but the store lacks.
 func (c *budgetCheck) compare() error {
 	if err := c.load(); err != nil {
 		return err
@@ -226,15 +221,8 @@ func (c *budgetCheck) compare() error {
 	return nil
 }
 
-// unsureBudgets returns the latest start of a period that dropped lines may have charged.
-func (v *verifier) unsureBudgets() int64 {
-	if v.mark.Dropped == 0 && len(v.mark.WriteOffs) == 0 {
-		return math.MinInt64
-	}
-	return v.unsure
-}
-
-// one compares one budget.
+// one compares a stored budget's used amount with the recomputed amount. A budget whose amount cannot be recomputed
+// exactly is counted as unchecked.
 func (c *budgetCheck) one(a *checkedAssignment, b *lease.Budget) error {
 	v := c.v
 	want := checkedBudget{}
@@ -243,10 +231,10 @@ func (c *budgetCheck) one(a *checkedAssignment, b *lease.Budget) error {
 	}
 	used := saturate.Add(want.used, b.Forfeited)
 	if b.Key.Start <= v.unsureBudgets() || b.Key.Start < a.pruned || want.clamped && b.Forfeited != 0 {
-		v.out.UncheckedBudgets++
+		v.report.UncheckedBudgets++
 		return nil
 	}
-	v.out.Budgets++
+	v.report.Budgets++
 	if b.Used != used {
 		v.fault(Fault{
 			Kind: FaultBudget, Where: a.name(b.Key.Start), Want: fmt.Sprintf("used %d", used),
@@ -256,159 +244,55 @@ func (c *budgetCheck) one(a *checkedAssignment, b *lease.Budget) error {
 	return nil
 }
 
-// name returns a text that identifies a budget of the assignment.
+// checkedBudget is a budget's usage as recomputed from the ledger lines.
+type checkedBudget struct {
+	used int64
+	// backfill is the sum of the lines from before the assignment was created. If refunds exceed the spending, the sum
+	// is negative and the budget's used amount starts at zero.
+	backfill int64
+	// clamped is true if a correction would have taken the budget's used amount below zero.
+	clamped bool
+}
+
+// checkedAssignment is an assignment with the facts that are needed to recompute its budgets.
+type checkedAssignment struct {
+	schema.Assignment
+	// made is the log index of the entry that created the assignment. It is set only for a recomputed backfill.
+	made uint64
+	// start and end bound the period in which the assignment was created, in Unix milliseconds.
+	start, end int64
+	// pruned is the time before which the assignment's budgets may have been deleted, and so cannot be checked.
+	pruned int64
+}
+
+// name describes the assignment's budget for the period with the given start, for the text of a fault.
 func (a *checkedAssignment) name(start int64) string {
 	return fmt.Sprintf("budget of %s of %q (%s), %s from %s", a.Capability, a.Entity, a.ID, a.Cadence.Every,
 		schema.Timestamp(start))
 }
 
-// settledBefore reports whether a line is older than what was made at a time, by the log entry with an index;
-// 0: that is not known. Once the log's time was reset, only the index tells.
-func (v *verifier) settledBefore(l *schema.Line, at int64, index uint64) bool {
-	if l.Settled == at || len(v.resets) > 0 && index != 0 {
-		return l.Index <= index
+// unsureBudgets returns the latest start of a budget period that dropped or written-off lines may have charged. It
+// returns math.MinInt64 if the ledger still has all its lines.
+func (v *verifier) unsureBudgets() int64 {
+	if v.mark.Dropped == 0 && len(v.mark.WriteOffs) == 0 {
+		return math.MinInt64
 	}
-	return l.Settled < at
+	return v.lostUntil
 }
 
-// auditIndex returns the log index of the entry that made target, according to the audit trail; 0:
-// the trail does not have it.
-func (v *verifier) auditIndex(action, target string, at int64) (index uint64, err error) {
-	e, err := v.auditEntry(action, target, at)
-	return e.Index, err
-}
-
-// auditEntry returns the first audit entry at a time with this action and target that had nothing
-// before. It is zero if there is none. An empty action is any.
-func (v *verifier) auditEntry(action, target string, at int64) (found schema.AuditEntry, err error) {
-	end := uint64(1)
-	err = v.Scan(schema.AuditKey(0), []byte{schema.TableAudit + 1}, true, func(_, value []byte) (bool, error) {
-		var e schema.AuditEntry
-		err := schema.DecodeValue(value, &e)
-		end = e.Seq + 1
-		return false, err
-	})
-	bounds := slices.Concat([]uint64{1}, v.resets, []uint64{end})
-	for i := 1; i < len(bounds) && found.Seq == 0 && err == nil; i++ {
-		var low uint64
-		if low, err = v.auditAt(at, bounds[i-1], bounds[i]); err != nil || low >= bounds[i] {
-			continue
-		}
-		err = v.Scan(schema.AuditKey(low), schema.AuditKey(bounds[i]), false, func(_, value []byte) (bool, error) {
-			var e schema.AuditEntry
-			if schema.DecodeValue(value, &e) != nil || e.At > at {
-				return false, nil
-			}
-			if e.At == at && (action == "" || e.Action == action) && e.Target == target && e.Account == v.account && e.From == nil {
-				found = e
-				return false, nil
-			}
-			return true, v.step()
+// prunedBefore returns the time before which an assignment's budgets may have been deleted for their age, and so may be
+// missing or incomplete. It returns math.MinInt64 if no budget of the assignment can have been deleted.
+func (v *verifier) prunedBefore(num uint64) (before int64, err error) {
+	rows := 0
+	if v.mark.PrunedBefore != 0 {
+		lower, upper := schema.PrefixRange(schema.BudgetPrefix(num))
+		err = v.Scan(lower, upper, false, func(_, _ []byte) (bool, error) {
+			rows++
+			return rows < schema.KeptPeriods, nil
 		})
 	}
-	return found, err
-}
-
-// auditAt returns the number of the first audit entry in [low, high) that is at or after a time, or high.
-// Times must not fall between the two.
-func (v *verifier) auditAt(at int64, low, high uint64) (seq uint64, err error) {
-	for err == nil && low < high {
-		middle := low + (high-low)/2
-		var e schema.AuditEntry
-		if _, err = v.Get(schema.AuditKey(middle), &e); e.At < at {
-			low = middle + 1
-		} else {
-			high = middle
-		}
+	if rows < schema.KeptPeriods {
+		return math.MinInt64, err
 	}
-	return low, err
-}
-
-// credits checks the books of each budget that has had a credit grant. budgetCheck has compared its Used with the lines.
-//
-//	each grant       granted = used + expired + voided + debited + remaining
-//	the months       add up to what the grants have granted, expired and voided, to the debits, and to the budget's Used
-//	the budget       Net and Drawn are the grants' sums, and its limit has Net
-func (v *verifier) credits() error {
-	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableCredits, v.account))
-	return v.Scan(lower, upper, false, func(key, value []byte) (bool, error) {
-		where := fmt.Sprintf("credits of budget %s", key[len(lower):])
-		row, _, err := schema.DecodeItem[schema.CreditRow](value)
-		if err == nil {
-			err = v.creditsOf(&row, where)
-		}
-		if err != nil {
-			v.fault(Fault{Kind: FaultUnreadable, Where: where, Found: err.Error()})
-		}
-		v.out.Credits++
-		return true, v.step()
-	})
-}
-
-func (v *verifier) creditsOf(row *schema.CreditRow, where string) error {
-	c := &row.Credits
-	compare := func(what string, want, found int64) {
-		if want != found {
-			v.fault(Fault{
-				Kind: FaultCredits, Where: where + ": " + what, Want: fmt.Sprint(want), Found: fmt.Sprint(found),
-			})
-		}
-	}
-	var grants credit.CreditMovements
-	var count, live, debits, debited int64
-	var months credit.CreditMovements
-	var deferred, booked int64
-	addMonth := func(m *credit.CreditMonth) {
-		months.Add(m.CreditMovements)
-		for _, g := range m.Grants {
-			booked += g.Money.Sum()
-		}
-	}
-	addMonth(&c.Month)
-	err := errors.Join(
-		ledger.EachValue(v.r, schema.CreditPrefix(v.account, row.Assignment, schema.CreditMonths), addMonth),
-		ledger.EachValue(v.r, schema.CreditPrefix(v.account, row.Assignment, schema.CreditDebits),
-			func(d *schema.CreditDebit) { debits, debited = debits+1, debited+d.Amount }),
-		ledger.EachValue(v.r, schema.CreditPrefix(v.account, row.Assignment, schema.CreditGrants),
-			func(g *credit.CreditGrant) {
-				if i := slices.IndexFunc(c.Grants, func(o credit.CreditGrant) bool { return o.Seq == g.Seq }); i >= 0 {
-					g, live = &c.Grants[i], live+1
-				} else {
-					compare("remaining of the ended grant "+g.ID, 0, g.Remaining)
-				}
-				count++
-				compare("granted of grant "+g.ID, g.Used+g.Expired+g.Voided+g.Debited+g.Remaining, g.Granted)
-				grants.Add(g.Movements())
-				if g.Books != nil {
-					deferred += g.Books.Deferred
-				}
-			}),
-	)
-	if err != nil {
-		return err
-	}
-	grants.Used, grants.Voided = grants.Used-c.Unrefunded-c.RefundDebited, grants.Voided+c.Unrefunded
-	compare("number of debits", int64(c.Debits), debits)
-	compare("debited in all months", debited, months.Debited)
-	compare("debited from grants or owed", debited, grants.Debited+c.RefundDebited+c.Owed)
-	compare("covered", credit.CoveredBy(c.Leftovers), c.Covered)
-	compare("number of grants", int64(c.Made), count)
-	compare("number of live grants", int64(len(c.Grants)), live)
-	compare("granted in all months", grants.Granted, months.Granted)
-	compare("expired in all months", grants.Expired, months.Expired)
-	compare("voided in all months", grants.Voided, months.Voided)
-	compare("used in all months", c.Booked, months.Used)
-	compare("deferred money in all months", deferred, booked)
-	compare("drawn", grants.Used, c.Drawn)
-	compare("granted less expired, voided and debited", grants.Granted-grants.Expired-grants.Voided-debited, c.Net)
-	if row.Num == 0 {
-		return nil
-	}
-	var a schema.Assignment
-	var b lease.Budget
-	_, errAssignment := store.Get(v.r, schema.AssignmentKey(row.Num), &a)
-	_, errBudget := store.Get(v.r, schema.BudgetKey(lease.BudgetKey{Assignment: row.Num}), &b)
-	b.Credits = c
-	compare("limit", b.OwnLimit(a.Limit, false), b.Limit)
-	return errors.Join(errAssignment, errBudget)
+	return v.mark.PrunedBefore, err
 }

@@ -12,14 +12,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// historyCheck compares with the lines the rows by which events and corrections are found, and
-// which make them count once.
+// historyCheck checks the rows that map event IDs and correction IDs to ledger lines. These rows make each event and
+// each correction count only once.
 type historyCheck struct {
-	v    *verifier
-	rows *rowCheck // receives the events
+	v *verifier
+	// rows compares the rows of event IDs. The rows of corrections are compared by historyCheck itself.
+	rows *rowCheck
 }
 
-// line checks the rows of one line.
+// line checks the rows that must point to one ledger line: the event ID's row, or the rows of a correction.
 func (h *historyCheck) line(seq uint64, l *schema.Line) error {
 	switch {
 	case l.Kind == schema.KindUsage:
@@ -30,6 +31,8 @@ func (h *historyCheck) line(seq uint64, l *schema.Line) error {
 	return h.correction(seq, l)
 }
 
+// correction checks a correction line. The correction's ID must map to the line, a row must link the corrected line to
+// the correction, and the corrected line must record the same event.
 func (h *historyCheck) correction(seq uint64, l *schema.Line) error {
 	v := h.v
 	bad := func(where, want, found string) {
@@ -44,8 +47,9 @@ func (h *historyCheck) correction(seq uint64, l *schema.Line) error {
 	case !ok || row.Seq != seq:
 		bad(fmt.Sprintf("the row of correction %q", l.Correction), fmt.Sprintf("line %d", seq), fmt.Sprintf("line %d, stored %v", row.Seq, ok))
 	}
+	// Retention has dropped the corrected line, together with the row that linked that line to this correction.
 	if l.Corrects <= v.mark.Dropped {
-		return nil // the event's line was dropped, and with it the row that led here
+		return nil
 	}
 	var link bool
 	switch ok, err := v.Get(schema.CorrectionKey(v.account, l.Corrects, seq), &link); {
@@ -60,56 +64,65 @@ func (h *historyCheck) correction(seq uint64, l *schema.Line) error {
 	return nil
 }
 
-// links finds rows that lead to missing corrections.
+// links reports each row that links a ledger line to a correction which is missing or corrects another line.
 func (h *historyCheck) links() error {
 	v := h.v
 	lower, upper := schema.CorrectionPrefix(v.account, v.mark.Dropped+1), schema.CorrectionPrefix(v.account, ^uint64(0))
 	return v.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
-		by, of := binary.BigEndian.Uint64(key[len(key)-8:]), binary.BigEndian.Uint64(key[len(key)-16:])
-		if v.mark.IsLost(by) {
+		correction, corrected := binary.BigEndian.Uint64(key[len(key)-8:]), binary.BigEndian.Uint64(key[len(key)-16:])
+		if v.mark.IsLost(correction) {
 			return true, v.step()
 		}
 		var l schema.Line
-		ok, err := v.line(by, &l)
+		ok, err := v.line(correction, &l)
 		if ledger.IsReadFailure(err) {
 			return false, err
 		}
-		if !ok || err != nil || l.Corrects != of {
+		if !ok || err != nil || l.Corrects != corrected {
 			v.fault(Fault{
-				Kind: FaultCorrection, Seq: by, Where: fmt.Sprintf("the row that leads from line %d to its correction, line %d", of, by), Want: "a correction of it", Found: "another line, or none",
+				Kind: FaultCorrection, Seq: correction,
+				Where: fmt.Sprintf("the row that leads from line %d to its correction, line %d", corrected, correction),
+				Want:  "a correction of it", Found: "another line, or none",
 			})
 		}
 		return true, v.step()
 	})
 }
 
-// records reports whether a line records the event.
+// records reports whether the ledger line with the given sequence number is the usage line of the given event ID.
 func (v *verifier) records(seq uint64, id string) bool {
 	var l schema.Line
 	ok, err := v.line(seq, &l)
 	return err == nil && ok && l.Kind == schema.KindUsage && l.Event.ID == id
 }
 
-// An ID that has left the state counts again if it comes with another time (event_ids.go). No row shows that, so the
-// lines are compared with each other: each of the latest maxComparedIDs with all lines before it.
-
 const (
-	maxComparedIDs = 1 << 23 // of 8 bytes each
-	maxSuspectIDs  = 1 << 14
+	// maxComparedIDs is the number of most recent ledger lines whose event IDs are searched for duplicates. Each ID
+	// takes 8 bytes of memory.
+	maxComparedIDs = 1 << 23
+	// maxSuspectIDs limits how many possibly duplicated event IDs are tracked while the ledger lines are read again.
+	maxSuspectIDs = 1 << 14
 )
 
-// doubleCheck finds the IDs that count in more than one line.
+// doubleCheck finds event IDs that are charged in more than one ledger line.
+//
+// The state forgets old event IDs, and a forgotten ID counts again if it is sent with another time (see
+// fsm/event_ids.go). No stored row reveals such a duplicate. So doubleCheck compares the ID of each of the latest
+// maxComparedIDs lines with the IDs of all earlier lines.
 type doubleCheck struct {
-	v      *verifier
-	after  uint64   // the latest lines follow this one
-	latest []uint64 // the hashes of their IDs
+	v *verifier
+	// after is the sequence number of the last line that is too old to have its event ID's hash kept in memory.
+	after uint64
+	// latest holds the hashes of the event IDs of the most recent usage lines.
+	latest []uint64
 }
 
 func newDoubleCheck(v *verifier) *doubleCheck {
-	if v.mark.Forgotten <= v.mark.Dropped { // the state has every ID, and rowCheck compares those
+	// If the state still holds every line's event ID, rowCheck finds all duplicates, and no hash needs to be kept.
+	if v.mark.Forgotten <= v.mark.Dropped {
 		return &doubleCheck{v: v, after: ledger.AllLines}
 	}
-	return &doubleCheck{v: v, after: v.last - min(v.last, maxComparedIDs)}
+	return &doubleCheck{v: v, after: v.lastSeq - min(v.lastSeq, maxComparedIDs)}
 }
 
 func idHash(l *schema.Line) uint64 { return segment.Key([]byte(l.Event.ID)) }
@@ -120,7 +133,8 @@ func (c *doubleCheck) line(l *schema.Line) {
 	}
 }
 
-// compare reads the lines again only if two hashes are equal, or if there are older lines than the latest.
+// compare reports each event ID that is charged twice. It reads the ledger lines again only if two recent IDs have the
+// same hash, or if the ledger has older lines whose hashes were not kept.
 func (c *doubleCheck) compare() error {
 	slices.Sort(c.latest)
 	repeated := map[uint64]bool{}
@@ -132,7 +146,8 @@ func (c *doubleCheck) compare() error {
 	if len(c.latest) == 0 || len(repeated) == 0 && c.after <= c.v.mark.Dropped {
 		return nil
 	}
-	counting := map[string][]uint64{} // by ID: its lines that are not void
+	// counting maps each suspect event ID to the sequence numbers of the ID's usage lines that were not voided.
+	counting := map[string][]uint64{}
 	err := c.v.eachLine(nil, func(seq uint64, l *schema.Line) error {
 		lines, suspect := counting[l.Event.ID]
 		if !suspect && len(counting) < maxSuspectIDs {

@@ -7,27 +7,24 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A verification compares millions of rows by fingerprints, without holding the rows. The
-// fingerprint of a set of rows is a linear function of their content. So is that of the lines from
-// which the rows follow, and it can be added up line by line, in any order. The coefficients are
-// random and new for each verification. Equal sets have equal fingerprints. Different sets have
-// equal ones only by chance, once in 2⁶⁰, whatever they contain. Each fingerprint is computed in
-// two rings:
+// print is a fingerprint of a set of rows. Fingerprints let a verification compare millions of rows without holding the
+// rows in memory.
 //
-//	modulo 2⁶¹ − 1     finds every difference that is not a multiple of it
-//	modulo 2⁶⁴         finds those
-//
-// If fingerprints differ, the rows are compared one by one, which names the wrong ones. A row of
-// zeros adds nothing to a fingerprint.
+// A fingerprint is a linear function of the rows' content, so the expected fingerprint can be summed from the ledger
+// lines in any order. The coefficients are random, and new for each verification. Equal sets of rows have equal
+// fingerprints. Different sets have equal fingerprints with a probability of 1 in 2⁶⁰, whatever the sets contain. A row
+// of zeros adds nothing to a fingerprint.
 type print struct {
-	prime uint64 // modulo mersenne61
-	wrap  uint64 // modulo 2⁶⁴
+	// prime is the fingerprint modulo 2⁶¹ − 1. It reveals every difference that is not a multiple of that prime.
+	prime uint64
+	// wrap is the fingerprint modulo 2⁶⁴. It reveals the differences that are multiples of 2⁶¹ − 1.
+	wrap uint64
 }
 
-// mersenne61 is the first modulus.
+// mersenne61 is the prime 2⁶¹ − 1, one of the two moduli in which fingerprints are computed.
 const mersenne61 = 1<<61 - 1
 
-// add adds another fingerprint.
+// add adds another fingerprint to the receiver, which then stands for the rows of both fingerprints.
 func (p *print) add(o print) {
 	p.prime, p.wrap = reduce61(p.prime+o.prime), p.wrap+o.wrap
 }
@@ -47,7 +44,8 @@ func reduce61(n uint64) uint64 {
 	return n
 }
 
-// factor turns an amount into a factor.
+// factor converts a signed amount to its residues in both moduli, so that a fingerprint can be multiplied by the
+// amount.
 func factor(n int64) print {
 	if n < 0 {
 		return print{reduce61(mersenne61 - reduce61(uint64(-n))), uint64(n)}
@@ -55,50 +53,53 @@ func factor(n int64) print {
 	return print{reduce61(uint64(n)), uint64(n)}
 }
 
-// wide turns hi·2⁶⁴ + lo, in two's complement, into a factor.
+// wide converts the signed 128-bit amount hi·2⁶⁴ + lo to its residues in both moduli of a fingerprint.
 func wide(hi int64, lo uint64) print {
-	p := factor(hi).times(print{prime: 8}) // 2⁶⁴ is 8 modulo 2⁶¹ − 1
+	// The high word is multiplied by 2⁶⁴, which is 8 modulo 2⁶¹ − 1 and 0 modulo 2⁶⁴.
+	p := factor(hi).times(print{prime: 8})
 	p.add(print{prime: reduce61(lo), wrap: lo})
 	return p
 }
 
-// printer has the random coefficients.
+func coefficient(h uint64) print { return print{reduce61(h), h} }
+
+// printer computes fingerprints. It holds the random seeds from which the fingerprints' coefficients are derived.
 type printer struct{ amount, events maphash.Seed }
 
 func newPrinter() *printer { return &printer{maphash.MakeSeed(), maphash.MakeSeed()} }
 
-// row returns the coefficient of a row with a key.
-func (d *printer) row(key []byte) print { return coefficient(maphash.Bytes(d.amount, key)) }
+// row returns the random coefficient by which the content of the row with the given key is multiplied in a fingerprint.
+func (pr *printer) row(key []byte) print { return coefficient(maphash.Bytes(pr.amount, key)) }
 
-// pair returns the fingerprint of a row that has no numbers: it exists or not.
-func (d *printer) pair(key, value []byte) print {
-	return coefficient(maphash.Bytes(d.amount, key)).times(coefficient(maphash.Bytes(d.events, value)))
+// pair returns the fingerprint of a key and value that hold no amounts to add up, such as a row of the ledger's index.
+func (pr *printer) pair(key, value []byte) print {
+	return coefficient(maphash.Bytes(pr.amount, key)).times(coefficient(maphash.Bytes(pr.events, value)))
 }
 
-func coefficient(h uint64) print { return print{reduce61(h), h} }
-
-// sum returns the fingerprint of one capability's sum, without its row's coefficient.
-func (d *printer) sum(capability string, amount print, events int64) print {
-	p := coefficient(maphash.String(d.amount, capability)).times(amount)
-	p.add(coefficient(maphash.String(d.events, capability)).times(factor(events)))
+// sum returns the fingerprint of one capability's amount and event count. The caller multiplies the result by the
+// coefficient of the row that holds the amount.
+func (pr *printer) sum(capability string, amount print, events int64) print {
+	p := coefficient(maphash.String(pr.amount, capability)).times(amount)
+	p.add(coefficient(maphash.String(pr.events, capability)).times(factor(events)))
 	return p
 }
 
-// rollup returns the fingerprint of a stored row's content.
-func (d *printer) rollup(stored []byte) (p print, err error) {
+// rollup returns the fingerprint of the amounts and event counts in one stored row of usage sums.
+func (pr *printer) rollup(stored []byte) (p print, err error) {
 	events := int64(0)
 	_, err = schema.EachStoredSum(stored, &events, func(capability []byte, s schema.RollupSum) {
-		p.add(d.sum(schema.StringView(capability), wide(s.Hi, s.Lo), s.Events))
+		p.add(pr.sum(schema.StringView(capability), wide(s.Hi, s.Lo), s.Events))
 	})
-	p.add(d.sum("", factor(0), events)) // no capability has an empty name
+	// The row's total event count uses the empty capability name, which no real capability has.
+	p.add(pr.sum("", factor(0), events))
 	return p, err
 }
 
-// line returns the fingerprint of what a line adds to each of its rows.
-func (d *printer) line(e *schema.Event, events int64) print {
-	p := d.sum("", factor(0), events)
+// line returns the fingerprint of the amounts and the event count that one ledger line adds to each of its usage sums.
+func (pr *printer) line(e *schema.Event, events int64) print {
+	p := pr.sum("", factor(0), events)
 	for _, q := range e.Usage {
-		p.add(d.sum(q.Capability, factor(q.Amount), events))
+		p.add(pr.sum(q.Capability, factor(q.Amount), events))
 	}
 	return p
 }

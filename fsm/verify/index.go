@@ -10,17 +10,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// blockCheck follows the blocks of the ledger's index. It knows which rows there should be, and the
-// time ranges of strides.
+// blockCheck recomputes the ledger's index, which describes blocks of 64 lines (see fsm/schema/line_index.go). A block
+// has either one filter with the hashes of the block's values, or one index row for each value. The index also stores
+// the range of event times of each stride: a block at level 0, 64 blocks at level 1, and so on.
 type blockCheck struct {
-	v      *verifier
-	rows   *rowCheck // receives the rows
-	block  uint64    // under way
-	names  map[string]struct{}
-	terms  schema.BlockTerms
-	key    []byte
-	times  [schema.SpanLevels]schema.TimeSpan
-	starts [schema.SpanLevels]bool // the present stride was read from its first line on
+	v *verifier
+	// rows compares the expected index rows with the stored index rows.
+	rows *rowCheck
+	// block is the number of the block of 64 lines that is being read.
+	block uint64
+	names map[string]struct{}
+	terms schema.BlockTerms
+	key   []byte
+	times [schema.SpanLevels]schema.TimeSpan
+	// starts records, for each level of the index, whether the current stride of lines was read from its first line.
+	// The time range of a partly read stride cannot be checked.
+	starts [schema.SpanLevels]bool
 }
 
 func newBlockCheck(v *verifier, rows *rowCheck) *blockCheck {
@@ -32,10 +37,12 @@ func newBlockCheck(v *verifier, rows *rowCheck) *blockCheck {
 	return b
 }
 
-// add adds a line, and compares the time ranges of the strides that it completes.
+// add adds a ledger line to the recomputed index. If the line completes a block or a larger stride of lines, add
+// compares the stored filter and time ranges.
 func (b *blockCheck) add(seq uint64, l *schema.Line) error {
+	// A line that has left the store is indexed by its segment file, and not by the store's index.
 	if seq <= b.v.mark.Evicted {
-		return nil // its segment has its index
+		return nil
 	}
 	block := schema.BlockOf(seq)
 	if block != b.block {
@@ -71,10 +78,11 @@ func (b *blockCheck) add(seq uint64, l *schema.Line) error {
 	return nil
 }
 
-// filter compares the filter of the block that is now complete.
+// filter compares the stored filter of a completed block with the hashes of the values in the block's lines.
 func (b *blockCheck) filter() error {
 	want, key := b.terms.Take(nil), schema.FilterKey(b.v.account, b.block)
-	if b.rows.naming || schema.FirstLineOf(b.block) <= b.v.mark.Dropped { // the filter may have values of dropped lines
+	// Skip a block that retention has partly dropped, because the block's filter may include values of dropped lines.
+	if b.rows.naming || schema.FirstLineOf(b.block) <= b.v.mark.Dropped {
 		return nil
 	}
 	var found []byte
@@ -82,7 +90,7 @@ func (b *blockCheck) filter() error {
 		found = bytes.Clone(value)
 		return false, nil
 	})
-	if b.v.out.IndexRows++; err == nil && !bytes.Equal(found, want) {
+	if b.v.report.IndexRows++; err == nil && !bytes.Equal(found, want) {
 		b.v.fault(Fault{Kind: FaultIndex, Seq: schema.FirstLineOf(b.block),
 			Where: fmt.Sprintf("filter of block %d", b.block),
 			Want:  fmt.Sprintf("the hashes of its %d values", len(want)/schema.TermBytes),
@@ -91,7 +99,7 @@ func (b *blockCheck) filter() error {
 	return err
 }
 
-// span compares the time range of a complete stride.
+// span compares the stored range of event times of a completed stride of lines with the recomputed range.
 func (b *blockCheck) span(level int, stride uint64) error {
 	if b.rows.naming || !b.starts[level] {
 		return nil
@@ -108,7 +116,7 @@ func (b *blockCheck) span(level int, stride uint64) error {
 	return nil
 }
 
-// flush passes on the rows of the block that has been read.
+// flush passes the index rows that the current block's lines require to rowCheck, and clears the block's state.
 func (b *blockCheck) flush() (err error) {
 	for name := range b.names {
 		b.key = append(append(schema.AppendAccount(b.key[:0], schema.TableIndex, b.v.account), name...), 0)
@@ -118,30 +126,35 @@ func (b *blockCheck) flush() (err error) {
 		}
 	}
 	clear(b.names)
-	b.terms.Hashes = b.terms.Hashes[:0] // of a block whose last line is missing
+	// Hashes are left over only if the block's last line is missing, so that the block's filter was never compared.
+	b.terms.Hashes = b.terms.Hashes[:0]
 	return err
 }
 
-// rowCheck compares the rows of the ledger's index, and those of event ids, with the rows that the
-// lines require. It compares fingerprints first. If these differ, a second pass over the lines
-// names each missing and each surplus row.
+// rowCheck compares the stored index rows and event ID rows with the rows that the ledger lines require. It first
+// compares fingerprints. If the fingerprints differ, a second pass over the lines reports each missing or superfluous
+// row.
 type rowCheck struct {
-	v      *verifier
-	d      *printer
-	want   struct{ index, events print }
+	v       *verifier
+	printer *printer
+	want    struct{ index, events print }
+	// naming is true during the second pass over the lines, which looks up each row to identify the faulty rows.
 	naming bool
 
-	stored  uint64 // rows of the index, without filters
-	indexed uint64 // rows of the index that are wanted and there, when naming
+	// stored is the number of index rows in the store, not counting the filters of blocks.
+	stored uint64
+	// indexed is the number of required index rows that the second pass has found in the store.
+	indexed uint64
 	value   [40]byte
 }
 
-func newRowCheck(v *verifier) *rowCheck { return &rowCheck{v: v, d: newPrinter()} }
+func newRowCheck(v *verifier) *rowCheck { return &rowCheck{v: v, printer: newPrinter()} }
 
-// index notes that the index should have a row. name is its dimension and value.
+// index adds a required index row to the expected fingerprint. In the second pass it looks the row up instead. The name
+// argument is the row's dimension byte followed by the indexed value.
 func (c *rowCheck) index(key []byte, name string, block uint64) error {
 	if !c.naming {
-		c.want.index.add(c.d.pair(key, nil))
+		c.want.index.add(c.printer.pair(key, nil))
 		return nil
 	}
 	there := false
@@ -161,13 +174,14 @@ func (c *rowCheck) index(key []byte, name string, block uint64) error {
 	return nil
 }
 
-// event notes that an event's id should lead to a line.
+// event adds the row that must map an event's ID to the event's ledger line to the expected fingerprint. In the second
+// pass it looks the row up instead. An ID that the state may have forgotten needs no row.
 func (c *rowCheck) event(seq uint64, e *schema.Event) error {
 	if seq <= c.v.mark.Forgotten && !schema.KeepsID(e) {
 		return nil
 	}
 	if !c.naming {
-		c.want.events.add(c.d.pair([]byte(e.ID), c.leads(seq, &e.Hash)))
+		c.want.events.add(c.printer.pair([]byte(e.ID), c.leads(seq, &e.Hash)))
 		return nil
 	}
 	v := c.v
@@ -196,13 +210,14 @@ func (c *rowCheck) event(seq uint64, e *schema.Event) error {
 	return nil
 }
 
-// leads returns what an id leads to, as the value in a fingerprint. It is valid until the next
-// call.
+// leads encodes the content of an event ID's row for a fingerprint: the line's sequence number and the hash of the
+// event's body. The result is valid until the next call.
 func (c *rowCheck) leads(seq uint64, body *[32]byte) []byte {
 	return append(binary.BigEndian.AppendUint64(c.value[:0], seq), body[:]...)
 }
 
-// compare compares the rows, after all lines were read.
+// compare compares the expected and the stored fingerprints after all ledger lines were read. If the fingerprints
+// differ, compare starts the second pass, which identifies the faulty rows.
 func (c *rowCheck) compare() error {
 	index, err := c.storedIndex()
 	if err != nil {
@@ -215,23 +230,23 @@ func (c *rowCheck) compare() error {
 	return c.name()
 }
 
-// storedIndex returns the fingerprint of the index.
+// storedIndex returns the fingerprint of the account's stored index rows.
 func (c *rowCheck) storedIndex() (p print, err error) {
 	return p, c.eachIndexRow(func(key []byte, _ uint64) error {
-		c.v.out.IndexRows, c.stored = c.v.out.IndexRows+1, c.stored+1
-		p.add(c.d.pair(key, nil))
+		c.v.report.IndexRows, c.stored = c.v.report.IndexRows+1, c.stored+1
+		p.add(c.printer.pair(key, nil))
 		return nil
 	})
 }
 
-// eachIndexRow calls f with the rows of blocks that still have lines.
-func (c *rowCheck) eachIndexRow(f func(key []byte, block uint64) error) error {
+// eachIndexRow calls visit with each of the account's index rows whose block still has ledger lines in the store.
+func (c *rowCheck) eachIndexRow(visit func(key []byte, block uint64) error) error {
 	v := c.v
 	live := schema.BlockOf(v.mark.StoredAfter() + 1)
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableIndex, v.account))
 	return v.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		if block := binary.BigEndian.Uint64(key[len(key)-8:]); block >= live {
-			if err := f(key, block); err != nil {
+			if err := visit(key, block); err != nil {
 				return false, err
 			}
 		}
@@ -239,19 +254,20 @@ func (c *rowCheck) eachIndexRow(f func(key []byte, block uint64) error) error {
 	})
 }
 
-// storedEvents returns the fingerprint of the event ids.
+// storedEvents returns the fingerprint of the account's stored event ID rows.
 func (c *rowCheck) storedEvents() (p print, err error) {
 	return p, c.eachEventRow(func(id []byte, row *schema.EventRow, damage error) {
-		if damage != nil { // no line leads to none
-			p.add(c.d.pair(id, nil))
+		// Give an undecodable row an empty value. No ledger line produces that value, so the fingerprints will differ.
+		if damage != nil {
+			p.add(c.printer.pair(id, nil))
 			return
 		}
-		c.v.out.Events++
-		p.add(c.d.pair(id, c.leads(row.Seq, &row.Hash)))
+		c.v.report.Events++
+		p.add(c.printer.pair(id, c.leads(row.Seq, &row.Hash)))
 	})
 }
 
-func (c *rowCheck) eachEventRow(f func(id []byte, row *schema.EventRow, damage error)) error {
+func (c *rowCheck) eachEventRow(visit func(id []byte, row *schema.EventRow, damage error)) error {
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableEvent, c.v.account))
 	return c.v.Scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		var row schema.EventRow
@@ -259,14 +275,17 @@ func (c *rowCheck) eachEventRow(f func(id []byte, row *schema.EventRow, damage e
 		if err == nil && c.v.mark.IsLost(row.Seq) {
 			return true, c.v.step()
 		}
-		if err != nil || !schema.IsRecalled(value) || c.v.mark.Forgotten < max(row.Seq, 1) { // no line requires a recalled row
-			f(key[len(lower):], &row, err)
+		// Skip the row of a forgotten event ID that was later recalled from a segment file. No line requires such a
+		// row.
+		if err != nil || !schema.IsRecalled(value) || c.v.mark.Forgotten < max(row.Seq, 1) {
+			visit(key[len(lower):], &row, err)
 		}
 		return true, c.v.step()
 	})
 }
 
-// name compares row by row.
+// name makes the second pass over the ledger lines, and reports each index row and event ID row that is missing, wrong
+// or superfluous.
 func (c *rowCheck) name() error {
 	v := c.v
 	c.naming = true
@@ -299,7 +318,7 @@ func (c *rowCheck) name() error {
 	})
 }
 
-// unwanted names a row of the index to which no line of its block belongs.
+// unwanted reports a fault for a stored index row if no ledger line in the row's block has the indexed value.
 func (c *rowCheck) unwanted(key []byte, block uint64) error {
 	v := c.v
 	name := key[len(schema.AccountPrefix(schema.TableIndex, v.account)) : len(key)-9]

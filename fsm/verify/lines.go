@@ -9,12 +9,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// lineCheck checks what follows from a line and the line before it.
+// lineCheck checks each ledger line's sequence number, account and hash. A line's hash covers the previous line's hash,
+// so the hashes form a chain.
 type lineCheck struct {
-	v       *verifier
-	next    uint64
-	prev    [32]byte
-	linked  bool // prev is the hash of the line before
+	v    *verifier
+	next uint64
+	prev [32]byte
+	// linked is true if prev holds the hash of the directly preceding line. It is false after a gap in the ledger.
+	linked  bool
 	scratch schema.ChainScratch
 }
 
@@ -27,14 +29,14 @@ func (c *lineCheck) unreadable(seq uint64, err error) {
 	c.next, c.linked = seq+1, false
 }
 
-// line checks the line that comes next.
+// line checks the ledger's next line, and counts the line in the report.
 func (c *lineCheck) line(seq uint64, l *schema.Line) {
 	v := c.v
-	if v.out.First == 0 {
-		v.out.First = seq
+	if v.report.First == 0 {
+		v.report.First = seq
 	}
-	v.out.Lines++
-	v.out.Last = seq
+	v.report.Lines++
+	v.report.Last = seq
 	c.number(seq, l)
 	if l.Event.Account != v.account {
 		v.fault(Fault{
@@ -45,7 +47,7 @@ func (c *lineCheck) line(seq uint64, l *schema.Line) {
 	c.chain(seq, l)
 }
 
-// number checks that a line has the next number.
+// number checks that a ledger line has the next sequence number. Lines that were written off as lost may be absent.
 func (c *lineCheck) number(seq uint64, l *schema.Line) {
 	v := c.v
 	for _, w := range v.mark.WriteOffs {
@@ -64,7 +66,8 @@ func (c *lineCheck) number(seq uint64, l *schema.Line) {
 		})
 		c.linked = false
 	}
-	if seq < c.next { // retention has dropped the line, and yet it is there
+	// The store must not hold a line that retention has dropped.
+	if seq < c.next {
 		v.fault(Fault{
 			Kind: FaultMark, Seq: seq, EventID: l.Event.ID, Where: fmt.Sprintf("line %d", seq),
 			Want: fmt.Sprintf("no line up to %d", v.mark.Dropped), Found: "a line",
@@ -80,7 +83,8 @@ func (c *lineCheck) number(seq uint64, l *schema.Line) {
 	c.next = seq + 1
 }
 
-// chain checks a line's hash. After a missing line that is not possible.
+// chain checks a ledger line's hash, in today's form or in the first release's form. The line after a gap cannot be
+// checked, because the previous line's hash is unknown.
 func (c *lineCheck) chain(seq uint64, l *schema.Line) {
 	if want := c.scratch.Hash(&c.prev, l, false); c.linked && want != l.Hash &&
 		c.scratch.Hash(&c.prev, l, true) != l.Hash {
@@ -91,8 +95,8 @@ func (c *lineCheck) chain(seq uint64, l *schema.Line) {
 	c.prev, c.linked = l.Hash, true
 }
 
-// segments checks the file of each segment. If one cannot be had, nothing that follows from the lines can be
-// checked, so whole is false.
+// segments checks the hash of each of the account's segment files, and fetches a missing or damaged file again. It
+// returns false if a file is unavailable, because nothing can be recomputed without the file's ledger lines.
 func (v *verifier) segments() (whole bool, err error) {
 	whole = true
 	err = ledger.EachSegment(v, v.account, 0, func(s *schema.Segment) (bool, error) {
@@ -115,12 +119,4 @@ func (v *verifier) segmentFault(lost *segment.UnavailableError) {
 		Kind: FaultSegment, Seq: f.From, Where: "segment " + f.Name(),
 		Want: fmt.Sprintf("%s, in a file with SHA-256 %x", f.Content(), f.Hash), Found: lost.Err.Error(),
 	})
-}
-
-// line reads one line, like get.
-func (v *verifier) line(seq uint64, into *schema.Line) (bool, error) {
-	if seq > v.mark.Evicted {
-		return v.Get(schema.LedgerKey(v.account, seq), into)
-	}
-	return v.lines.Line(seq, into)
 }

@@ -11,20 +11,21 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// priceCheck recomputes the price terms and the usd of each event, from the version of the price
-// book that the event names. It skips corrections: their differences were computed from what the
-// event counted as then, which their lines do not say.
+// priceCheck recomputes each event's unit prices and cost in USD, from the price book version that the event names. It
+// skips corrections: a correction's difference depends on the event's amounts at the time of the correction, which the
+// correction's line does not record.
 type priceCheck struct {
-	v        *verifier
-	books    schema.StoredBooks
-	decimals map[string]uint8 // of capabilities; they never change
+	v     *verifier
+	books schema.StoredBooks
+	// decimals caches the number of decimal places of each capability. A capability's decimal places never change.
+	decimals map[string]uint8
 }
 
 func newPriceCheck(v *verifier) *priceCheck {
 	return &priceCheck{v: v, books: schema.StoredBooks{Get: v.Get}, decimals: map[string]uint8{}}
 }
 
-// line checks one line.
+// line prices a ledger line's event again, and reports a fault if the stored prices or the stored cost differ.
 func (c *priceCheck) line(seq uint64, l *schema.Line) error {
 	e := &l.Event
 	if l.Kind != schema.KindUsage || e.Pricing == nil {
@@ -38,7 +39,8 @@ func (c *priceCheck) line(seq uint64, l *schema.Line) error {
 		c.fault(seq, e, "a version of the price book", err.Error())
 		return nil
 	}
-	// A line does not say under which cluster version it was priced, so it may follow the rules of any.
+	// A ledger line does not record the cluster version that priced it, so the pricing rules of any version are
+	// accepted.
 	pricer := schema.Pricer{
 		Book: book, Version: e.Pricing.Version, Revision: e.Pricing.Revision, Decimals: c.decimalsOf,
 	}
@@ -58,7 +60,46 @@ func (c *priceCheck) line(seq uint64, l *schema.Line) error {
 	return nil
 }
 
-// priceDifference compares the pricing and the usd of an event or of one of its parts.
+func (c *priceCheck) fault(seq uint64, e *schema.Event, want, found string) {
+	c.v.fault(Fault{
+		Kind: FaultPrice, Seq: seq, EventID: e.ID, Where: fmt.Sprintf("the cost of line %d by price version %d", seq,
+			e.Pricing.Version), Want: want, Found: found,
+	})
+}
+
+// decimalsOf returns the number of decimal places in the amounts of a capability, such as usd or tokens.
+func (c *priceCheck) decimalsOf(id string) uint8 {
+	n, known := c.decimals[id]
+	if !known {
+		// Start with the built-in definition, because the store has no row for a built-in capability.
+		n = price.UsageOf([]byte(id)).Decimals()
+		var capability schema.Capability
+		if ok, err := c.v.Get(schema.CapabilityKey(id), &capability); ok && err == nil {
+			n = capability.Decimals
+		}
+		c.decimals[id] = n
+	}
+	return n
+}
+
+// priceDifferenceTo prices an event again, and describes the first difference from the event's stored prices and cost.
+// The result want is empty if nothing differs.
+func priceDifferenceTo(pricer *schema.Pricer, e *schema.Event) (want, found string) {
+	again := *e
+	if err := pricer.Again(&again); err != nil {
+		return "a cost", err.Error()
+	}
+	for i, p := range e.Parts() {
+		want, found = priceDifference(again.Parts()[i], p)
+		if want != "" {
+			return want, found
+		}
+	}
+	return priceDifference(again.Whole(), e.Whole())
+}
+
+// priceDifference compares the recomputed and the stored prices and cost of an event, or of one part of an event. It
+// describes the expected and the stored value, or returns two empty strings if they agree.
 func priceDifference(want, found schema.CallPart) (string, string) {
 	w, f := cmp.Or(want.Pricing, &schema.Pricing{}), cmp.Or(found.Pricing, &schema.Pricing{})
 	priced, stored := schema.HasCapability(want.Usage, schema.CapUSD), schema.HasCapability(found.Usage, schema.CapUSD)
@@ -73,28 +114,7 @@ func priceDifference(want, found schema.CallPart) (string, string) {
 	return "", ""
 }
 
-func (c *priceCheck) fault(seq uint64, e *schema.Event, want, found string) {
-	c.v.fault(Fault{
-		Kind: FaultPrice, Seq: seq, EventID: e.ID, Where: fmt.Sprintf("the cost of line %d by price version %d", seq,
-			e.Pricing.Version), Want: want, Found: found,
-	})
-}
-
-// decimalsOf returns the decimals of a capability.
-func (c *priceCheck) decimalsOf(id string) uint8 {
-	n, known := c.decimals[id]
-	if !known {
-		n = price.UsageOf([]byte(id)).Decimals() // a built-in capability is not stored
-		var capability schema.Capability
-		if ok, err := c.v.Get(schema.CapabilityKey(id), &capability); ok && err == nil {
-			n = capability.Decimals
-		}
-		c.decimals[id] = n
-	}
-	return n
-}
-
-// describePricing describes a pricing for a person.
+// describePricing formats an event's model, quantities and unit prices for the text of a fault.
 func describePricing(p *schema.Pricing) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "model %q", p.Model)
@@ -106,19 +126,4 @@ func describePricing(p *schema.Pricing) string {
 		s.WriteString(", unpriced")
 	}
 	return s.String()
-}
-
-// priceDifferenceTo prices the event of a line again, and describes the first difference. want is empty if there is none.
-func priceDifferenceTo(r *schema.Pricer, e *schema.Event) (want, found string) {
-	again := *e
-	if err := r.Again(&again); err != nil {
-		return "a cost", err.Error()
-	}
-	for i, p := range e.Parts() {
-		want, found = priceDifference(again.Parts()[i], p)
-		if want != "" {
-			return want, found
-		}
-	}
-	return priceDifference(again.Whole(), e.Whole())
 }

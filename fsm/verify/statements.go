@@ -11,9 +11,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
-// statements adds up the lines of each finalized statement again, the earliest first. It compares
-// the result with the statement, and with the audit trail, which has the statement's hash, number
-// and totals, too.
+// statements recomputes each finalized statement from its ledger lines, oldest statement first, and reports the
+// differences. It also compares each statement with the audit trail, which records the statement's hash, number and
+// totals.
 func (v *verifier) statements() error {
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableStatement, v.account))
 	var previous *schema.StatementHead
@@ -43,11 +43,11 @@ func (v *verifier) statements() error {
 			return false, err
 		}
 		dropped := v.mark.Dropped > 0 && (before == nil || s.Lines.First != 0 && s.Lines.First <= v.mark.Dropped)
-		if v.o.Recompute == nil || dropped || len(v.mark.WriteOffsOf(&s.StatementHead)) > 0 {
-			v.out.UncheckedStatements++
+		if v.options.Recompute == nil || dropped || len(v.mark.WriteOffsOf(&s.StatementHead)) > 0 {
+			v.report.UncheckedStatements++
 			return true, nil
 		}
-		v.out.Statements++
+		v.report.Statements++
 		wrong, err := v.recompute(s, before)
 		for _, text := range wrong {
 			v.fault(Fault{Kind: FaultStatement, Where: where(), Want: "what its lines say", Found: text})
@@ -56,9 +56,9 @@ func (v *verifier) statements() error {
 	})
 }
 
-// recompute returns the differences between a statement and its lines.
+// recompute adds up a statement's ledger lines, and describes each difference from the stored statement.
 func (v *verifier) recompute(s *schema.Statement, previous *schema.StatementHead) (wrong []string, err error) {
-	sum := v.o.Recompute(s)
+	sum := v.options.Recompute(s)
 	parts := []struct {
 		f              ledger.Filter
 		after, through uint64
@@ -96,7 +96,7 @@ func (v *verifier) recompute(s *schema.Statement, previous *schema.StatementHead
 	return sum.Check(s, previous), nil
 }
 
-// recorded compares a statement with its entry in the audit trail.
+// recorded compares a statement with the audit entry that was written when the statement was finalized.
 func (v *verifier) recorded(s *schema.Statement) error {
 	e, err := v.auditEntry(schema.ActionFinalize, s.ID, s.FinalizedAt)
 	if err != nil {
@@ -106,7 +106,7 @@ func (v *verifier) recorded(s *schema.Statement) error {
 	if err != nil {
 		return err
 	}
-	// An invoice's number may have a & or a <, which only the first release has escaped in the trail.
+	// Ignore JSON escapes: an invoice number may contain & or <, which only the first release escaped in audit entries.
 	if !bytes.Equal(jsonescape.Plain(e.To), jsonescape.Plain(want)) || e.Index != s.Index {
 		v.fault(Fault{
 			Kind: FaultStatement, Where: fmt.Sprintf("statement %s", s.ID), Want: fmt.Sprintf("the audit trail: entry %d, %s", e.Index, e.To), Found: fmt.Sprintf("entry %d, %s", s.Index, want),

@@ -12,52 +12,47 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// sumCheck recomputes the rollup rows. If there are few, they are compared one by one while the
-// lines are read. If there are many, they are cut into parts whose fingerprints are compared, and
-// each part that differs takes another pass over the lines.
-//
-// A row by entity type depends on which entities of a chain existed when the line was settled. An
-// entity keeps its type, so the time at which it was made decides: before the line by the log's
-// clock, or, in the same millisecond, by the audit trail.
-type sumCheck struct {
-	v      *verifier
-	ranges []sumRange // of the account's rows, sorted by key
-	stored uint64     // rows
-	now    sumRange   // the part that this pass compares row by row; zero: none
-
-	prints  *printer // nil: this pass compares no fingerprints
-	nearest [256]int // part of the latest row, for each bucket length and dimension
-
-	rows   map[string]*schema.Rollup
-	over   bool // more rows were computed than memory allows, so the store lacks many
-	latest [len(schema.Buckets)]schema.Interval
-	made   map[string]entityMade
-	adds   print // fingerprint of the present line
-	key    []byte
-	typed  []string // types of a line's chain
-
-	brokenDown bool // the present line is in the breakdowns
-}
-
-// sumRange is a part of the rows: keys in [from, to), which sum lines with times in [first, last).
-type sumRange struct {
-	from, to    []byte
-	first, last int64
-	lines       print // of what the lines add to its rows
-}
-
-// entityMade is what is known of an entity.
-type entityMade struct {
-	kind   string // its type; empty: it never existed
-	at     int64
-	index  uint64 // log index of the entry that made it; 0: not known
-	sought bool   // index was looked up
-}
-
-// maxEntitiesKnown bounds the entities that are remembered.
+// maxEntitiesKnown limits the cache of entity types and creation times. A full cache is emptied.
 const maxEntitiesKnown = 1 << 16
 
-// newSumCheck cuts the rows into parts of at most limit.
+// sumCheck recomputes the rollups, which are the stored rows of usage sums by hour, day and month. If the rows fit into
+// memory, they are compared one by one after the first pass over the ledger lines. Otherwise the rows are divided into
+// key ranges, which are compared by fingerprint. Each range that differs takes another pass.
+//
+// A sum by entity type includes a line only if an entity of that type, among the entities that the line charges,
+// existed when the line was settled. An entity never changes its type, so the entity's creation time decides. Within
+// one millisecond, the audit trail gives the order.
+type sumCheck struct {
+	v *verifier
+	// ranges divides the account's usage sums into key ranges that each fit into memory, in key order.
+	ranges []sumRange
+	// stored is the number of usage sums that the account has in the store.
+	stored uint64
+	// current is the key range that this pass compares row by row. It is zero if the pass compares no rows.
+	current sumRange
+
+	// prints computes fingerprints. It is nil unless the current pass compares usage sums by fingerprint.
+	prints *printer
+	// nearest caches the index of the key range that was found last, for each bucket length and dimension of a sum.
+	nearest [256]int
+
+	rows map[string]*schema.Rollup
+	// overflowed is true if the lines yield more sums than fit into memory, which means that the store lacks many sums.
+	overflowed bool
+	latest     [len(schema.Buckets)]schema.Interval
+	made       map[string]entityMade
+	// linePrint is the fingerprint of the amounts that the current ledger line adds to each of its sums.
+	linePrint print
+	key       []byte
+	// chainTypes holds the type of each entity that the current line charges, or "" if the entity did not exist yet.
+	chainTypes []string
+
+	// brokenDown is true if the current line also counts in the breakdowns, which are the sums within an entity by
+	// provider, member and key. Lines from before breakdowns were introduced may not count there.
+	brokenDown bool
+}
+
+// newSumCheck divides the account's stored usage sums into key ranges that each fit into memory.
 func newSumCheck(v *verifier) (*sumCheck, error) {
 	c := &sumCheck{v: v, made: map[string]entityMade{}}
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableRollup, v.account))
@@ -71,7 +66,7 @@ func newSumCheck(v *verifier) (*sumCheck, error) {
 	}
 	err := v.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		c.stored++
-		if rows++; rows > v.limit {
+		if rows++; rows > v.maxRows {
 			end(slices.Clone(key))
 			rows = 1
 		}
@@ -81,8 +76,8 @@ func newSumCheck(v *verifier) (*sumCheck, error) {
 	return c, err
 }
 
-// times returns a range that contains the times summed by rows with keys in [lower, upper). It is
-// everything if there is no simple answer.
+// times returns a time range that covers every event in the usage sums with keys in [lower, upper). It returns an
+// unbounded range unless both keys have the same bucket length and dimension.
 func (c *sumCheck) times(lower, upper []byte) (from, to int64) {
 	n := len(schema.RollupPrefix(nil, c.v.account, 0, 0))
 	if len(lower) < n+8 || len(upper) < n+8 || !bytes.Equal(lower[:n], upper[:n]) {
@@ -98,8 +93,8 @@ func (c *sumCheck) times(lower, upper []byte) (from, to int64) {
 	return from, to
 }
 
-// beginPrints prepares the pass that reads every line. It compares all rows if they are few, and
-// fingerprints otherwise.
+// beginPrints prepares the first pass over the ledger lines. The pass compares all usage sums row by row if they fit
+// into memory, and by fingerprint otherwise.
 func (c *sumCheck) beginPrints() {
 	if len(c.ranges) == 1 {
 		c.begin(c.ranges[0])
@@ -109,15 +104,15 @@ func (c *sumCheck) beginPrints() {
 	c.prints = newPrinter()
 }
 
-// begin prepares a pass that compares the rows of a part.
+// begin prepares a pass over the ledger lines that compares the usage sums of one key range row by row.
 func (c *sumCheck) begin(part sumRange) {
-	c.rows, c.over, c.now, c.prints = map[string]*schema.Rollup{}, false, part, nil
+	c.rows, c.overflowed, c.current, c.prints = map[string]*schema.Rollup{}, false, part, nil
 }
 
-// line adds a line to every row of this pass that it belongs to.
+// line adds a ledger line to each usage sum that the line belongs to and that the current pass checks.
 func (c *sumCheck) line(l *schema.Line) error {
 	e := &l.Event
-	if c.prints == nil && (c.now.to == nil || c.over || e.At < c.now.first || e.At >= c.now.last) {
+	if c.prints == nil && (c.current.to == nil || c.overflowed || e.At < c.current.first || e.At >= c.current.last) {
 		return nil
 	}
 	if err := c.types(l); err != nil {
@@ -125,20 +120,20 @@ func (c *sumCheck) line(l *schema.Line) error {
 	}
 	c.brokenDown = c.v.mark.IsBrokenDown(l.Seq)
 	e.EachShare(l.Counts(), c.share)
-	if len(c.rows) > 2*c.v.limit+1000 {
-		c.over = true
+	if len(c.rows) > 2*c.v.maxRows+1000 {
+		c.overflowed = true
 		c.v.fault(Fault{
-			Kind: FaultSum, Where: fmt.Sprintf("rows from key %q to %q", c.now.from, c.now.to),
-			Want: fmt.Sprintf("more than %d rows", len(c.rows)), Found: fmt.Sprintf("at most %d", c.v.limit),
+			Kind: FaultSum, Where: fmt.Sprintf("rows from key %q to %q", c.current.from, c.current.to),
+			Want: fmt.Sprintf("more than %d rows", len(c.rows)), Found: fmt.Sprintf("at most %d", c.v.maxRows),
 		})
 	}
 	return nil
 }
 
-// share adds what a line has under one model.
+// share adds one model's share of a ledger line to the usage sums of every bucket length and dimension.
 func (c *sumCheck) share(e *schema.Event, events int64) {
 	if c.prints != nil {
-		c.adds = c.prints.line(e, events)
+		c.linePrint = c.prints.line(e, events)
 	}
 	for i := range schema.Buckets {
 		span := &c.latest[i]
@@ -154,7 +149,7 @@ func (c *sumCheck) share(e *schema.Event, events int64) {
 				continue
 			}
 			add(schema.RollupName{Dimension: schema.DimEntity, Place: "", Value: id, Model: e.Model})
-			if kind := c.typed[j]; kind != "" && !slices.Contains(c.typed[:j], kind) {
+			if kind := c.chainTypes[j]; kind != "" && !slices.Contains(c.chainTypes[:j], kind) {
 				add(schema.RollupName{Dimension: schema.DimType, Place: "", Value: kind, Model: e.Model})
 			}
 		}
@@ -169,17 +164,18 @@ func (c *sumCheck) share(e *schema.Event, events int64) {
 	}
 }
 
+// add adds an event to one recomputed usage sum, or to the fingerprint of the key range that contains the sum.
 func (c *sumCheck) add(bucket byte, start int64, name schema.RollupName, e *schema.Event, events int64) {
-	if c.prints != nil && start <= c.v.unsure {
+	if c.prints != nil && start <= c.v.lostUntil {
 		return
 	}
 	c.key = name.AppendKey(c.key[:0], c.v.account, bucket, start)
 	if c.prints != nil {
 		part := &c.ranges[c.partOf(bucket^name.Dimension<<3, c.key)]
-		part.lines.add(c.prints.row(c.key).times(c.adds))
+		part.lines.add(c.prints.row(c.key).times(c.linePrint))
 		return
 	}
-	if bytes.Compare(c.key, c.now.from) < 0 || bytes.Compare(c.key, c.now.to) >= 0 {
+	if bytes.Compare(c.key, c.current.from) < 0 || bytes.Compare(c.key, c.current.to) >= 0 {
 		return
 	}
 	r := c.rows[string(c.key)]
@@ -190,11 +186,12 @@ func (c *sumCheck) add(bucket byte, start int64, name schema.RollupName, e *sche
 	r.AddEvent(e, events)
 }
 
-// types finds the types that the entities of a line's chain had when the line was settled.
+// types sets chainTypes to the type of each entity that a ledger line charges. An entity that did not exist when the
+// line was settled gets an empty type.
 func (c *sumCheck) types(l *schema.Line) error {
-	c.typed = c.typed[:0]
+	c.chainTypes = c.chainTypes[:0]
 	for _, id := range l.Event.Chain {
-		x, known := c.made[id]
+		entity, known := c.made[id]
 		if !known {
 			id = strings.Clone(id)
 			var e schema.Entity
@@ -203,37 +200,38 @@ func (c *sumCheck) types(l *schema.Line) error {
 				return err
 			}
 			if ok && err == nil {
-				x = entityMade{kind: e.Type, at: e.CreatedAt}
+				entity = entityMade{kind: e.Type, at: e.CreatedAt}
 			}
 		}
-		kind := x.kind
+		kind := entity.kind
 		if kind != "" && id != c.v.account {
-			if reset := len(c.v.resets) > 0; !x.sought && (reset || x.at == l.Settled) {
+			if reset := len(c.v.resets) > 0; !entity.sought && (reset || entity.at == l.Settled) {
 				action := schema.ActionEntityPut
 				if reset {
-					action = "" // a key's entity has the key's entry
+					// Match any audit action, because the entity of an API key is created by the key's own audit entry.
+					action = ""
 				}
-				index, err := c.v.auditIndex(action, id, x.at)
+				index, err := c.v.auditIndex(action, id, entity.at)
 				if err != nil {
 					return err
 				}
-				x.index, x.sought = index, true
+				entity.index, entity.sought = index, true
 			}
-			if c.v.settledBefore(l, x.at, x.index) {
+			if c.v.settledBefore(l, entity.at, entity.index) {
 				kind = ""
 			}
 		}
 		if len(c.made) >= maxEntitiesKnown {
 			clear(c.made)
 		}
-		c.made[id] = x
-		c.typed = append(c.typed, kind)
+		c.made[id] = entity
+		c.chainTypes = append(c.chainTypes, kind)
 	}
 	return nil
 }
 
-// partOf returns the part of a row. Rows of one bucket length and dimension usually come in the
-// order of their keys.
+// partOf returns the index of the key range that contains a usage sum's key. Sums of one bucket length and dimension
+// usually arrive in key order, so partOf first tries the range that it found last for the same kind.
 func (c *sumCheck) partOf(kind byte, key []byte) int {
 	near := &c.nearest[kind]
 	if part := &c.ranges[*near]; bytes.Compare(key, part.from) < 0 || bytes.Compare(key, part.to) >= 0 {
@@ -246,8 +244,8 @@ func (c *sumCheck) partOf(kind byte, key []byte) int {
 	return *near
 }
 
-// comparePrints compares the fingerprints of the parts with those of the stored rows. It returns
-// the parts that differ.
+// comparePrints compares each key range's fingerprint of the stored sums with the fingerprint computed from the ledger
+// lines. It returns the ranges that differ.
 func (c *sumCheck) comparePrints() (differ []sumRange, err error) {
 	v, n := c.v, len(schema.RollupPrefix(nil, c.v.account, 0, 0))
 	for _, part := range c.ranges {
@@ -257,11 +255,11 @@ func (c *sumCheck) comparePrints() (differ []sumRange, err error) {
 			if !c.followsFromLines(key) {
 				return true, v.step()
 			}
-			if start, ok := schema.RollupStart(key[min(n, len(key)):]); ok && start <= v.unsure {
-				v.out.UncheckedSums++
+			if start, ok := schema.RollupStart(key[min(n, len(key)):]); ok && start <= v.lostUntil {
+				v.report.UncheckedSums++
 				return true, v.step()
 			}
-			v.out.Sums++
+			v.report.Sums++
 			p, err := c.prints.rollup(value)
 			damaged = damaged || err != nil
 			stored.add(c.prints.row(key).times(p))
@@ -277,60 +275,62 @@ func (c *sumCheck) comparePrints() (differ []sumRange, err error) {
 	return differ, nil
 }
 
-// followsFromLines reports whether a row is a sum of amounts. Doubts and last calls only point to lines.
+// followsFromLines reports whether the rollup row with the given key is a sum of amounts, which can be recomputed. The
+// rows for last calls and for uncertain or unpriced lines only point to ledger lines, and are not checked.
 func (c *sumCheck) followsFromLines(key []byte) bool {
 	kind := key[len(schema.AccountPrefix(schema.TableRollup, c.v.account)):]
 	return len(kind) < 2 || kind[0] != schema.BucketLastCall && kind[1] != schema.DimUncertain &&
 		kind[1] != schema.DimUnpriced
 }
 
-// compare compares the rows of this pass one by one.
+// compare compares the stored usage sums of the current key range with the recomputed sums, row by row.
 func (c *sumCheck) compare() error {
 	v := c.v
-	if c.now.to == nil {
+	if c.current.to == nil {
 		return nil
 	}
-	all := len(c.ranges) == 1 // comparePrints counts the rows in the other case
+	// With several key ranges, comparePrints has already counted the sums for the report.
+	all := len(c.ranges) == 1
 	n := len(schema.RollupPrefix(nil, v.account, 0, 0))
-	err := v.Scan(c.now.from, c.now.to, false, func(key, value []byte) (bool, error) {
+	err := v.Scan(c.current.from, c.current.to, false, func(key, value []byte) (bool, error) {
 		if !c.followsFromLines(key) {
 			return true, v.step()
 		}
 		want := c.rows[string(key)]
 		delete(c.rows, string(key))
 		start, ok := schema.RollupStart(key[min(n, len(key)):])
-		if ok && start <= v.unsure {
+		if ok && start <= v.lostUntil {
 			if all {
-				v.out.UncheckedSums++
+				v.report.UncheckedSums++
 			}
 			return true, v.step()
 		}
 		if all {
-			v.out.Sums++
+			v.report.Sums++
 		}
 		found, err := schema.DecodeRollup(value)
 		switch {
 		case err != nil:
 			v.fault(Fault{Kind: FaultUnreadable, Where: c.name(key), Found: err.Error()})
-		case want == nil && !c.over:
+		case want == nil && !c.overflowed:
 			v.fault(Fault{Kind: FaultSum, Where: c.name(key), Want: "no row", Found: found.String()})
 		case want != nil && !slices.Equal(found.Append(nil), want.Append(nil)):
 			v.fault(Fault{Kind: FaultSum, Where: c.name(key), Want: want.String(), Found: found.String()})
 		}
 		return true, v.step()
 	})
-	if err != nil || c.over {
+	if err != nil || c.overflowed {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.rows)) {
-		if start, _, _, ok := schema.SplitRollupRow([]byte(key)[n:]); ok && start > v.unsure {
+		if start, _, _, ok := schema.SplitRollupRow([]byte(key)[n:]); ok && start > v.lostUntil {
 			v.fault(Fault{Kind: FaultSum, Where: c.name([]byte(key)), Want: c.rows[key].String(), Found: "no row"})
 		}
 	}
 	return nil
 }
 
-// name returns a text that identifies the sum with a key.
+// name describes the usage sum with the given key, for the text of a fault.
 func (c *sumCheck) name(key []byte) string {
 	n := len(schema.RollupPrefix(nil, c.v.account, 0, 0))
 	start, value, model, ok := int64(0), "", "", false
@@ -353,4 +353,24 @@ func (c *sumCheck) name(key []byte) string {
 		schema.DimSessionOf: schema.SubjectSession,
 	}[key[n-1]]
 	return fmt.Sprintf("the %s of %s by %s %q, model %q", bucket, schema.Timestamp(start), dimension, value, model)
+}
+
+// sumRange is the range of usage sums with keys in [from, to). Only ledger lines with event times in [first, last) can
+// contribute to these sums.
+type sumRange struct {
+	from, to    []byte
+	first, last int64
+	// lines is the fingerprint that the range's sums must have according to the ledger lines.
+	lines print
+}
+
+// entityMade records an entity's type and when the entity was created.
+type entityMade struct {
+	// kind is the entity's type, or empty if the store has no such entity.
+	kind string
+	at   int64
+	// index is the log index of the entry that created the entity, or 0 if the index is unknown.
+	index uint64
+	// sought is true once the audit trail was searched for the log index of the entity's creation.
+	sought bool
 }

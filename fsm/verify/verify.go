@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -18,113 +17,124 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// VerifyLedger recomputes everything that is derived from an account's ledger lines, and compares:
-//
-//	segments     each file has its hash; one that is missing or damaged is fetched again if it can be
-//	chain        every number is there once, and each line has the hash of itself and the one before
-//	prices       the terms and the usd of each event, by the version of the price book that it names
-//	events       each event id leads to its line, and no id leads to a line that is not there; corrections too
-//	             and no ID has counted twice (events.go)
-//	index        each block of lines is under the values of its lines, and under no others (fsm/schema/line_index.go)
-//	budgets      used is what the lines charged, what a backfill counted, and what was forfeited
-//	credits      grants, months and balances add up (budgets.go)
-//	sums         each rollup row of each bucket and dimension, except those of doubts and last calls
-//	statements   lines, hashes, rows and totals of each finalized statement
-//
-// It reads one consistent point of the store while entries are applied. Memory is bounded, and
-// lines are read once. Tables with many rows are compared by fingerprints (fingerprint.go). If
-// these differ, the rows are compared one by one, in a pass over the lines for each part of at most
-// verifyRows rows. Budgets take a pass for each verifyRows of them.
-//
-// Some things cannot be told from the lines that exist: sums and budgets of periods that begin
-// before a line that retention has dropped, and statements with dropped lines. They are counted as
-// unchecked, and are no fault. The same holds for lines that are written off.
-
-// The kinds of faults.
+// The values of Fault.Kind.
 const (
-	FaultMissing    = "missing_line"    // a number without a line
-	FaultUnreadable = "unreadable"      // a value that cannot be decoded, or a store that cannot be read
-	FaultHash       = "line_hash"       // the line, or the one before it, is not what was written
-	FaultDouble     = "double_event"    // two lines record one event
-	FaultEvent      = "event_row"       // the row that makes an event count once
-	FaultCorrection = "correction_row"  // the rows of a correction
-	FaultPrice      = "price_terms"     // the cost of an event, by the price version that it names
-	FaultIndex      = "index_row"       // a row of the ledger's index
-	FaultBudget     = "budget_used"     // a budget's used
-	FaultCredits    = "credits"         // the books of a budget's credit grants
-	FaultSum        = "usage_row"       // a sum of usage
-	FaultStatement  = "statement"       // a finalized statement
-	FaultMark       = "ledger_mark"     // where chain or retention stand
-	FaultSegment    = "segment"         // sealed lines that cannot be read
-	FaultOther      = "foreign_account" // a line of another account
+	// FaultMissing means that no ledger line exists for a sequence number.
+	FaultMissing = "missing_line"
+	// FaultUnreadable means that a stored value cannot be decoded, or that the store cannot be read.
+	FaultUnreadable = "unreadable"
+	// FaultHash means that a ledger line, or the line before it, was changed after being written.
+	FaultHash = "line_hash"
+	// FaultDouble means that two ledger lines record the same event.
+	FaultDouble = "double_event"
+	// FaultEvent means that the row that maps an event ID to its ledger line is missing or wrong.
+	FaultEvent = "event_row"
+	// FaultCorrection means that a row by which a correction is found is missing or wrong.
+	FaultCorrection = "correction_row"
+	// FaultPrice means that an event's cost does not follow from the price book version that the event names.
+	FaultPrice = "price_terms"
+	// FaultIndex means that a row of the ledger's index is missing, wrong or superfluous.
+	FaultIndex = "index_row"
+	// FaultBudget means that a budget's used amount differs from the sum of the budget's charges.
+	FaultBudget = "budget_used"
+	// FaultCredits means that a budget's credit grants, monthly totals and balance do not add up.
+	FaultCredits = "credits"
+	// FaultSum means that a stored usage sum differs from the sum of the ledger lines.
+	FaultSum = "usage_row"
+	// FaultStatement means that a finalized statement differs from its ledger lines or from its audit entry.
+	FaultStatement = "statement"
+	// FaultMark means that a ledger line exists although retention has recorded the line as dropped.
+	FaultMark = "ledger_mark"
+	// FaultSegment means that a segment, which is a file of old ledger lines, is missing or damaged.
+	FaultSegment = "segment"
+	// FaultOther means that the account's ledger contains a line of another account.
+	FaultOther = "foreign_account"
 )
 
-// Fault is one difference between the lines and what is stored.
+// Fault describes one difference between a stored value and the value that follows from the ledger lines.
 type Fault struct {
-	Kind    string
-	Seq     uint64 // of the line; 0: the fault is not about a line
-	EventID string // empty: the fault is not about an event
-	Where   string // which row
-	Want    string // according to the lines
-	Found   string // in the store
+	Kind string
+	// Seq is the sequence number of the affected ledger line, or 0 if the fault concerns no line.
+	Seq uint64
+	// EventID is the ID of the affected event, or empty if the fault concerns no event.
+	EventID string
+	// Where names the faulty row for a human reader.
+	Where string
+	// Want describes the value that follows from the ledger lines.
+	Want string
+	// Found describes the value that the store holds.
+	Found string
 }
 
-// maxFaults is how many faults a verification describes. It counts all of them.
+// maxFaults is the largest number of faults that a Report lists. Further faults are only counted.
 const maxFaults = 100
 
-// Report is the result of a verification: what was compared, and what is wrong.
+// Report is the result of a verification. It counts the compared rows and lists the faults.
 type Report struct {
 	Account string
-	Index   uint64 // log index it was read at
-	First   uint64 // line; 0: there is none
-	Last    uint64
-	Lines   uint64
-	Head    [32]byte // hash of the last line
-	Dropped uint64   // lines up to this one were dropped by retention
+	// Index is the last Raft log index that the verified snapshot includes.
+	Index uint64
+	// First and Last are the sequence numbers of the first and the last line read, or 0 if the ledger has no lines.
+	First uint64
+	Last  uint64
+	Lines uint64
+	// Head is the hash of the ledger's last line.
+	Head [32]byte
+	// Dropped is the sequence number of the last line that retention has dropped, or 0 if no line was dropped.
+	Dropped uint64
 
+	// WrittenOff lists the ranges of ledger lines that an operator has declared lost for good.
 	WrittenOff []schema.WriteOff
 
-	Events, IndexRows, Budgets, Sums, Statements         uint64 // rows that were compared
-	Credits                                              uint64 // budgets with credit grants
+	// These fields count the stored rows of each kind that were compared with the ledger lines.
+	Events, IndexRows, Budgets, Sums, Statements uint64
+	// Credits is the number of budgets whose credit grants were checked.
+	Credits uint64
+	// These fields count the rows that could not be recomputed, for example because retention has dropped their lines.
 	UncheckedBudgets, UncheckedSums, UncheckedStatements uint64
 
-	Faults     []Fault // the first maxFaults
+	// Faults lists the first maxFaults faults, and FaultCount counts all faults.
+	Faults     []Fault
 	FaultCount uint64
 }
 
-// Sound reports whether nothing is wrong.
-func (v *Report) Sound() bool { return v.FaultCount == 0 }
+// Sound reports whether the verification found no fault.
+func (r *Report) Sound() bool { return r.FaultCount == 0 }
 
-// Options are the caller's options.
+// Options configure a verification. The zero value is valid.
 type Options struct {
-	// Step is called every few hundred lines or rows, with the units of work that are done and the
-	// least number that there are. It may wait, to leave the processor to others. If it returns an
-	// error, the verification ends. May be nil.
+	// Step, if not nil, is called after every few hundred lines or rows. It receives the units of work done so far and
+	// a lower bound of the total. Step may sleep to leave the processor to other work. An error from Step ends the
+	// verification.
 	Step func(done, total uint64) error
-	// Recompute is set by report.Verify. Without it, statements count as unchecked.
+	// Recompute returns a checker for one finalized statement; package report supplies the function. If Recompute is
+	// nil, all statements count as unchecked.
 	Recompute func(*schema.Statement) StatementCheck
-	// MaxRows bounds the rows of one kind in memory. With fewer rows, the lines are read more often. 0 is the default.
+	// MaxRows limits how many rows of one kind are held in memory. A lower limit causes more passes over the ledger
+	// lines. Zero selects the default limit.
 	MaxRows int
 }
 
-// StatementCheck adds up a finalized statement again. It gets the lines in order, and then returns the differences.
+// StatementCheck recomputes one finalized statement. Add receives the statement's ledger lines in order. Check then
+// describes each difference between those lines and the stored statement.
 type StatementCheck interface {
 	Add(*schema.Line) error
 	Check(stored *schema.Statement, previous *schema.StatementHead) []string
 }
 
-// Bounds of a verification.
 const (
-	verifyRows = 1 << 17 // of one kind in memory; about 60 MB for the largest kind
-	verifyStep = 256     // lines or rows between two calls of Step
+	// verifyRows is the default of Options.MaxRows. So many rows of the largest kind take about 60 MB of memory.
+	verifyRows = 1 << 17
+	// verifyStep is the number of lines or rows that are read between two calls of Options.Step.
+	verifyStep = 256
 )
 
 // Ledger recomputes an account's hashes, sums, budgets and statements from its ledger lines, and reports each
 // stored value that differs. It reads only the snapshot and the segment files.
 func Ledger(ctx context.Context, snapshot *ledger.Snapshot, account string, o Options) (*Report, error) {
 	v := &verifier{
-		ctx: ctx, r: snapshot, files: snapshot.Files(), o: &o, account: account,
-		out: &Report{Account: account}, limit: cmp.Or(o.MaxRows, verifyRows),
+		ctx: ctx, snapshot: snapshot, files: snapshot.Files(), options: &o, account: account,
+		report: &Report{Account: account}, maxRows: cmp.Or(o.MaxRows, verifyRows),
 	}
 	err := v.run()
 	if lost, ok := errors.AsType[*segment.UnavailableError](err); ok && ctx.Err() == nil {
@@ -134,26 +144,30 @@ func Ledger(ctx context.Context, snapshot *ledger.Snapshot, account string, o Op
 		v.fault(Fault{Kind: FaultUnreadable, Where: "the store", Found: err.Error()})
 		err = nil
 	}
-	return v.out, err
+	return v.report, err
 }
 
-// verifier is a verification under way.
+// verifier holds the state of one running verification of one account.
 type verifier struct {
-	ctx     context.Context
-	r       *ledger.Snapshot
-	files   *segment.Dir
-	lines   *ledger.Reader // of r
-	o       *Options
-	account string
-	out     *Report
-	limit   int // rows of one kind in memory
+	ctx      context.Context
+	snapshot *ledger.Snapshot
+	files    *segment.Dir
+	lines    *ledger.Reader
+	options  *Options
+	account  string
+	report   *Report
+	// maxRows is the largest number of rows of one kind to hold in memory.
+	maxRows int
 
 	zone period.Zone
 	mark schema.LedgerMark
-	last uint64 // line
-	// unsure is the latest time of a dropped or written-off line. A row that begins no later cannot be checked.
-	unsure int64
-	resets []uint64 // Settings.TimeResets
+	// lastSeq is the sequence number of the account's last ledger line.
+	lastSeq uint64
+	// lostUntil is the latest event time of any dropped or written-off line, in Unix milliseconds. A sum or a budget
+	// whose period begins at or before this time cannot be recomputed.
+	lostUntil int64
+	// resets lists the numbers of the audit entries at which the log's clock was set back.
+	resets []uint64
 
 	budgets *budgetCheck
 	sums    *sumCheck
@@ -162,10 +176,10 @@ type verifier struct {
 	done, total uint64
 }
 
-// get and scan make it a reader. Their errors come from the store.
-
+// Get decodes the value under key from the snapshot, or from a file of sealed rows if the snapshot lacks the key. It
+// reports whether the key exists. A failure of the store wraps ledger.ErrUnreadable.
 func (v *verifier) Get(key []byte, into any) (bool, error) {
-	value, closer, err := v.r.Get(key)
+	value, closer, err := v.snapshot.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return v.rows().GetSealed(key, into)
 	}
@@ -176,30 +190,32 @@ func (v *verifier) Get(key []byte, into any) (bool, error) {
 	return true, schema.DecodeValue(value, into)
 }
 
-func (v *verifier) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
-	var own error
+// Scan calls visit with each stored or sealed row in [lower, upper). A failure to read wraps ledger.ErrUnreadable, and
+// an error from visit is returned unchanged.
+func (v *verifier) Scan(lower, upper []byte, reverse bool, visit func(key, value []byte) (bool, error)) error {
+	var visitErr error
 	err := v.rows().Scan(lower, upper, reverse, func(key, value []byte) (bool, error) {
 		var more bool
-		more, own = f(key, value)
-		return more, own
+		more, visitErr = visit(key, value)
+		return more, visitErr
 	})
-	if err != nil && own == nil {
+	if err != nil && visitErr == nil {
 		return fmt.Errorf("%w: %w", ledger.ErrUnreadable, err)
 	}
 	return err
 }
 
-func (v *verifier) rows() *ledger.Rows { return v.r.Rows(v.ctx) }
+func (v *verifier) rows() *ledger.Rows { return v.snapshot.Rows(v.ctx) }
 
-// fault records a fault.
+// fault counts a fault, and adds the fault to the report unless the report already lists maxFaults.
 func (v *verifier) fault(f Fault) {
-	v.out.FaultCount++
-	if len(v.out.Faults) < maxFaults {
-		v.out.Faults = append(v.out.Faults, f)
+	v.report.FaultCount++
+	if len(v.report.Faults) < maxFaults {
+		v.report.Faults = append(v.report.Faults, f)
 	}
 }
 
-// step counts one unit of work.
+// step counts one line or row as read. At intervals it checks for cancellation and reports progress to Options.Step.
 func (v *verifier) step() error {
 	v.done++
 	if v.done%verifyStep != 0 {
@@ -208,12 +224,13 @@ func (v *verifier) step() error {
 	if err := v.ctx.Err(); err != nil {
 		return err
 	}
-	if v.o.Step == nil {
+	if v.options.Step == nil {
 		return nil
 	}
-	return v.o.Step(v.done, max(v.done, v.total))
+	return v.options.Step(v.done, max(v.done, v.total))
 }
 
+// run performs all checks, in the order that the package comment gives.
 func (v *verifier) run() error {
 	if err := v.open(); err != nil {
 		return err
@@ -235,7 +252,7 @@ func (v *verifier) run() error {
 		return err
 	}
 	v.budgets, v.sums, v.doubles = budgets, sums, newDoubleCheck(v)
-	v.total = v.done + uint64(budgets.passes)*(v.last-v.mark.Dropped) + sums.stored
+	v.total = v.done + uint64(budgets.passes)*(v.lastSeq-v.mark.Dropped) + sums.stored
 	differ, err := v.first()
 	if err != nil {
 		return err
@@ -258,8 +275,8 @@ func (v *verifier) run() error {
 	return v.statements()
 }
 
-// first reads the lines and compares everything with them. It returns those parts of the sums that
-// differ and have to be compared row by row.
+// first makes the first pass over the ledger lines, and feeds each line to every check. It returns the key ranges of
+// usage sums whose fingerprints differ, which later passes compare row by row.
 func (v *verifier) first() ([]sumRange, error) {
 	v.budgets.begin(0)
 	v.sums.beginPrints()
@@ -272,7 +289,7 @@ func (v *verifier) first() ([]sumRange, error) {
 		return errors.Join(prices.line(seq, l), blocks.add(seq, l), history.line(seq, l), v.budgets.line(l), v.sums.line(l))
 	})
 	if err == nil {
-		v.out.Head = lines.prev
+		v.report.Head = lines.prev
 		err = errors.Join(blocks.flush(), rows.compare(), history.links(), v.budgets.compare(), v.sums.compare())
 	}
 	if err != nil || v.sums.prints == nil {
@@ -281,7 +298,7 @@ func (v *verifier) first() ([]sumRange, error) {
 	return v.sums.comparePrints()
 }
 
-// again reads the lines once more, for other budgets and sums.
+// again makes a further pass over the ledger lines, to check another group of budgets and one key range of usage sums.
 func (v *verifier) again(pass int, part sumRange) error {
 	v.budgets.begin(pass)
 	v.sums.begin(part)
@@ -292,12 +309,12 @@ func (v *verifier) again(pass int, part sumRange) error {
 	return errors.Join(err, v.budgets.compare(), v.sums.compare())
 }
 
-// open reads what the verification starts from.
+// open reads the account, the snapshot's applied log index, and the range of ledger lines that still exist.
 func (v *verifier) open() error {
 	if _, err := v.Get(schema.LedgerMarkKey(v.account), &v.mark); err != nil {
 		return err
 	}
-	lines, err := ledger.NewReader(v.ctx, v.r, v.account, new(atomic.Uint64))
+	lines, err := ledger.NewReader(v.ctx, v.snapshot, v.account, new(atomic.Uint64))
 	if err != nil {
 		return err
 	}
@@ -306,30 +323,33 @@ func (v *verifier) open() error {
 	}
 	v.lines = lines
 	v.zone = lines.Zone()
-	v.unsure = v.mark.LostUntil()
-	applied, err := store.ReadApplied(v.r)
+	v.lostUntil = v.mark.LostUntil()
+	applied, err := store.ReadApplied(v.snapshot)
 	if err != nil {
 		return err
 	}
-	v.out.Index = applied.Index
-	v.out.Dropped = v.mark.Dropped
-	v.out.WrittenOff = v.mark.WriteOffs
-	v.last = v.mark.Dropped
+	v.report.Index = applied.Index
+	v.report.Dropped = v.mark.Dropped
+	v.report.WrittenOff = v.mark.WriteOffs
+	v.lastSeq = v.mark.Dropped
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, v.account))
 	return v.Scan(lower, upper, true, func(key, _ []byte) (bool, error) {
-		v.last = max(v.last, binary.BigEndian.Uint64(key[len(key)-8:]))
+		v.lastSeq = max(v.lastSeq, binary.BigEndian.Uint64(key[len(key)-8:]))
 		return false, nil
 	})
 }
 
-// eachLine calls f with the account's lines in order. A line is valid during the call only. If
-// unreadable is not nil, it is called for lines that cannot be decoded.
-func (v *verifier) eachLine(unreadable func(seq uint64, err error), f func(seq uint64, l *schema.Line) error) error {
+// eachLine calls visit with each of the account's ledger lines in order, from the segment files and then from the
+// store. A line is valid only during the call. A stored line that cannot be decoded is skipped, and is reported to the
+// unreadable callback if that callback is not nil.
+func (v *verifier) eachLine(
+	unreadable func(seq uint64, err error), visit func(seq uint64, l *schema.Line) error,
+) error {
 	err := v.lines.Each(&ledger.Filter{SkipWrittenOff: true}, 0, v.mark.Evicted, func(l *schema.Line) error {
 		if err := v.step(); err != nil {
 			return err
 		}
-		return f(l.Seq, l)
+		return visit(l.Seq, l)
 	})
 	if err != nil {
 		return err
@@ -348,22 +368,14 @@ func (v *verifier) eachLine(unreadable func(seq uint64, err error), f func(seq u
 			}
 			return true, nil
 		}
-		return true, f(seq, line)
+		return true, visit(seq, line)
 	})
 }
 
-// prunedBefore returns before which time an assignment may lack budgets, or have only a part of their usage.
-func (v *verifier) prunedBefore(num uint64) (before int64, err error) {
-	rows := 0
-	if v.mark.PrunedBefore != 0 {
-		lower, upper := schema.PrefixRange(schema.BudgetPrefix(num))
-		err = v.Scan(lower, upper, false, func(_, _ []byte) (bool, error) {
-			rows++
-			return rows < schema.KeptPeriods, nil
-		})
+// line reads one ledger line from the store or from a segment file, and reports whether the line exists.
+func (v *verifier) line(seq uint64, into *schema.Line) (bool, error) {
+	if seq > v.mark.Evicted {
+		return v.Get(schema.LedgerKey(v.account, seq), into)
 	}
-	if rows < schema.KeptPeriods {
-		return math.MinInt64, err
-	}
-	return v.mark.PrunedBefore, err
+	return v.lines.Line(seq, into)
 }
