@@ -25,8 +25,7 @@ const lostMarker = "bursar: lost segment, form 1\n"
 // maxBackupWindow is the largest Zstandard window, in bytes, that a backup may use. It bounds the decoder's memory.
 const maxBackupWindow = 64 << 20
 
-// ErrLostBeforeBackup reports that a backup lacks a segment file because the cluster had already lost the file. The
-// backup itself is not damaged.
+// ErrLostBeforeBackup reports that an undamaged backup lacks a segment file, which the cluster had already lost.
 var ErrLostBeforeBackup = errors.New("the cluster had lost it when the backup was taken")
 
 // ActionBackupStore is the action of the audit entry that records a stored scheduled backup. The entry's JSON document
@@ -159,8 +158,7 @@ func (b *BackupReader) CheckState() error {
 	return err
 }
 
-// State returns the decompressed stream, positioned at the backup's snapshot. The caller installs the snapshot, and
-// then calls NoteInstalled.
+// State returns the decompressed stream at the backup's snapshot. Install the snapshot, then call NoteInstalled.
 func (b *BackupReader) State() io.Reader { return b.r }
 
 // NoteInstalled sets the reader's Index and Segments from the state that the caller has installed from the backup.
@@ -201,8 +199,7 @@ func (b *BackupReader) End() error {
 	return nil
 }
 
-// CheckBackup reads a whole backup, and returns an error if the snapshot or a segment file is damaged. BackupReader
-// describes the errors.
+// CheckBackup reads a whole backup, and returns a BackupReader's error if the snapshot or a segment file is damaged.
 func CheckBackup(r io.Reader) (BackupInfo, error) {
 	return ReadBackup(r, (*BackupReader).CheckState,
 		func(f *segment.File, r io.Reader) error { return f.Copy(io.Discard, r) })
@@ -283,8 +280,7 @@ func (l *segmentList) note(key, value []byte) error {
 	return nil
 }
 
-// readFailure wraps a reader. It remembers the first error other than io.EOF, and returns that error from every later
-// read.
+// readFailure wraps a reader, and repeats the reader's first error other than io.EOF on every later read.
 type readFailure struct {
 	r   io.Reader
 	err error

@@ -76,8 +76,7 @@ func firstStore(fs vfs.FS, dir string, names []string) (string, error) {
 	return name, WriteCurrent(fs, dir, name)
 }
 
-// debris reports whether name is the name of a store or of the temporary file CURRENT.new. A crash can leave files with
-// these names in a state directory.
+// debris reports whether a crash can leave a file with this name in a state directory: a store, or CURRENT.new.
 func debris(name string) bool {
 	if name == currentTemp {
 		return true

@@ -31,8 +31,7 @@ func (s *Store) Format() (uint32, error) {
 	return format, checkStoreFormat("the state in "+s.Dir, format)
 }
 
-// Claim durably writes this program's format number to the store. Programs that know only older formats then refuse to
-// open the store.
+// Claim durably writes this program's format number to the store, so that older programs refuse to open the store.
 func (s *Store) Claim() error {
 	return s.Db.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.Sync)
 }

@@ -52,8 +52,7 @@ func Get(r kv.Reader, key []byte, into any) (bool, error) {
 	return err == nil, err
 }
 
-// GetAndUnpin reads one value like Get, and then releases the caller's pin on the store. The caller must have pinned
-// the store with Users.Add.
+// GetAndUnpin reads one value like Get, and then releases the pin that the caller took on the store with Users.Add.
 func (s *Store) GetAndUnpin(key []byte, into any) (ok bool, err error) {
 	defer s.Users.Done()
 	defer Guard(&err)

@@ -48,6 +48,7 @@ const SmallStoreShare = 8
 
 // Options configure Open.
 type Options struct {
+	// FS is the file system that holds the database.
 	FS vfs.FS
 	// Failure records the store's first error. All stores of one node share a Failure.
 	Failure *Failure
@@ -59,6 +60,7 @@ type Options struct {
 
 // Store is one Pebble database, which holds a node's copy of the replicated state.
 type Store struct {
+	// Db is the open Pebble database, and Dir is the database's folder.
 	Db   *kv.DB
 	Dir  string
 	fail *Failure

@@ -97,8 +97,7 @@ func (v *verifier) records(seq uint64, id string) bool {
 }
 
 const (
-	// maxComparedIDs is the number of most recent ledger lines whose event IDs are searched for duplicates. Each ID
-	// takes 8 bytes of memory.
+	// maxComparedIDs is how many recent ledger lines are searched for duplicate event IDs, at 8 bytes of memory each.
 	maxComparedIDs = 1 << 23
 	// maxSuspectIDs limits how many possibly duplicated event IDs are tracked while the ledger lines are read again.
 	maxSuspectIDs = 1 << 14

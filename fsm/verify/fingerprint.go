@@ -44,8 +44,7 @@ func reduce61(n uint64) uint64 {
 	return n
 }
 
-// factor converts a signed amount to its residues in both moduli, so that a fingerprint can be multiplied by the
-// amount.
+// factor converts a signed amount to its residues in a fingerprint's two moduli, for use as a multiplier.
 func factor(n int64) print {
 	if n < 0 {
 		return print{reduce61(mersenne61 - reduce61(uint64(-n))), uint64(n)}

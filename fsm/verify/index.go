@@ -275,8 +275,7 @@ func (c *rowCheck) eachEventRow(visit func(id []byte, row *schema.EventRow, dama
 		if err == nil && c.v.mark.IsLost(row.Seq) {
 			return true, c.v.step()
 		}
-		// Skip the row of a forgotten event ID that was later recalled from a segment file. No line requires such a
-		// row.
+		// No ledger line requires the row of a forgotten event ID that was recalled from a segment file, so skip it.
 		if err != nil || !schema.IsRecalled(value) || c.v.mark.Forgotten < max(row.Seq, 1) {
 			visit(key[len(lower):], &row, err)
 		}
@@ -284,8 +283,7 @@ func (c *rowCheck) eachEventRow(visit func(id []byte, row *schema.EventRow, dama
 	})
 }
 
-// name makes the second pass over the ledger lines, and reports each index row and event ID row that is missing, wrong
-// or superfluous.
+// name reads the ledger lines again, and reports each missing, wrong or superfluous index row and event ID row.
 func (c *rowCheck) name() error {
 	v := c.v
 	c.naming = true

@@ -39,8 +39,7 @@ func (c *priceCheck) line(seq uint64, l *schema.Line) error {
 		c.fault(seq, e, "a version of the price book", err.Error())
 		return nil
 	}
-	// A ledger line does not record the cluster version that priced it, so the pricing rules of any version are
-	// accepted.
+	// A ledger line does not record the cluster version that priced it, so accept the pricing rules of any version.
 	pricer := schema.Pricer{
 		Book: book, Version: e.Pricing.Version, Revision: e.Pricing.Revision, Decimals: c.decimalsOf,
 	}

@@ -103,9 +103,8 @@ func (r *Report) Sound() bool { return r.FaultCount == 0 }
 
 // Options configure a verification. The zero value is valid.
 type Options struct {
-	// Step, if not nil, is called after every few hundred lines or rows. It receives the units of work done so far and
-	// a lower bound of the total. Step may sleep to leave the processor to other work. An error from Step ends the
-	// verification.
+	// Step, if not nil, is called every few hundred lines or rows, with the work done and a lower bound of the total.
+	// Step may sleep to leave the processor to other work. An error from Step ends the verification.
 	Step func(done, total uint64) error
 	// Recompute returns a checker for one finalized statement; package report supplies the function. If Recompute is
 	// nil, all statements count as unchecked.
