@@ -11,7 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// CreditsUsed reads the Used of the row's budget.
+// CreditsUsed returns the used amount of the budget that a row of credits belongs to. If the budget's assignment was
+// deleted, CreditsUsed returns the usage that the credits had already booked.
 func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 	if row.Num == 0 {
 		return row.Credits.Booked, nil
@@ -21,7 +22,8 @@ func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 	return b.Used, err
 }
 
-// CreditsAt returns the row's credits as an entry at a time would find them, with all usage drawn and booked.
+// CreditsAt returns a budget's credits as a log entry at the time now (Unix milliseconds) would find them: due renewals
+// and expiries are made, all usage is assigned to grants, and revenue is booked. CreditsAt stores nothing.
 func CreditsAt(row *schema.CreditRow, r kv.Reader, zones period.Rules, now int64) (*credit.Change, error) {
 	used, err := CreditsUsed(row, r)
 	x := row.Credits.Change(zones, used, 0)
@@ -32,7 +34,8 @@ func CreditsAt(row *schema.CreditRow, r kv.Reader, zones period.Rules, now int64
 	return x, err
 }
 
-// ReadCreditStatement also adds the months to grants, unless that is nil.
+// ReadCreditStatement returns one month's statement of a budget's credits. If grants is not nil, the movements of that
+// month and of all earlier months are also added to grants.
 func ReadCreditStatement(
 	row *schema.CreditRow, r kv.Reader, zones period.Rules, account, month string, now int64, grants *GrantStatements,
 ) (CreditStatement, error) {
@@ -61,7 +64,7 @@ func ReadCreditStatement(
 	return s, err
 }
 
-// EachValue calls f with the value of each key that begins with prefix.
+// EachValue decodes each stored value whose key begins with prefix, and calls f with the result.
 func EachValue[T any](r kv.Reader, prefix []byte, f func(*T)) error {
 	lower, upper := schema.PrefixRange(prefix)
 	return store.Scan(r, lower, upper, false, func(_, value []byte) (bool, error) {
@@ -73,26 +76,28 @@ func EachValue[T any](r kv.Reader, prefix []byte, f func(*T)) error {
 	})
 }
 
-// CreditStatement accounts for one budget's credits in one month. A balance is negative while there is an overdraft.
+// CreditStatement accounts for one budget's credits in one month. A negative balance is an overdraft.
 //
 //	Closing = Opening + Granted − Used − Expired − Voided − Debited = the Opening of the next month
 type CreditStatement struct {
 	Assignment, Entity, Subject, Capability string
-	Deleted                                 bool // the assignment; Subject is then empty
+	// Deleted is set if the budget's assignment was deleted. Subject is then empty.
+	Deleted bool
 
 	Opening, Closing int64
 	credit.CreditMovements
 }
 
-// GrantStatement accounts for one GrantAccount in one month. The zero account has what no grant's books have: overdrafts,
-// and older grants without books.
+// GrantStatement accounts for the credits and money of one credit.GrantAccount in one month. The zero GrantAccount
+// collects the movements that belong to no grant's books: overdrafts, and older grants that have no books.
 type GrantStatement struct {
 	credit.GrantMonth
 	OpeningCredits int64
 	OpeningMoney   int64
 }
 
-// GrantStatements adds up months, by account.
+// GrantStatements adds up monthly movements into one statement for each credit.GrantAccount. Index gives each
+// statement's position in List, and must not be nil.
 type GrantStatements struct {
 	List  []GrantStatement
 	Index map[credit.GrantAccount]int
@@ -123,7 +128,7 @@ func (s *GrantStatements) addGrant(m credit.GrantMonth, isEarlier bool) {
 	}
 }
 
-// InUse returns the accounts that have a balance or a movement.
+// InUse returns the statements that have an opening balance or a movement. InUse overwrites List.
 func (s *GrantStatements) InUse() []GrantStatement {
 	return slices.DeleteFunc(s.List, func(g GrantStatement) bool {
 		g.GrantAccount = credit.GrantAccount{}

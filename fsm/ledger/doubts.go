@@ -11,29 +11,31 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// A line is doubtful if its cost needs a look: it is uncertain, or lacks a price. A correction is that look, and so is
-// a real price that confirms a stand-in's.
+// A ledger line is doubtful if somebody should review its cost, because the cost is uncertain or a price is missing. A
+// correction of the line closes the doubt, and so does a real price that confirms a fallback price.
 //
-// Invariant: the breakdowns of doubts have the open doubts of each line that is broken down. Whatever closes a doubt
-// takes the line's doubts off first, and adds those that are left afterwards. Rows have events and dollars:
+// Open doubts are summed for each entity, in breakdowns that count events and dollars:
 //
-//	uncertain   under "" each event once, and under ":REASON" by model
+//	uncertain   each event once under the value "", and by model under the value ":REASON"
 //	unpriced    by the model that lacks a price
+//
+// Invariant: these breakdowns count the open doubts of every line that the breakdowns include. Code that closes a doubt
+// first subtracts all of the line's doubts, and then adds the doubts that remain.
 
-// MaxDoubtfulLines bounds the uncertain lines that one Doubts reads, over all its accounts, and the unpriced ones apart
-// from them: abandoned streams are many and expected, and must not hide a missing price.
+// MaxDoubtfulLines bounds the uncertain lines that one Doubts reads in all accounts. Unpriced lines have a separate
+// bound of the same size, so that the many expected lines of abandoned streams cannot hide a missing price.
 const MaxDoubtfulLines = 5 * MaxPage
 
 const reasonPrefix = ":"
 
-// IsDoubtful reports whether a line was doubtful when it was written.
+// IsDoubtful reports whether a usage line had an uncertain cost or lacked a price when the line was written.
 func IsDoubtful(l *schema.Line) bool {
 	unpriced := l.Event.Pricing != nil && l.Event.Pricing.Unpriced
 	return l.Kind == schema.KindUsage && (unpriced || l.Event.Uncertain())
 }
 
-// DoubtsOf returns the rows, without a place, under which a line counts that has not been corrected. confirmed is
-// the mark that a real price has settled, or "".
+// DoubtsOf returns the names of the sums of uncertain and unpriced usage in which an uncorrected event counts. The
+// caller fills in each name's Place. confirmed is a reason for uncertainty that a real price has since resolved, or "".
 func DoubtsOf(e *schema.Event, confirmed string) (rows []schema.RollupName) {
 	if e.Uncertain() {
 		for _, reason := range e.Billing.Uncertain {
@@ -63,7 +65,8 @@ func DoubtsOf(e *schema.Event, confirmed string) (rows []schema.RollupName) {
 	return rows
 }
 
-// OpenDoubtsOf is DoubtsOf for a stored line, as things stand in r.
+// OpenDoubtsOf returns the names of the sums of uncertain and unpriced usage in which a stored line still counts. A
+// corrected line counts in none, and a confirmed fallback price is no longer a reason for doubt.
 func OpenDoubtsOf(r schema.RowReader, l *schema.Line) ([]schema.RollupName, error) {
 	if !IsDoubtful(l) {
 		return nil, nil
@@ -85,33 +88,39 @@ func OpenDoubtsOf(r schema.RowReader, l *schema.Line) ([]schema.RollupName, erro
 	return DoubtsOf(&l.Event, mark), err
 }
 
-// Doubts adds up the doubtful events. The zero value is empty.
+// Doubts adds up the events whose cost is uncertain or lacks a price. The zero value is ready to use.
 type Doubts struct {
-	Events, USD int64 // of the uncertain events, each once
-	Truncated   bool  // there are older events than those that were read
+	// Events and USD are the number and the cost of the uncertain events. An event with several reasons counts once.
+	Events, USD int64
+	// Truncated is set if events may be missing, because a scan reached MaxDoubtfulLines or lines were written off.
+	Truncated bool
 
-	Read              [2]int // uncertain lines, and unpriced ones
+	// Read counts the uncertain lines (index 0) and the unpriced lines (index 1) that were read.
+	Read              [2]int
 	reasons, unpriced map[Doubt]*DoubtSum
 }
 
-// Doubt is what the events of a DoubtSum have in common.
+// Doubt is a model together with a reason why the cost of the model's events is in doubt.
 type Doubt struct {
-	Model  string
-	Reason string // empty for a model without a price
+	Model string
+	// Reason is empty if the model lacks a price.
+	Reason string
 }
 
-// DoubtSum is one row of Doubts.
+// DoubtSum is the number and the cost of the events that share a model and a reason for doubt.
 type DoubtSum struct {
 	Doubt
 	Events, USD int64
-	LastAt      int64  // of the latest event, Unix milliseconds; it may have been corrected since
-	Account     string // that has that event
+	// LastAt is the time of the latest event, in Unix milliseconds. That event may have been corrected since.
+	LastAt int64
+	// Account is the account of the latest event.
+	Account string
 }
 
-// Add adds the doubtful events of an entity since a time, in Unix milliseconds. It reads lines only for the part of an
-// hour with which that time begins, and for times that the breakdowns lack.
+// Add adds an entity's uncertain and unpriced events from a time on, in Unix milliseconds. Add reads stored sums where
+// it can. It reads lines for the first partial hour, and for times that the stored sums do not cover.
 func (d *Doubts) Add(l *Reader, entity string, from int64) error {
-	// Nobody can look at a line that is gone, so its doubt does not count.
+	// Nobody can review a line that was dropped or written off, so the sums are read only for later hours.
 	_, firstHour := schema.BucketHour.Period(l.zone, max(from-1, l.mark.LostUntil(), period.MinTime))
 	summed, err := l.HasBrokenDown(firstHour)
 	if err != nil {
@@ -129,7 +138,7 @@ func (d *Doubts) Add(l *Reader, entity string, from int64) error {
 	return cmp.Or(d.addLines(l, f, schema.DimUncertain), d.addLines(l, f, schema.DimUnpriced))
 }
 
-// addSums adds the breakdowns of a place, from the start of an hour on.
+// addSums adds an entity's stored sums of uncertain and unpriced events. from must be the start of an hour.
 func (d *Doubts) addSums(l *Reader, place string, from int64) error {
 	_, midnight := schema.BucketDay.Period(l.zone, from-1)
 	sums := map[schema.RollupName]*Sum{}
@@ -163,14 +172,15 @@ func (d *Doubts) addSums(l *Reader, place string, from int64) error {
 	return nil
 }
 
-// addLines adds the doubts of one dimension that the lines of a filter have, the newest first.
+// addLines adds either the uncertain or the unpriced lines that pass a filter, newest first.
 func (d *Doubts) addLines(h *Reader, f Filter, dimension byte) error {
 	f.Uncertain, f.Unpriced = dimension == schema.DimUncertain, dimension == schema.DimUnpriced
 	read := &d.Read[0]
 	if f.Unpriced {
 		read = &d.Read[1]
 	}
-	for after := uint64(0); *read < MaxDoubtfulLines; *read += MaxPage { // a short page has cost as much as a full one
+	// A short page counts as MaxPage lines, because the search for it cost as much as a full page.
+	for after := uint64(0); *read < MaxDoubtfulLines; *read += MaxPage {
 		lines, next, err := h.Page(&f, after, MaxPage)
 		for i := 0; i < len(lines) && err == nil; i++ {
 			err = d.addLine(h, &lines[i], dimension)
@@ -218,10 +228,11 @@ func (d *Doubts) count(name schema.RollupName, x DoubtSum) {
 	(*sums)[k] = s
 }
 
-// Reasons returns the uncertain events by model and reason, most events first.
+// Reasons returns the sums of uncertain events by model and reason. The sum with the most events comes first.
 func (d *Doubts) Reasons() []*DoubtSum { return mostFirst(d.reasons) }
 
-// Unpriced returns the models that lacked a price for some or all of their usage, most events first.
+// Unpriced returns a sum for each model that lacked a price for any of its usage. The sum with the most events comes
+// first.
 func (d *Doubts) Unpriced() []*DoubtSum { return mostFirst(d.unpriced) }
 
 func mostFirst(sums map[Doubt]*DoubtSum) []*DoubtSum {

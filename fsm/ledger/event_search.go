@@ -9,15 +9,16 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// IDSearch looks for many IDs at once, so that each segment's filters are read once.
+// IDSearch searches sealed lines for many event IDs at once, so that each segment's Bloom filters are read only once.
 type IDSearch struct {
-	span    schema.TimeSpan // of all that are wanted
+	// span covers the time ranges in which the wanted IDs are looked for.
+	span    schema.TimeSpan
 	wanted  []wantedID
 	found   []RecalledEvent
 	unknown []error
 }
 
-// Run searches the segments whose lines have left the store.
+// Run looks for the event IDs in the segments whose lines have left the store.
 func (s *IDSearch) Run(h *Reader) error {
 	return EachSegment(h, h.account, h.mark.Dropped+1, func(x *schema.Segment) (bool, error) {
 		s.segment(h, x)
@@ -25,8 +26,8 @@ func (s *IDSearch) Run(h *Reader) error {
 	})
 }
 
-// Results returns an item for each event, in order. An item means nothing if unknown has an error in its place.
-// err is why the search has ended early, or nil.
+// Results returns one result for each event, in the order given to NewIDSearch. If unknown[i] is not nil, the search
+// could not decide about event i, and found[i] is meaningless. err is the error that ended the search early, or nil.
 func (s *IDSearch) Results(err error) (found []RecalledEvent, unknown []error) {
 	for i := range s.found {
 		s.unknown[i] = cmp.Or(s.unknown[i], err)
@@ -37,7 +38,8 @@ func (s *IDSearch) Results(err error) (found []RecalledEvent, unknown []error) {
 	return s.found, s.unknown
 }
 
-// segment searches one segment. A written-off one has no ID that the state lacks, or its time is closed.
+// segment searches one segment for the wanted event IDs. A written-off (lost) segment is skipped: either the store
+// still has the segment's IDs, or the segment's time range is closed to new events.
 func (s *IDSearch) segment(h *Reader, x *schema.Segment) {
 	mayHave := func(w wantedID) bool { return w.span.Overlaps(x.FirstAt, x.LastAt) }
 	if x.WrittenOff || !s.span.Overlaps(x.FirstAt, x.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
@@ -66,7 +68,8 @@ func (s *IDSearch) segment(h *Reader, x *schema.Segment) {
 			if from > through {
 				continue
 			}
-			if err == nil { // the file is asked for once
+			// After one failure to read the segment's file, the file is not requested again.
+			if err == nil {
 				_, err = newSealedScan(h, &f, from, through, s.found[i].take).group(&x.File, number, g)
 			}
 			s.unknown[i] = cmp.Or(err, s.unknown[i])
@@ -74,7 +77,8 @@ func (s *IDSearch) segment(h *Reader, x *schema.Segment) {
 	}
 }
 
-// NewIDSearch prepares a search for the IDs of some events of one account, among the sealed lines of about their times.
+// NewIDSearch prepares a search for the IDs of some events of one account. Each ID is looked for among the sealed lines
+// whose times are near the event's time.
 func NewIDSearch(events []schema.Event) *IDSearch {
 	s := &IDSearch{span: schema.NoTimes, unknown: make([]error, len(events))}
 	for i := range events {
@@ -96,8 +100,8 @@ type wantedID struct {
 	span schema.TimeSpan
 }
 
-// EventLine returns the number of an event's line, or 0. For a forgotten ID it reads the index of one segment
-// after the other.
+// EventLine returns the sequence number of an event's ledger line, or 0 if there is no such line. If the store has
+// forgotten the event ID, EventLine searches the segments' indexes one after another.
 func (h *Reader) EventLine(id string) (uint64, error) {
 	var row schema.EventRow
 	if _, err := h.Get(schema.EventKey(h.account, id), &row); err != nil || row.Seq != 0 ||
@@ -109,7 +113,7 @@ func (h *Reader) EventLine(id string) (uint64, error) {
 		return newSealedScan(h, &Filter{EventID: id, SkipWrittenOff: true}, max(h.mark.Dropped, from)+1,
 			min(h.mark.Forgotten, through), found.take).run()
 	}
-	// A repricing asks for one event after another, so the last one that was found is a good guess.
+	// A repricing looks up consecutive events, so the search begins near the line that was found last.
 	near := h.lastFound.Load()
 	err := find(near-min(near, schema.MaxForgetLines), near+schema.MaxForgetLines)
 	if found.Seq == 0 {
@@ -121,14 +125,16 @@ func (h *Reader) EventLine(id string) (uint64, error) {
 	return found.Seq, err
 }
 
-// RecalledEvent is the line of an event and its body's hash. If Seq is 0, the event with this body is new.
+// RecalledEvent is the result of searching sealed lines for an event ID: the sequence number of the event's line, and
+// the hash of the event's body. If Seq is 0, no line has the ID, and the event with this hash is new.
 type RecalledEvent struct {
 	ID   string   `msgpack:"i"`
 	Hash [32]byte `msgpack:"h"`
 	Seq  uint64   `msgpack:"s,omitempty"`
 }
 
-// take notes a line that has the event's ID, unless it is a correction. It is the visit of a sealedScan.
+// take records a usage line as the search's result, which ends the scan. A correction with the same event ID is
+// skipped.
 func (x *RecalledEvent) take(l *schema.Line, _ []byte) (more bool, err error) {
 	if l.Kind == schema.KindUsage {
 		x.Hash, x.Seq = l.Event.Hash, l.Seq

@@ -8,28 +8,36 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// Filter narrows ListLedger; zero fields match all.
+// Filter selects ledger lines. A line must match every field that is set, so the zero Filter matches all lines.
 type Filter struct {
-	Entity       string // is in the event's chain
-	Model        string // of the line, or of one of its parts
-	Key          string
-	Member       string
-	Subject      string // name:value
-	Capability   string
-	EventID      string
-	From, To     int64 // of the event's time, [From, To)
+	// Entity matches the events that were charged to this entity or to a descendant.
+	Entity string
+	// Model matches the model of the event, or of any part of the call.
+	Model  string
+	Key    string
+	Member string
+	// Subject is a tag of the event, written as "name:value".
+	Subject    string
+	Capability string
+	EventID    string
+	// From and To select the events whose time is in [From, To), in Unix milliseconds. 0 means no bound.
+	From, To     int64
 	Unattributed bool
 	Unpriced     bool
 	Uncertain    bool
-	Basis        string // the name of one
-	MetadataKey  string // that has a value; only for Ledger.Walk
-	OldestFirst  bool
+	// Basis is the name of a schema.Basis, which says where an event's amounts came from.
+	Basis string
+	// MetadataKey matches the events that have a value for this metadata key. Reader.Page and Reader.List do not
+	// support the field.
+	MetadataKey string
+	OldestFirst bool
 
-	// SkipWrittenOff passes over written-off lines, which are otherwise a conflict. Set it only to state them, or where
-	// the result is no total.
+	// SkipWrittenOff skips lines that were written off as lost, which otherwise fail the read with a conflict. Set the
+	// field only if the result reports the skipped lines, or is not a total.
 	SkipWrittenOff bool
 }
 
+// Match reports whether an event passes the filter.
 func (f *Filter) Match(e *schema.Event) bool {
 	return (f.Entity == "" || slices.Contains(e.Chain, f.Entity)) &&
 		(f.Model == "" || schema.UsesModel(f.Model, e.Model, e.Parts())) &&
@@ -46,7 +54,8 @@ func (f *Filter) Match(e *schema.Event) bool {
 		(f.Basis == "" || f.Basis == e.Basis.String())
 }
 
-// matchStored is match for a line that is not decoded. It ignores EventID and MetadataKey.
+// matchStored reports whether a line passes the filter, without decoding the whole line. It ignores EventID and
+// MetadataKey.
 func (f *Filter) matchStored(l *schema.LineReader) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
 	return (f.Entity == "" || slices.Contains(l.Chain, f.Entity)) &&
@@ -59,11 +68,11 @@ func (f *Filter) matchStored(l *schema.LineReader) bool {
 		is(f.Basis, l.Basis.String())
 }
 
-// texts returns the texts that a wanted line has among its stored bytes. A stored line has each of
-// its texts in full, once. Most lines of a block lack one of them, and to look for it costs a
-// fraction of reading the line.
+// texts returns the strings that must occur in the stored bytes of a matching line, usually the rarest first. A stored
+// line contains each of its strings in full. Searching the bytes costs far less than decoding, and rules out most
+// lines.
 func (f *Filter) texts(account string) (all [][]byte) {
-	for _, text := range []string{f.Subject, f.MetadataKey, f.Model, f.Key, f.Member, f.Entity, f.Capability} { // usually the rarest first
+	for _, text := range []string{f.Subject, f.MetadataKey, f.Model, f.Key, f.Member, f.Entity, f.Capability} {
 		if text != "" && text != account {
 			all = append(all, []byte(text))
 		}
@@ -71,7 +80,7 @@ func (f *Filter) texts(account string) (all [][]byte) {
 	return all
 }
 
-// prefixes returns the parts of the index in which every wanted line is.
+// prefixes returns the key prefixes of the ledger's index under which the block of every matching line is listed.
 func (f *Filter) prefixes(account string) (all [][]byte) {
 	add := func(dimension byte, value string) { all = append(all, schema.IndexPrefix(account, dimension, value)) }
 	if f.Entity != "" && f.Entity != account {
@@ -97,7 +106,7 @@ func (f *Filter) prefixes(account string) (all [][]byte) {
 	return all
 }
 
-// terms returns the hashes of the values that every wanted line has.
+// terms returns the hashes of the indexed values, such as the model, that every matching line must have.
 func (f *Filter) terms(account string) (all []uint64) {
 	for _, prefix := range f.prefixes(account) {
 		all = append(all, segment.Key(prefix[len(schema.AccountPrefix(schema.TableIndex, account)):len(prefix)-1]))
@@ -105,7 +114,8 @@ func (f *Filter) terms(account string) (all []uint64) {
 	return all
 }
 
-// seekFilter returns the first block, from block on, that the next FiltersPerStep filters do not rule out.
+// seekFilter returns the first block of lines, from block on, whose record of hashes includes all of the query's terms.
+// After ruling out schema.FiltersPerStep blocks, seekFilter returns the next block untested.
 func (q *ledgerQuery) seekFilter(block uint64) (found uint64, ok bool, err error) {
 	complete := q.last >> schema.BlockShift
 	if q.filters == nil || block >= complete {

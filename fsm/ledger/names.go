@@ -9,26 +9,30 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// Names translates between one account's names and what its history stores; see privacy_pseudonym.go. A pseudonym whose
-// name was erased stays as it is. Names is for one request and one goroutine, and must not be used inside a View.
+// Names translates between the names of an account's members and tags and the pseudonyms that are stored in their place
+// (see fsm/privacy_pseudonym.go). A pseudonym whose name was erased is left untranslated. A Names serves one request on
+// one goroutine, and must not be used inside an fsm.View.
 type Names struct {
 	account string
-	setting *schema.Pseudonyms // nil: the account has never had pseudonyms, and nothing is read
+	// setting is nil if the account has never used pseudonyms. No pseudonym is then looked up.
+	setting *schema.Pseudonyms
 	get     func(key []byte, into any) (bool, error)
-	known   map[uint64]string // subject:value by number; empty: erased
-	err     error
+	// known caches "subject:value" by the pseudonym's number. An empty string means that the name was erased.
+	known map[uint64]string
+	err   error
 
-	spellings SpellingFunc // nil: no other spelling is looked for
+	spellings SpellingFunc
 }
 
-// maxKnownNames bounds the names that one reader remembers.
+// maxKnownNames bounds the cache of translated pseudonyms in one Names.
 const maxKnownNames = 1 << 14
 
-// SpellingFunc returns the spellings with capitals that the ledger has of a value, as spellings.Of does.
+// SpellingFunc returns the capitalized spellings that the ledger contains of a lower-case value. hasAny reports whether
+// any value of the subject has such a spelling. See Spellings.Of.
 type SpellingFunc func(account, subject, value string) (all []string, hasAny bool)
 
-// NewNames returns the Names of an account with a setting of pseudonyms, which may be nil. get reads one stored value.
-// With nil for spellings, no other spelling of a name is looked for.
+// NewNames returns a translator of an account's pseudonyms. setting is nil if the account has never used pseudonyms.
+// get reads one stored value. If spellings is nil, other capitalizations of a name are not looked for.
 func NewNames(account string, setting *schema.Pseudonyms, get schema.GetFunc, spellings SpellingFunc) *Names {
 	return &Names{account: account, setting: setting, get: get, spellings: spellings}
 }
@@ -36,13 +40,14 @@ func NewNames(account string, setting *schema.Pseudonyms, get schema.GetFunc, sp
 // Fail records a failure of the store, unless an earlier failure is recorded. err may be nil.
 func (n *Names) Fail(err error) { n.err = cmp.Or(n.err, err) }
 
-// Err returns the first failure of the store. After one, pseudonyms have stayed as they were.
+// Err returns the first error in reading the store. After an error, some pseudonyms may have been left untranslated.
 func (n *Names) Err() error { return n.err }
 
-// Used reports whether the account's history may have pseudonyms. n may be nil.
+// Used reports whether the account's stored records may contain pseudonyms. The receiver may be nil.
 func (n *Names) Used() bool { return n != nil && n.setting != nil }
 
-// Mixed reports whether history may have one name in both forms, which readers must count as one.
+// Mixed reports whether one name may be stored both in plain text and as a pseudonym. Readers must then count the two
+// forms as the same name.
 func (n *Names) Mixed() bool { return n.setting != nil && n.setting.Mixed }
 
 func (n *Names) read(key []byte, into any) {
@@ -50,7 +55,8 @@ func (n *Names) read(key []byte, into any) {
 	n.Fail(err)
 }
 
-// lookUp returns whose a pseudonym is. Both are empty for any other text.
+// lookUp returns the subject and the name that a pseudonym stands for. Both results are empty if the text is not a
+// pseudonym, or if the name was erased.
 func (n *Names) lookUp(stored string) (subject, value string) {
 	number := schema.PseudonymNumber(stored)
 	if number == 0 || n.setting == nil {
@@ -68,7 +74,8 @@ func (n *Names) lookUp(stored string) (subject, value string) {
 	return subject, value
 }
 
-// Name returns the name behind a stored value of a subject, which may be SubjectMember.
+// Name returns the name behind a stored value of a subject, such as schema.SubjectMember. A value that is not a known
+// pseudonym of that subject is returned unchanged.
 func (n *Names) Name(subject, stored string) string {
 	if its, value := n.lookUp(stored); its == subject && value != "" {
 		return value
@@ -76,7 +83,7 @@ func (n *Names) Name(subject, stored string) string {
 	return stored
 }
 
-// Pseudonym returns the pseudonym of a name, or "".
+// Pseudonym returns the pseudonym of a name, or "" if the name has none.
 func (n *Names) Pseudonym(subject, value string) string {
 	var number uint64
 	if n.setting != nil && value != "" {
@@ -88,8 +95,8 @@ func (n *Names) Pseudonym(subject, value string) string {
 	return schema.PseudonymOf(number)
 }
 
-// Stored returns the values under which history has a name, ascending. A pseudonym finds itself, so the
-// usage of somebody who is erased can still be asked for.
+// Stored returns, in ascending order, every form in which a name may be stored: the name's spellings and their
+// pseudonyms. Given a pseudonym, Stored returns that pseudonym, so an erased person's usage can still be queried.
 func (n *Names) Stored(subject, value string) []string {
 	var all []string
 	for _, name := range n.spellingsOf(subject, value) {
@@ -97,7 +104,8 @@ func (n *Names) Stored(subject, value string) []string {
 		if pseudonym != "" {
 			all = append(all, pseudonym)
 		}
-		mayBeInLines := n.Mixed() && schema.PseudonymNumber(name) == 0 // otherwise it is somebody else's pseudonym
+		// A name that looks like a pseudonym would match the lines of the person who has that pseudonym.
+		mayBeInLines := n.Mixed() && schema.PseudonymNumber(name) == 0
 		if pseudonym == "" || mayBeInLines {
 			all = append(all, name)
 		}
@@ -106,7 +114,7 @@ func (n *Names) Stored(subject, value string) []string {
 	return slices.Compact(all)
 }
 
-// spellingsOf returns the spellings that history may have of a name.
+// spellingsOf returns the capitalizations in which a name may be stored.
 func (n *Names) spellingsOf(subject, value string) []string {
 	isMember := subject == schema.SubjectMember && value != ""
 	ignoresCase := isMember || schema.IsEndUserAddress(subject+":"+value)
@@ -118,7 +126,8 @@ func (n *Names) spellingsOf(subject, value string) []string {
 	return append(others, folded)
 }
 
-// HasSeveralForms reports whether history may have one value of a subject in several forms, which readers must count as one.
+// HasSeveralForms reports whether one value of a subject may be stored in several forms, such as two capitalizations or
+// a name and its pseudonym. Readers must count all forms as the same value.
 func (n *Names) HasSeveralForms(subject string) bool {
 	if subject == schema.SubjectMember || n.Mixed() {
 		return true
@@ -130,7 +139,8 @@ func (n *Names) HasSeveralForms(subject string) bool {
 	return hasAny
 }
 
-// Filters returns the filters that together find the lines which f finds by names. No line passes two of them.
+// Filters expands a filter that uses plain names into one filter for each stored form of those names. No line passes
+// more than one of the returned filters.
 func (n *Names) Filters(f Filter) (all []Filter) {
 	subject, value, _ := strings.Cut(f.Subject, ":")
 	for _, member := range n.Stored(schema.SubjectMember, f.Member) {
@@ -145,14 +155,14 @@ func (n *Names) Filters(f Filter) (all []Filter) {
 	return all
 }
 
-// Reveal puts names in the place of pseudonyms in a line's event. The line's hash no longer fits it then.
+// Reveal replaces the pseudonyms in a line's event with names. Afterwards the line no longer matches its hash.
 func (n *Names) Reveal(e *schema.Event) {
 	if n.Used() {
 		e.Member, e.Subjects = n.Name(schema.SubjectMember, e.Member), e.Subjects.MapValues(n.Name)
 	}
 }
 
-// nameTable has names by their pseudonyms. It is nil while it is empty.
+// nameTable maps pseudonyms to names. An empty table is nil.
 type nameTable map[string]string
 
 func (t *nameTable) add(stored, name string) {
@@ -165,7 +175,7 @@ func (t *nameTable) add(stored, name string) {
 	(*t)[stored] = name
 }
 
-// OfEvent returns the names of the pseudonyms in a line's event, or nil.
+// OfEvent maps each pseudonym in a line's event to the name behind it. The result is nil if there are no such names.
 func (n *Names) OfEvent(e *schema.Event) map[string]string {
 	if !n.Used() {
 		return nil
@@ -178,7 +188,7 @@ func (n *Names) OfEvent(e *schema.Event) map[string]string {
 	return names
 }
 
-// OfEntry returns the names of the pseudonyms in an audit entry, or nil.
+// OfEntry maps each pseudonym in an audit entry to the name behind it. The result is nil if there are no such names.
 func (n *Names) OfEntry(e *schema.AuditEntry) map[string]string {
 	if !n.Used() {
 		return nil
@@ -193,7 +203,7 @@ func (n *Names) OfEntry(e *schema.AuditEntry) map[string]string {
 	return names
 }
 
-// Alert returns a stored alert with names.
+// Alert returns an alert with names in place of pseudonyms. The given alert is not changed.
 func (n *Names) Alert(a *schema.Alert) *schema.Alert {
 	if !a.Pseudonyms {
 		return a
@@ -207,7 +217,8 @@ func (n *Names) Alert(a *schema.Alert) *schema.Alert {
 	return named
 }
 
-// Statement returns a statement whose reasons and groups have names. The groups are in the order of those.
+// Statement returns a statement with names in place of the pseudonyms in its groups and in its adjustments' reasons.
+// Rows that are grouped by a subject are sorted again, by name. The given statement is not changed.
 func (n *Names) Statement(s *schema.Statement) *schema.Statement {
 	if !n.Used() {
 		return s
@@ -233,7 +244,8 @@ func (n *Names) Statement(s *schema.Statement) *schema.Statement {
 	return &named
 }
 
-// mergedPage is one page of the lines that pass any of some filters. The page ends where the first of theirs ends.
+// mergedPage reads one page of lines for each filter, and merges the pages. The merged page ends at the earliest cursor
+// of any page, so that the next page misses no line.
 func mergedPage(
 	filters []Filter, limit int, page func(*Filter) ([]schema.Line, uint64, error),
 ) (items []schema.Line, next uint64, err error) {
@@ -260,7 +272,8 @@ func mergedPage(
 
 var pseudonymInReason = regexp.MustCompile(`\{(` + schema.PseudonymPattern + `)\}`)
 
-// Reason returns a line's reason with names, and with ErasedText for those that are erased.
+// Reason returns the reason that a line states, with names in place of pseudonyms. An erased name becomes
+// schema.ErasedText.
 func (n *Names) Reason(stored string) string {
 	if !n.Used() {
 		return stored
@@ -271,7 +284,7 @@ func (n *Names) Reason(stored string) string {
 	})
 }
 
-// OfLine is OfEvent with the pseudonyms in the line's reason.
+// OfLine maps each pseudonym in a line's event, and in the line's reason, to the name behind it.
 func (n *Names) OfLine(l *schema.Line) map[string]string {
 	names := nameTable(n.OfEvent(&l.Event))
 	if n.Used() && l.Reason != "" {

@@ -12,8 +12,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// List returns one page of the lines that pass any of some filters, which no line passes two of. after is exclusive,
-// and 0 at the start. A page may be short, or empty, and still have a next.
+// List returns one page of the lines that pass any of the filters. No line may pass two filters. after is 0 for the
+// first page, and otherwise the previous page's next. Only a next of 0 marks the end: a page may be short or empty.
 func (h *Reader) List(filters []Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
 	limit = PageSize(limit)
 	return mergedPage(filters, limit, func(f *Filter) ([]schema.Line, uint64, error) {
@@ -24,7 +24,7 @@ func (h *Reader) List(filters []Filter, after uint64, limit int) (items []schema
 	})
 }
 
-// eventPage is List for one event: its line and those that correct it. It does not need the
+// eventPage returns one page of an event's own line and the lines that correct the event. It does not use the ledger's
 // index.
 func (h *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
 	seq, err := h.EventLine(f.EventID)
@@ -63,31 +63,41 @@ func (h *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.L
 	return items, 0, nil
 }
 
-// ledgerQuery reads one page of the lines in the store. It looks for blocks in the direction of the page.
+// ledgerQuery reads one page of the lines in the store. The query uses the ledger's index to skip blocks of 64 lines
+// that cannot match. It moves in the filter's direction: newest first, unless OldestFirst is set.
 type ledgerQuery struct {
 	r       kv.Reader
 	account string
 	f       *Filter
 	limit   int
-	visit   func(*schema.Line) error // if set, it gets the lines, which the page then lacks
-	packed  schema.PackedLine
+	// If visit is set, matching lines are passed to visit instead of being added to the page.
+	visit  func(*schema.Line) error
+	packed schema.PackedLine
 
-	first uint64 // the first line in the store
-	last  uint64 // the last line; 0: there is none
+	// first and last are the sequence numbers of the oldest and newest line in the store. last is 0 if there are no
+	// lines.
+	first uint64
+	last  uint64
+	// parts holds an index iterator for each value that the filter requires. keys holds each iterator's key prefix.
 	parts []kv.Iterator
-	keys  [][]byte // prefixes of the parts' keys, up to the block
-	steps int      // taken in the index
+	keys  [][]byte
+	// steps counts the steps that the query has taken in the index.
+	steps int
 	lines kv.Iterator
-	read  int      // lines read
-	texts [][]byte // that a wanted line has
+	// read counts the lines that the query has examined.
+	read int
+	// texts holds the strings that must occur in the stored bytes of a matching line.
+	texts [][]byte
 	line  schema.LineReader
 
-	mark    schema.LedgerMark
-	terms   []uint64    // that a wanted line's block has in its filter
-	filters kv.Iterator // nil: there are no terms
+	mark schema.LedgerMark
+	// terms holds the hashes that the index must list for a block with a matching line.
+	terms []uint64
+	// filters iterates over the blocks' records of hashes. It is nil if the query requires no hashes.
+	filters kv.Iterator
 }
 
-// open finds the end of the ledger and opens the parts of the index.
+// open finds the first and last line in the store, and opens the iterators over the lines and the index.
 func (q *ledgerQuery) open() error {
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, q.account))
 	err := store.Scan(q.r, lower, upper, true, func(key, _ []byte) (bool, error) {
@@ -132,7 +142,7 @@ func (q *ledgerQuery) close() (err error) {
 	return err
 }
 
-// page reads the lines that follow a sequence number, in the page's direction.
+// page reads the matching lines that follow the cursor after. next is the following page's cursor, or 0 at the end.
 func (q *ledgerQuery) page(after uint64) (items []schema.Line, next uint64, err error) {
 	seq := q.start(after)
 	for seq >= q.first && seq <= q.last {
@@ -159,8 +169,8 @@ func (q *ledgerQuery) page(after uint64) (items []schema.Line, next uint64, err 
 	return items, 0, nil
 }
 
-// readBlock appends the wanted lines from seq to the end of its block. If the page is full before
-// that, next is where it ends.
+// readBlock appends the matching lines from line seq to the end of that line's block. If the page fills up first, next
+// is the cursor of the following page. Otherwise next is 0.
 func (q *ledgerQuery) readBlock(seq uint64, items []schema.Line) (_ []schema.Line, next uint64, err error) {
 	block, step := schema.BlockOf(seq), q.lines.Next
 	ok := false
@@ -188,7 +198,8 @@ func (q *ledgerQuery) readBlock(seq uint64, items []schema.Line) (_ []schema.Lin
 	return items, 0, q.lines.Error()
 }
 
-// take appends a stored line if it is wanted.
+// take appends a stored line to items if the line passes the filter. If the query has a visit function, that function
+// gets the line instead.
 func (q *ledgerQuery) take(value []byte, items []schema.Line) ([]schema.Line, error) {
 	for _, text := range q.texts {
 		if !bytes.Contains(value, text) {
@@ -210,7 +221,7 @@ func (q *ledgerQuery) take(value []byte, items []schema.Line) ([]schema.Line, er
 	return append(items, line), err
 }
 
-// start returns the first line of a page.
+// start returns the sequence number of the first line to examine after a page cursor.
 func (q *ledgerQuery) start(after uint64) uint64 {
 	switch {
 	case q.f.OldestFirst:
@@ -221,7 +232,7 @@ func (q *ledgerQuery) start(after uint64) uint64 {
 	return after - 1
 }
 
-// before returns the line that comes before another, in the page's direction.
+// before returns the page cursor that makes the next page begin at line seq.
 func (q *ledgerQuery) before(seq uint64) uint64 {
 	if q.f.OldestFirst {
 		return seq - 1
@@ -229,7 +240,7 @@ func (q *ledgerQuery) before(seq uint64) uint64 {
 	return seq + 1
 }
 
-// entry returns the line of a block that the page reaches first.
+// entry returns the line at which the query enters a block: the first line when reading oldest first, or else the last.
 func (q *ledgerQuery) entry(block uint64) uint64 {
 	if q.f.OldestFirst {
 		return schema.FirstLineOf(block)
@@ -237,7 +248,8 @@ func (q *ledgerQuery) entry(block uint64) uint64 {
 	return min(q.last, schema.FirstLineOf(block)+schema.BlockLines-1)
 }
 
-// find returns the first block, from block on, that may have a wanted line.
+// find returns the first block of lines, from block on, that the index does not rule out. ok is false if no block is
+// left. After MaxScan steps, find returns the block that it has reached.
 func (q *ledgerQuery) find(block uint64) (found uint64, ok bool, err error) {
 	for {
 		if block > schema.BlockOf(q.last) || block < schema.BlockOf(q.first) {
@@ -259,7 +271,8 @@ func (q *ledgerQuery) find(block uint64) (found uint64, ok bool, err error) {
 	}
 }
 
-// seekRows is seekFilter among the blocks that have no filter.
+// seekRows skips blocks that lack a value which the filter requires. It serves the older blocks, which the index lists
+// in one row for each value. Newer blocks have one record of hashes, and use seekFilter.
 func (q *ledgerQuery) seekRows(block uint64) (found uint64, ok bool, err error) {
 	for i := range q.parts {
 		if block, ok, err = q.seek(i, block); err != nil || !ok {
@@ -269,7 +282,7 @@ func (q *ledgerQuery) seekRows(block uint64) (found uint64, ok bool, err error) 
 	return block, true, nil
 }
 
-// seek returns the first block, from block on, under the i-th part of the filter.
+// seek returns the first block of lines, from block on, that the index lists under the filter's i-th required value.
 func (q *ledgerQuery) seek(i int, block uint64) (found uint64, ok bool, err error) {
 	it := q.parts[i]
 	key := binary.BigEndian.AppendUint64(slices.Clone(q.keys[i]), block)
@@ -284,7 +297,7 @@ func (q *ledgerQuery) seek(i int, block uint64) (found uint64, ok bool, err erro
 	return 0, false, it.Error()
 }
 
-// inTime returns the first block, from block on, that may have lines of the filter's span.
+// inTime returns the first block, from block on, that may contain lines in the filter's time range.
 func (q *ledgerQuery) inTime(block uint64) (found uint64, ok bool, err error) {
 	if q.f.From == 0 && q.f.To == 0 {
 		return block, true, nil
@@ -311,8 +324,8 @@ func (q *ledgerQuery) inTime(block uint64) (found uint64, ok bool, err error) {
 	return block, block <= schema.BlockOf(q.last), nil
 }
 
-// outOfTime returns the level of the widest stride that contains a block and has no line of the
-// filter's span, or -1.
+// outOfTime returns the level of the widest run of blocks around block that has no line in the filter's time range. A
+// run of level n has 64^n blocks. The result is -1 if even the block itself cannot be ruled out.
 func (q *ledgerQuery) outOfTime(block uint64) (int, error) {
 	for level := schema.SpanLevels - 1; level >= 0; level-- {
 		var s schema.TimeSpan
@@ -327,10 +340,11 @@ func (q *ledgerQuery) outOfTime(block uint64) (int, error) {
 	return -1, nil
 }
 
-// MaxPage is the most items one query returns.
+// MaxPage is the largest number of items that one page of a query returns.
 const MaxPage = 1_000
 
+// PageSize clamps a requested page size to the range from 1 to MaxPage.
 func PageSize(limit int) int { return min(max(limit, 1), MaxPage) }
 
-// MaxScan bounds how many stored values one filtered query reads.
+// MaxScan bounds the stored values that a filtered query reads for one page.
 const MaxScan = 10_000

@@ -14,32 +14,35 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// Reader reads one account's ledger at one log index, whether the lines are in segments or in the store. All code
-// that reads lines outside Apply uses a Reader. A segment that cannot be read gives a *segment.UnavailableError.
-// A Reader is for one goroutine.
+// Reader reads one account's ledger at one log index, whether the lines are in segment files or in the store. All code
+// that reads lines outside the state machine's Apply uses a Reader. A read that needs an unreadable segment fails with
+// a *segment.UnavailableError. A Reader serves one request, and is not safe for concurrent use.
 type Reader struct {
-	ctx     context.Context // of the one call that the reader serves
+	ctx     context.Context
 	r       *Snapshot
 	files   *segment.Dir
 	account string
-	known   bool // the account exists
-	zone    period.Zone
-	mark    schema.LedgerMark
+	// known is false if the account does not exist.
+	known bool
+	zone  period.Zone
+	mark  schema.LedgerMark
 
-	maxRead   int // sealed lines; 0: any number. Beyond it, reading fails with ErrTooManyLines
-	read      int
-	lastFound *atomic.Uint64 // see eventLine
+	// maxSealedRead bounds sealedRead, the number of sealed lines that were read. 0 means no bound.
+	maxRead int
+	read    int
+	// lastFound is the sequence number of the sealed line that a search by event ID found last.
+	lastFound *atomic.Uint64
 	work      PageWork
 }
 
-// PageWork counts what pages of stored lines have cost.
+// PageWork counts the lines that were read and the index steps that were taken to produce pages of stored lines.
 type PageWork struct{ Lines, IndexSteps int }
 
-// AllLines is a bound beyond every line.
+// AllLines is a sequence number above every line's. As the end of a range, it selects the rest of the ledger.
 const AllLines = math.MaxUint64 - 1
 
-// NewReader returns a reader of an account's ledger in a snapshot, which must have that account's sums. Readers of one
-// node share lastFound, the number of the sealed line that a search by event ID has found last.
+// NewReader returns a reader of an account's ledger. The snapshot must include that account's sum buffers. The readers
+// of one node share lastFound, the sequence number of the sealed line that a search by event ID found last.
 func NewReader(ctx context.Context, snapshot *Snapshot, account string, lastFound *atomic.Uint64) (*Reader, error) {
 	h := &Reader{ctx: ctx, r: snapshot, files: snapshot.files, account: account, lastFound: lastFound}
 	_, err := h.Get(schema.LedgerMarkKey(account), &h.mark)
@@ -50,19 +53,22 @@ func NewReader(ctx context.Context, snapshot *Snapshot, account string, lastFoun
 	return h, err
 }
 
-// Mark returns how far the account's lines are sealed, evicted and dropped. The caller must not change the mark.
+// Mark returns the record of how far the account's lines are sealed, evicted and dropped. The caller must not change
+// the record.
 func (h *Reader) Mark() *schema.LedgerMark { return &h.mark }
 
-// Work returns what the reader's pages have cost so far.
+// Work returns how many lines and index steps the reader has spent on pages of stored lines.
 func (h *Reader) Work() PageWork { return h.work }
 
+// Get decodes the value of a key in the store, and reports whether the key exists. Get reads no sealed files.
 func (h *Reader) Get(key []byte, into any) (bool, error) { return store.Get(h.r, key, into) }
 
+// Scan calls f for the store's keys in [lower, upper) until f returns false. Scan reads no sealed files or sum buffers.
 func (h *Reader) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
 	return store.Scan(h.r, lower, upper, reverse, f)
 }
 
-// Last returns the number of the last line.
+// Last returns the sequence number of the account's newest line, even if retention has dropped that line.
 func (h *Reader) Last() (seq uint64, err error) {
 	seq = h.mark.Dropped
 	err = h.Scan(schema.LedgerKey(h.account, 0), schema.LedgerKey(h.account, math.MaxUint64), true,
@@ -73,7 +79,7 @@ func (h *Reader) Last() (seq uint64, err error) {
 	return seq, err
 }
 
-// Line reads one line. ok is false if it does not exist, or was dropped.
+// Line reads the line with a sequence number. ok is false if the line does not exist, or if retention has dropped it.
 func (h *Reader) Line(seq uint64, into *schema.Line) (ok bool, err error) {
 	if seq <= h.mark.Dropped || seq > h.mark.Evicted {
 		return h.Get(schema.LedgerKey(h.account, seq), into)
@@ -87,7 +93,9 @@ func (h *Reader) Line(seq uint64, into *schema.Line) (ok bool, err error) {
 	return ok, err
 }
 
-// Page is Machine.ListLedger without an event ID.
+// Page returns up to limit lines that pass a filter, from the store and from segments. The filter must have no EventID.
+// after is 0 for the first page, and otherwise the previous page's next. Only a next of 0 marks the end: a page may be
+// short or empty.
 func (h *Reader) Page(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
 	edge := h.mark.Evicted
 	if edge <= h.mark.Dropped {
@@ -121,8 +129,8 @@ func (h *Reader) storedPage(f *Filter, after uint64, limit int) (items []schema.
 	return items, next, errors.Join(err, q.close())
 }
 
-// Each calls visit with the lines in (after, through] that pass a filter, the oldest first. A line is valid
-// during the call only; its texts stay valid.
+// Each calls visit, oldest first, with the lines that pass a filter and whose sequence numbers are in (after, through].
+// A line is valid only during the call, but the line's strings may be kept.
 func (h *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line) error) error {
 	ascending := *f
 	ascending.OldestFirst = true
@@ -141,7 +149,9 @@ func (h *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 		if beyond = l.Seq > through; beyond {
 			return ErrEnough
 		}
-		if f.SkipWrittenOff && h.mark.IsWrittenOff(l.Seq) { // the last few may still be in the store, and would count only until they leave
+		// The last few written-off lines may still be in the store. They are skipped too, so that a result does not
+		// change when they are evicted.
+		if f.SkipWrittenOff && h.mark.IsWrittenOff(l.Seq) {
 			return nil
 		}
 		return visit(l)
@@ -158,8 +168,9 @@ func (h *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 	return cmp.Or(err, q.close())
 }
 
-// Walk is each, but first offers whole each segment that lies in the range and touches the filter's time. If
-// whole takes the segment, its lines are not read.
+// Walk visits lines as Each does, but lets the caller handle a segment in one piece. Walk calls whole for each segment
+// that lies entirely in (after, through] and overlaps the filter's time range. If whole returns true, the segment's
+// lines are not read.
 func (h *Reader) Walk(
 	f *Filter, after, through uint64, whole func(*schema.Segment) (taken bool, err error), visit func(*schema.Line) error,
 ) error {
@@ -186,22 +197,26 @@ func (h *Reader) Walk(
 	return h.Each(f, after, through, visit)
 }
 
-// Touches reports whether the filter's time overlaps a span, whose ends are both included.
+// Touches reports whether the filter's time range overlaps [first, last], in Unix milliseconds.
 func (f *Filter) Touches(first, last int64) bool {
 	return (f.From == 0 || last >= f.From) && (f.To == 0 || first < f.To)
 }
 
-// ErrTooManyLines is the error of a read beyond Ledger.Limit.
+// ErrTooManyLines is returned by a read that needs more sealed lines than Reader.Limit allows.
 var ErrTooManyLines = errors.New("too many sealed lines would be read")
 
-// Position says how far a Ledger has come.
+// Position is the point in the Raft log and in an account's ledger at which a Reader's snapshot was taken.
 type Position struct {
-	Index uint64 // of the log
-	Now   int64  // the log's clock at that index
-	Last  uint64 // line
+	// Index is the index of the last applied log entry.
+	Index uint64
+	// Now is the log's clock at the last applied entry, in Unix milliseconds.
+	Now int64
+	// Last is the sequence number of the account's newest ledger line.
+	Last uint64
 }
 
-// Position fails with ErrNotFound if the account does not exist.
+// Position returns the log index, the log's time and the newest line of the reader's snapshot. It fails with
+// schema.ErrNotFound if the account does not exist.
 func (l *Reader) Position() (p Position, err error) {
 	if !l.known {
 		return p, schema.NotFound("There is no account %q.", l.account)
@@ -216,7 +231,8 @@ func (l *Reader) Position() (p Position, err error) {
 	return p, err
 }
 
-// Billing returns the account's invoice settings, and its latest finalized statement or nil.
+// Billing returns the account's invoice settings and latest finalized statement. latest is nil if no statement is
+// finalized.
 func (l *Reader) Billing() (settings schema.InvoiceSettings, latest *schema.StatementHead, err error) {
 	if settings, err = schema.InvoiceSettingsOf(l, l.account); err == nil {
 		latest, err = schema.LatestStatement(l, l.account)
@@ -230,16 +246,18 @@ func (l *Reader) HasAccount() bool { return l.known }
 // Zone returns the account's time zone.
 func (l *Reader) Zone() period.Zone { return l.zone }
 
-// DroppedUntil returns the latest time of an event that retention has dropped. ok is false if it has dropped none.
+// DroppedUntil returns the latest time of an event that retention has dropped, in Unix milliseconds. ok is false if
+// retention has dropped no event.
 func (l *Reader) DroppedUntil() (at int64, ok bool) {
 	return l.mark.DroppedLast, l.mark.Dropped > 0
 }
 
-// Limit bounds the sealed lines that are read one by one from now on.
+// Limit bounds how many sealed lines the reader may read from now on. A read beyond the bound fails with
+// ErrTooManyLines. 0 means no bound.
 func (l *Reader) Limit(lines int) { l.read, l.maxRead = 0, lines }
 
-// ShareFunc gets what lines add under one model, as an event without parts, and their effect on the number of events.
-// The event is valid during the call only; its texts stay valid.
+// ShareFunc receives one model's share of a line or of a subtotal, as an event without parts. events is the amount that
+// the share adds to the count of events. The event is valid only during the call, but the event's strings may be kept.
 type ShareFunc func(e *schema.Event, events int64) error
 
 func (f ShareFunc) lines(l *schema.Line, n int64) (err error) {
@@ -249,32 +267,34 @@ func (f ShareFunc) lines(l *schema.Line, n int64) (err error) {
 
 func (f ShareFunc) line(l *schema.Line) error { return f.lines(l, 1) }
 
-// Totals visits what the lines that pass a filter add up to. A segment's subtotals stand for its lines where they can.
-// Those have chain, member, model and usage, and their time is exact to the hour.
+// Totals visits the usage of the lines that pass a filter, split by model. Where possible, Totals reads a segment's
+// subtotals instead of its lines. A subtotal keeps the entity chain, member, model and usage, and the time to the hour.
 func (l *Reader) Totals(f *Filter, visit ShareFunc) error {
 	return l.EachTotal(f, AllLines, visit.lines)
 }
 
-// Lines visits each line that passes a filter, except those of whole segments for which skip returns true.
+// Lines visits the usage of each line that passes a filter, split by model. Lines leaves out each whole segment for
+// which skip returns true.
 func (l *Reader) Lines(f *Filter, skip func(*schema.Segment) bool, visit ShareFunc) error {
 	return l.Walk(f, 0, AllLines, func(s *schema.Segment) (bool, error) { return skip(s), nil }, visit.line)
 }
 
-// LinesOf visits each line of one segment that passes a filter.
+// LinesOf visits the usage of each line in one segment that passes a filter, split by model.
 func (l *Reader) LinesOf(s *schema.Segment, f *Filter, visit ShareFunc) error {
 	return l.Each(f, s.File.From-1, s.File.Through, visit.line)
 }
 
-// BySubject is the dimension of the values of one subject.
+// BySubject returns the dimension that groups usage by the values of the named subject (a tag, such as the end user).
 func BySubject(name string) schema.Dimension { return schema.Dimension(schema.BySubjectPrefix + name) }
 
-// ErrEnough ends a walk over lines early.
+// ErrEnough is the error that a callback returns to end a scan early.
 var ErrEnough = errors.New("enough lines were read")
 
-// ErrUnreadable is returned if Pebble cannot read the store because of a block with a wrong
-// checksum.
+// ErrUnreadable means that the store is damaged: a Pebble block has a wrong checksum, or no listed segment holds a line
+// that has left the store.
 var ErrUnreadable = errors.New("the store cannot be read")
 
+// IsReadFailure reports whether an error means that the store is damaged or that a segment file is unavailable.
 func IsReadFailure(err error) bool {
 	_, sealed := errors.AsType[*segment.UnavailableError](err)
 	return sealed || errors.Is(err, ErrUnreadable)

@@ -9,24 +9,31 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// Bounds of one page of sealed lines. A page that reaches one ends early, with a cursor.
+// These constants bound the work for one page of sealed lines. A page that reaches a bound ends early, with a cursor.
 const (
-	maxPageGroups      = 16   // row groups read, once the page has a line
-	maxEmptyPageGroups = 128  // while it has none
-	maxPageSegments    = 1024 // whose index is read
+	// maxPageGroups bounds the Parquet row groups that are read for a page that already has a line.
+	maxPageGroups = 16
+	// maxEmptyPageGroups bounds the Parquet row groups that are read for a page that is still empty.
+	maxEmptyPageGroups = 128
+	// maxPageSegments bounds the segments whose index is read for one page.
+	maxPageSegments = 1024
 )
 
-// sealedScan reads the lines in [from, through] that pass a filter from segments, in the filter's direction.
+// sealedScan reads the lines that pass a filter from segment files, in the filter's direction. The scan covers the
+// sequence numbers in [from, through].
 type sealedScan struct {
 	h             *Reader
 	f             *Filter
 	from, through uint64
-	// visit gets each line, which is valid during the call only, and its packed part. It returns false to end the scan.
+	// visit receives each matching line and the line's packed bytes, which are valid only during the call. visit
+	// returns false to end the scan.
 	visit func(l *schema.Line, packed []byte) (bool, error)
-	// pause, if set, is asked before a segment or a group is read, with its first line in the scan's direction.
+	// pause, if set, is called before a segment or a row group is read, with the first line that would be read there.
+	// pause returns true to end the scan.
 	pause func(seq uint64) bool
 
-	segments, groups int // read so far
+	// segments and groups count the segments and the Parquet row groups that the scan has read.
+	segments, groups int
 	terms            []uint64
 	texts            [][]byte
 	packed           schema.PackedLine
@@ -48,7 +55,8 @@ func (s *sealedScan) run() error {
 	if err != nil {
 		return err
 	}
-	next, more := s.from, true // the line that the next segment must have
+	// next is the line that the following segment must contain. A gap between segments is an error.
+	next, more := s.from, true
 	if !s.f.OldestFirst {
 		next = s.through
 	}
@@ -71,7 +79,7 @@ func (s *sealedScan) run() error {
 	return err
 }
 
-// pauses asks pause before the lines in [from, through].
+// pauses reports whether the scan's pause function ends the scan before the lines in [from, through] are read.
 func (s *sealedScan) pauses(from, through uint64) bool {
 	if s.f.OldestFirst {
 		return s.pause != nil && s.pause(max(from, s.from))
@@ -159,14 +167,15 @@ func (s *sealedScan) group(file *segment.File, number int, g segment.Group) (mor
 	return true, nil
 }
 
-// ownLine returns a line of a sealedScan in memory of its own.
+// ownLine copies a line out of the memory that a sealedScan reuses, so that the caller may keep the line.
 func ownLine(l *schema.Line, packed []byte) (own schema.Line, err error) {
 	err = schema.DecodeValue(packed, &own)
 	own.Event.ID, own.Hash = l.Event.ID, l.Hash
 	return own, err
 }
 
-// sealedPage is page for the lines that have left the store. next is 0 at their end.
+// sealedPage returns one page of the lines that have left the store and are only in segments. next is 0 when no such
+// lines remain.
 func (h *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
 	from, through, cursor := h.mark.Dropped+1, h.mark.Evicted, (&ledgerQuery{f: f}).before
 	if f.OldestFirst {
@@ -193,5 +202,5 @@ func (h *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.
 	return items, next, err
 }
 
-// WriteOffsOf returns the write-offs that may have lines of a statement.
+// WriteOffsOf returns the ranges of written-off (lost) lines that may include lines of a statement.
 func (l *Reader) WriteOffsOf(s *schema.StatementHead) []schema.WriteOff { return l.mark.WriteOffsOf(s) }

@@ -14,17 +14,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// Rows reads the store together with the rows that have left it.
+// Rows reads the store's keys and values together with the old sums and audit entries that were sealed into files.
+// Every sum that Rows returns includes the buffered usage. A Rows serves one request.
 type Rows struct {
-	ctx   context.Context // of the one call that the reader serves
+	ctx   context.Context
 	r     *Snapshot
 	files *segment.Dir
 }
 
-// Rows returns a reader of the snapshot's rows, sealed or not.
+// Rows returns a reader of the snapshot's keys and values, including the rows that were sealed into files.
 func (s *Snapshot) Rows(ctx context.Context) *Rows { return &Rows{ctx, s, s.files} }
 
-// filesOf returns the files that may have keys in [lower, upper), by their first keys.
+// filesOf returns the sealed files that may contain keys in [lower, upper), sorted by their first keys.
 func (r *Rows) filesOf(lower, upper []byte) (files []schema.RowFile, err error) {
 	if !schema.IsSealable(lower) {
 		return nil, nil
@@ -39,13 +40,15 @@ func (r *Rows) filesOf(lower, upper []byte) (files []schema.RowFile, err error) 
 			files = append(files, x)
 			return true, nil
 		}
-		return lower[0] == schema.TableRollup && bytes.Compare(x.Series, upper) < 0, nil // only files of sums overlap
+		// Files of sums can overlap each other, so a later file may still begin below upper. Other files never overlap.
+		return lower[0] == schema.TableRollup && bytes.Compare(x.Series, upper) < 0, nil
 	})
 	slices.SortFunc(files, func(a, b schema.RowFile) int { return bytes.Compare(a.First, b.First) })
 	return files, err
 }
 
-// Get reads a row that is no sum.
+// Get decodes the value of a key from the store or from a sealed file, and reports whether the key exists. Get must not
+// be used for a sum, which may have parts in several places.
 func (r *Rows) Get(key []byte, into any) (bool, error) {
 	if ok, err := store.Get(r.r, key, into); ok || err != nil {
 		return ok, err
@@ -53,7 +56,7 @@ func (r *Rows) Get(key []byte, into any) (bool, error) {
 	return r.GetSealed(key, into)
 }
 
-// GetSealed is get for a row that the store lacks.
+// GetSealed looks in the sealed files for a key that the store lacks, and decodes the key's value.
 func (r *Rows) GetSealed(key []byte, into any) (ok bool, err error) {
 	if !schema.IsSealable(key) {
 		return false, nil
@@ -80,7 +83,7 @@ func (r *Rows) Scan(lower, upper []byte, reverse bool, f func(key, value []byte)
 	return it.each(lower, f)
 }
 
-// each calls f for the rows from a key on until f returns false, and closes the iterator.
+// each calls f for the rows from the key lower on, until f returns false. It then closes the iterator.
 func (it *rowIterator) each(lower []byte, f func(key, value []byte) (bool, error)) (err error) {
 	for ok := it.seek(lower); ok; ok = it.next() {
 		if ok, err = f(it.key, it.value); err != nil || !ok {
@@ -90,7 +93,8 @@ func (it *rowIterator) each(lower []byte, f func(key, value []byte) (bool, error
 	return cmp.Or(err, it.close())
 }
 
-// scanBack is for a series that is only appended to, whose sealed rows come before those of the store.
+// scanBack scans [lower, upper) in reverse. The rows must be append-only, as audit entries are, so that all sealed rows
+// sort before the rows in the store.
 func (r *Rows) scanBack(lower, upper []byte, f func(key, value []byte) (bool, error)) error {
 	more := true
 	err := store.Scan(r.r, lower, upper, true, func(key, value []byte) (_ bool, err error) {
@@ -118,31 +122,37 @@ func (r *Rows) scanBack(lower, upper []byte, f func(key, value []byte) (bool, er
 	return nil
 }
 
-// firstPair returns the place of the first row at or after a key.
+// firstPair returns the index of the first pair whose key is at or after key.
 func firstPair(pairs []segment.Pair, key []byte) int {
 	i, _ := slices.BinarySearchFunc(pairs, key, func(p segment.Pair, key []byte) int { return bytes.Compare(p.Key, key) })
 	return i
 }
 
-// rowIterator goes forward through the store, the buffers and the files at once. It reads a file only when it gets there.
+// rowIterator merges the rows of the store, the sum buffers and the sealed files in ascending key order. The iterator
+// reads a file only when it reaches the file's first key.
 type rowIterator struct {
 	r      *Rows
 	upper  []byte
 	store  kv.Iterator
 	unread []schema.RowFile
-	open   [][]segment.Pair // what is left of the files that were read; none is empty
+	// open holds the remaining rows of each file that was read. No element is empty.
+	open [][]segment.Pair
 
-	buffered []*bufferCursor // they are beyond the present key
+	// buffered holds the cursors in the sum buffers. Each cursor has already moved past the current key.
+	buffered []*bufferCursor
 
 	bufferedRead int64
-	rowsRead     *atomic.Int64 // of the store; gets bufferedRead in the end
+	// rowsRead is the store's counter of rows read. Closing the iterator adds bufferedRead to the counter.
+	rowsRead *atomic.Int64
 
-	key, value []byte // valid until it moves
+	// key and value are the current row. They are valid until the iterator moves.
+	key, value []byte
 	err        error
 	valid      bool
 
-	addends  int           // of the present value
-	sum      schema.Rollup // of these, if there are several
+	// addends counts the values that were found for the current key. If there are several, sum holds their total.
+	addends  int
+	sum      schema.Rollup
 	sumValue []byte
 }
 
@@ -156,9 +166,10 @@ func (r *Rows) iterate(lower, upper []byte) (*rowIterator, error) {
 	return it, err
 }
 
-// seek moves forward to the first row at or after a key.
+// seek moves forward to the first row at or after a key, and reports whether there is such a row.
 func (it *rowIterator) seek(key []byte) bool {
-	isThere := it.key != nil && bytes.Compare(it.key, key) >= 0 // at the end, it.key is the upper bound
+	// An exhausted iterator has the upper bound as its key, so it does not move again.
+	isThere := it.key != nil && bytes.Compare(it.key, key) >= 0
 	if isThere || it.err != nil {
 		return it.valid
 	}
@@ -172,7 +183,8 @@ func (it *rowIterator) seek(key []byte) bool {
 	return it.choose(key)
 }
 
-// seekNear is seek for a key that is often one of the next rows. A step costs a tenth of a seek.
+// seekNear moves forward to a key that is probably only a few rows ahead. It tries single steps first, because a step
+// costs a tenth of a seek.
 func (it *rowIterator) seekNear(key []byte) bool {
 	const maxSteps = 4
 	for steps := 0; steps < maxSteps && it.valid && bytes.Compare(it.key, key) < 0; steps++ {
@@ -190,10 +202,12 @@ func (it *rowIterator) next() bool {
 	if it.store.Valid() && bytes.Equal(it.store.Key(), it.key) {
 		it.store.Next()
 	}
-	return it.choose(nil) // unread files begin after the last row
+	// No rows of unread files need to be skipped, because those files begin after the current key.
+	return it.choose(nil)
 }
 
-// choose makes the least key of all sources the present one. Rows of unread files before from are passed over.
+// choose moves the iterator to the smallest key in the store, the buffers and the files. When choose opens a file, it
+// skips the file's rows before the key from.
 func (it *rowIterator) choose(from []byte) bool {
 	it.valid = false
 	for it.err = it.store.Error(); it.err == nil; it.unread = it.unread[1:] {
@@ -212,7 +226,8 @@ func (it *rowIterator) choose(from []byte) bool {
 	return false
 }
 
-// leastKey returns the upper bound if the sources that are open have no more rows.
+// leastKey returns the smallest next key in the store, the buffers and the open files. If all are exhausted, leastKey
+// returns the upper bound.
 func (it *rowIterator) leastKey() []byte {
 	least := it.upper
 	if it.store.Valid() {
@@ -231,7 +246,8 @@ func (it *rowIterator) leastKey() []byte {
 	return least
 }
 
-// gather sets the value of the present key. If several sources have it, it is a sum.
+// gather sets the value of the current key. A key that occurs more than once is the key of a sum, so its values are
+// added up.
 func (it *rowIterator) gather() bool {
 	it.addends = 0
 	if it.store.Valid() && bytes.Equal(it.store.Key(), it.key) {
@@ -256,7 +272,8 @@ func (it *rowIterator) gather() bool {
 	return it.err == nil
 }
 
-// add leaves a damaged row as the value, so that its reader can name it.
+// add adds a stored sum to the current row's value. A damaged sum becomes the value itself, so that the caller fails to
+// decode it and can report the key.
 func (it *rowIterator) add(value []byte) {
 	if it.addends == 0 {
 		it.value, it.addends = value, 1
@@ -277,7 +294,9 @@ func (it *rowIterator) close() error {
 	return cmp.Or(it.err, it.store.Close())
 }
 
-// AppendSpend is MonthlySpend for those of the entities that are of the first one's account.
+// AppendSpend appends each entity's usage of a capability to spend, for the month that starts at the time month. An
+// entity's usage includes its descendants'. The entities must be in ascending order, and AppendSpend stops at the first
+// entity of a different account.
 func (r *Rows) AppendSpend(
 	spend []int64, entities []schema.EntityID, capability string, month int64,
 ) (_ []int64, err error) {
@@ -288,7 +307,8 @@ func (r *Rows) AppendSpend(
 		return nil, err
 	}
 	defer func() { err = cmp.Or(err, it.close()) }()
-	models := slices.Clone(prefix) // an entity has one row for each model
+	// An entity has one stored sum for each model. models is the key prefix that those sums share.
+	models := slices.Clone(prefix)
 	for i := 0; i < len(entities) && entities[i].Account == account; i++ {
 		var total schema.RollupSum
 		add := func(name []byte, s schema.RollupSum) {

@@ -12,18 +12,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// Snapshot is the store at one index, with the buffers of some accounts at that index. Its own methods of reading lack
-// the buffered usage; Rows and ScanUnsealed add it.
+// Snapshot is a view of the store at one log index, together with some accounts' sum buffers at that index. The methods
+// of the embedded kv.Snapshot return sums without the buffered usage. Rows and ScanUnsealed include that usage.
 type Snapshot struct {
 	*kv.Snapshot
-	files   *segment.Dir
-	buffers map[string][]*bufferView // by account
+	files *segment.Dir
+	// buffers maps an account to the account's sum buffers.
+	buffers map[string][]*bufferView
 }
 
-// Files returns the node's directory of segments.
+// Files returns the directory in which this node keeps segment files.
 func (s *Snapshot) Files() *segment.Dir { return s.files }
 
-// iterateUnsealed returns an iterator over the store and the buffers. A range of sums must be of one account.
+// iterateUnsealed returns an iterator over the store and the sum buffers, without sealed files. A range of sums must
+// lie within one account.
 func (s *Snapshot) iterateUnsealed(lower, upper []byte) (*rowIterator, error) {
 	store, err := s.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper})
 	it := &rowIterator{upper: upper, store: store, rowsRead: s.RowsRead()}
@@ -33,7 +35,8 @@ func (s *Snapshot) iterateUnsealed(lower, upper []byte) (*rowIterator, error) {
 	return it, err
 }
 
-// ScanUnsealed is scan for iterateUnsealed.
+// ScanUnsealed calls f for each row in [lower, upper) until f returns false. Sums include buffered usage, but not the
+// rows in sealed files. A range of sums must lie within one account.
 func (s *Snapshot) ScanUnsealed(lower, upper []byte, f func(key, value []byte) (bool, error)) error {
 	it, err := s.iterateUnsealed(lower, upper)
 	if err != nil {
@@ -42,10 +45,12 @@ func (s *Snapshot) ScanUnsealed(lower, upper []byte, f func(key, value []byte) (
 	return it.each(lower, f)
 }
 
-// EachReplicatedRow visits the store as it would be with all buffers folded, which is the same on every replica.
+// EachReplicatedRow visits every row of the store as if all buffered usage had been added to the stored sums. Replicas
+// buffer different usage, but these rows are the same on every replica.
 func (s *Snapshot) EachReplicatedRow(visit func(key, value []byte) error) error {
 	f := func(key, value []byte) (bool, error) { return true, visit(key, value) }
-	buffers, from := schema.TableRange(schema.TableSumBuffer) // which is before TableRollup
+	// The buffers' own table is skipped. That table sorts before the table of sums.
+	buffers, from := schema.TableRange(schema.TableSumBuffer)
 	if err := store.Scan(s, nil, buffers, false, f); err != nil {
 		return err
 	}
@@ -62,7 +67,7 @@ func (s *Snapshot) EachReplicatedRow(visit func(key, value []byte) error) error 
 	return store.Scan(s, from, nil, false, f)
 }
 
-// AccountOfRollup returns the account of a rollup's key, or "" for a key of another table.
+// AccountOfRollup returns the account in the key of a stored sum, or "" for a key of another table.
 func AccountOfRollup(key []byte) string {
 	if len(key) == 0 || key[0] != schema.TableRollup {
 		return ""
@@ -71,14 +76,14 @@ func AccountOfRollup(key []byte) string {
 	return string(account)
 }
 
-// storedZoneRules reads the rules from a store, for readers that have no state.
+// storedZoneRules reads the cluster's time zone rules from a store, for callers that have no live state.
 func storedZoneRules(r kv.Reader) (period.Rules, error) {
 	var s schema.Settings
 	_, err := store.Get(r, schema.KeySettings, &s)
 	return s.ZoneRules, err
 }
 
-// storedZone reads an account's time zone from a store. known says that the account exists.
+// storedZone reads an account's time zone from a store. known is false if the account does not exist.
 func storedZone(r kv.Reader, account string) (zone period.Zone, known bool, err error) {
 	var a schema.Account
 	if known, err = store.Get(r, schema.AccountKey(account), &a); err != nil {

@@ -10,22 +10,24 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// maxSpellings bounds the spellings of one name that reports combine, because each is a read of its own.
+// maxSpellings bounds the capitalizations of one name that a report combines, because each needs a separate read.
 const maxSpellings = 256
 
-// Spellings has the members and the end users' addresses that history names with capitals. A budget ignores their case,
-// but a line may have a name as it was sent, and a sealed one cannot change. So reports read each spelling. It is not
-// replicated.
+// Spellings remembers the member names and end users' email addresses that the ledger contains with capital letters.
+// Budgets ignore the case of these names. But a line may store a name as it was sent, and a sealed line cannot change,
+// so reports must read every spelling. Spellings is not replicated, and is safe for concurrent use.
 //
-// Invariant: once a subject of an account is loaded, it has every spelling that its stored sums and pseudonyms have. A
-// spelling is noted before its row is committed, and loading adds those of earlier rows.
+// Invariant: once an account's members or end users are loaded, every spelling in their stored sums and pseudonyms is
+// known. A new spelling is noted before its row is committed, and loading adds the spellings of earlier rows.
 type Spellings struct {
 	mu     sync.Mutex
 	loaded map[spelledSubject]bool
-	of     map[spelledSubject]map[string][]string // by the value in lower case
+	// of lists the capitalized spellings of each lower-case value.
+	of map[spelledSubject]map[string][]string
 }
 
-// spelledSubject is SubjectMember or SubjectEndUser in an account.
+// spelledSubject identifies the members or the end users of one account. name is schema.SubjectMember or
+// schema.SubjectEndUser.
 type spelledSubject struct{ account, name string }
 
 func (s *Spellings) note(of spelledSubject, value string) {
@@ -51,20 +53,21 @@ func (s *Spellings) note(of spelledSubject, value string) {
 	s.of[of][folded] = append(known, strings.Clone(value))
 }
 
-// NoteMember notes the spelling of a member's name.
+// NoteMember remembers the spelling of a member's name, if the name has capital letters.
 func (s *Spellings) NoteMember(account, member string) {
 	s.note(spelledSubject{account, schema.SubjectMember}, member)
 }
 
-// NoteSubject notes a subject, given as "name:value", if it is an end user's address.
+// NoteSubject remembers the spelling of a tag, given as "name:value", if the tag is an end user's email address with
+// capital letters.
 func (s *Spellings) NoteSubject(account, subject string) {
 	if schema.IsEndUserAddress(subject) {
 		s.note(spelledSubject{account, schema.SubjectEndUser}, subject[len(schema.EndUserPrefix):])
 	}
 }
 
-// Of returns the spellings with capitals that the ledger has of a value, given in lower case. hasAny says whether any
-// value of the subject has such a spelling. On a subject's first use, Of calls read to load the stored spellings.
+// Of returns the capitalized spellings that the ledger contains of a lower-case value. hasAny reports whether any value
+// of the subject has such a spelling. On a subject's first use, Of calls read to load the stored spellings.
 func (s *Spellings) Of(
 	account, subject, value string, read func(func(*Reader) error) error,
 ) (all []string, hasAny bool) {
@@ -76,7 +79,8 @@ func (s *Spellings) Of(
 	if of.name == schema.SubjectEndUser {
 		load = s.loadEndUsers
 	}
-	// If old sums cannot be read, neither can a report that needs them, and a report of recent days must still work.
+	// A failed load is not reported, and the next call tries again. Reports of recent days must work even if old sums
+	// are unreadable, and a report that needs the old sums fails by itself.
 	loaded = loaded || read(load) == nil
 	s.mu.Lock()
 	defer s.mu.Unlock()

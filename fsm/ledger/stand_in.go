@@ -9,15 +9,19 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// StandInGroup names the waiting lines of one model at one provider. Groups are ordered by both fields.
+// StandInGroup identifies the lines of one model and provider that were charged a fallback ("stand-in") price and wait
+// for the real price; see fsm/ledger_stand_in.go. Groups are ordered by Account, and then by Names.
 type StandInGroup struct {
 	Account string
-	Names   uint64 // a hash
+	// Names is a hash of the model names by which the lines are priced.
+	Names uint64
 
-	// Unpriced is set for lines that have no price at all. They are listed apart; see ledger_unpriced.go.
+	// Unpriced is set for lines that had no price at all. A separate table lists these lines; see
+	// fsm/ledger_unpriced.go.
 	Unpriced bool
 }
 
+// Table returns the store's table that lists the group's waiting lines.
 func (g StandInGroup) Table() byte {
 	if g.Unpriced {
 		return schema.TableUnpriced
@@ -25,19 +29,22 @@ func (g StandInGroup) Table() byte {
 	return schema.TableStandIn
 }
 
+// Prefix returns the key prefix of the records that list the group's waiting lines.
 func (g StandInGroup) Prefix() []byte {
 	return binary.BigEndian.AppendUint64(schema.AccountPrefix(g.Table(), g.Account), g.Names)
 }
 
+// Key returns the key of the record which says that line seq still waits for its real price.
 func (g StandInGroup) Key(seq uint64) []byte { return binary.BigEndian.AppendUint64(g.Prefix(), seq) }
 
-// AtMakersPrice returns the group in which this one's lines wait once they have the maker's price.
+// AtMakersPrice returns the group to which lines move when the model maker's price replaces their fallback price. In
+// that group, the lines wait for the cloud provider's own price.
 func (g StandInGroup) AtMakersPrice() StandInGroup {
 	return StandInGroup{Account: g.Account, Names: ^g.Names}
 }
 
-// StandInGroupOf returns the group in which a line begins to wait, and the mark for which it waits. The mark is empty for a
-// line that has never waited.
+// StandInGroupOf returns the group in which a line first waits for its real price. mark is the line's reason for
+// waiting: price.MarkStandIn, price.MarkApproximate, or "" if the line has never waited.
 func StandInGroupOf(r schema.RowReader, l *schema.Line) (g StandInGroup, mark string, err error) {
 	if g, waits := MarkedGroupOf(l, price.MarkStandIn, (*schema.CallPart).NamesStandIn); waits {
 		return g, price.MarkStandIn, nil
@@ -54,11 +61,14 @@ func StandInGroupOf(r schema.RowReader, l *schema.Line) (g StandInGroup, mark st
 	return g, price.MarkApproximate, nil
 }
 
-// MarkedGroupOf returns the group of the lines with a mark whose waiting parts have the same names as those of l.
+// MarkedGroupOf returns the group in which a usage line waits for a real price because of mark, a reason for
+// uncertainty. waits selects the parts of the call whose model names identify the group. ok is false if the line lacks
+// the mark, or if no part waits.
 func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) bool) (_ StandInGroup, ok bool) {
 	e := &l.Event
 	hasMark := e.Billing != nil && slices.Contains(e.Billing.Uncertain, mark)
-	cannotCarryMark := e.Pricing != nil && e.Pricing.Unpriced && !e.Extended() // see Pricer.Price
+	// schema.Pricer.Price cannot mark an unpriced event that lacks the extended fields.
+	cannotCarryMark := e.Pricing != nil && e.Pricing.Unpriced && !e.Extended()
 	mayHaveMark := mark == price.MarkApproximate && cannotCarryMark
 	isMarked := hasMark || mayHaveMark
 	if l.Kind != schema.KindUsage || !isMarked {
@@ -70,7 +80,8 @@ func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) boo
 			names = schema.AppendTexts(names, append([]string{p.Model}, p.Conditions.PriceAs...))
 		}
 	}
-	if names == nil { // any sender can add the mark
+	// Any sender can put the mark on an event, so the mark alone does not make a line wait.
+	if names == nil {
 		return StandInGroup{}, false
 	}
 	sum := sha256.Sum256(names)
