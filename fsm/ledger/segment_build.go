@@ -12,23 +12,25 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// Bounds of one segment.
+// A segment ends when it reaches MaxSegmentLines lines, or maxSegmentBytes bytes of stored lines before compression.
 const (
 	MaxSegmentLines = 1 << 18
-	maxSegmentBytes = 128 << 20 // of stored lines, before compression
+	maxSegmentBytes = 128 << 20
 )
 
-// QuietLines is how many lines are worth a file of their own at any time.
+// QuietLines is the number of unsealed lines that justifies a segment file. An account with fewer lines waits longer
+// before they are sealed; see SegmentSpan.
 const QuietLines = 4096
 
-// SegmentSpan returns how long lines are gathered for one segment, in milliseconds: 4,096 days divided by their number,
-// and 1 to 30 days. So a small account gets few files, the state has few of its lines, and retention can soon delete a file.
+// SegmentSpan returns how long lines are gathered for one segment, in milliseconds: 4,096 days divided by the number of
+// lines, but between 1 and 30 days. So a small account gets few files, few of its lines stay in the store, and
+// retention can soon delete a whole file.
 func SegmentSpan(lines uint64) int64 {
 	return min(max(QuietLines*schema.DayMS/int64(max(lines, 1)), schema.DayMS), schema.MinRetentionDays*schema.DayMS)
 }
 
-// BuildSegment writes the account's next unsealed lines to a file on this node, and reads the file back. It fails if
-// the lines do not continue the hash chain.
+// BuildSegment writes the account's oldest unsealed lines to a segment file on this node, and verifies the file by
+// reading it back. BuildSegment fails if the lines do not continue the hash chain.
 func (h *Reader) BuildSegment() (*schema.Segment, error) {
 	w, err := h.files.Create(h.account, h.mark.UnsealedAfter()+1)
 	if err != nil {
@@ -43,13 +45,15 @@ func (h *Reader) BuildSegment() (*schema.Segment, error) {
 	if s.File, err = w.Finish(b.subtotals.encode()); err != nil {
 		return nil, err
 	}
-	if err = b.readBack(); errors.Is(err, errUnfaithful) { // after any other error, the same file may be a listed one
-		_ = h.files.Evict(&s.File) // or every attempt would leave a file
+	// A file that differs from the stored lines is deleted, or else every attempt would leave a file behind. After any
+	// other error the file stays, because the cluster may already list an identical file as a segment.
+	if err = b.readBack(); errors.Is(err, errUnfaithful) {
+		_ = h.files.Evict(&s.File)
 	}
 	return s, err
 }
 
-// segmentBuilder turns stored lines into a segment.
+// segmentBuilder writes an account's stored lines into one segment file.
 type segmentBuilder struct {
 	h         *Reader
 	w         *segment.Writer
@@ -58,8 +62,9 @@ type segmentBuilder struct {
 	digests   digester
 	lines     int64
 	bytes     int
-	stored    hash.Hash // of the lines as the store has them
-	total     schema.Rollup
+	// stored hashes the lines' bytes in the store, for comparison with the lines that are read back from the file.
+	stored hash.Hash
+	total  schema.Rollup
 
 	packer schema.EventPacker
 	chain  schema.ChainScratch
@@ -122,7 +127,8 @@ func (b *segmentBuilder) add(l *schema.Line) error {
 
 func (b *segmentBuilder) fillRow(l *schema.Line) {
 	e, rest := &l.Event, *l
-	rest.Hash, rest.Event.ID = [32]byte{}, "" // they have columns of their own, and do not compress
+	// The hash and the event ID do not compress and have columns of their own, so the packed line omits them.
+	rest.Hash, rest.Event.ID = [32]byte{}, ""
 	b.row = segment.Row{
 		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects), At: e.At, Settled: l.Settled,
 		Chain: e.Chain, Key: e.Key, Member: e.Member, Model: e.Model, Subjects: e.Subjects.Map(),
@@ -139,7 +145,7 @@ func (b *segmentBuilder) fillRow(l *schema.Line) {
 	}
 }
 
-// usageMap returns amounts by capability, in the memory of reuse if that is not nil.
+// usageMap returns the amounts of usage by capability. If reuse is not nil, that map is cleared and filled.
 func usageMap(reuse map[string]int64, usage []schema.Quantity) map[string]int64 {
 	if clear(reuse); reuse == nil {
 		reuse = make(map[string]int64, len(usage))
@@ -152,7 +158,8 @@ func usageMap(reuse map[string]int64, usage []schema.Quantity) map[string]int64 
 
 var errUnfaithful = errors.New("differ from the lines in the store")
 
-// readBack proves that the file gives back every byte of the stored lines, and that its subtotals add up to them.
+// readBack checks that the new segment file reproduces every byte of the stored lines, and that the file's subtotals
+// add up to the lines' total.
 func (b *segmentBuilder) readBack() error {
 	read := sha256.New()
 	var value []byte
@@ -183,7 +190,8 @@ func (b *segmentBuilder) readBack() error {
 	return err
 }
 
-// EachSegment calls f with the segments from the one with a line on, until f returns false.
+// EachSegment calls f with an account's segments in order, until f returns false. The first segment is the earliest
+// that ends at or after line from.
 func EachSegment(r schema.RowReader, account string, from uint64, f func(*schema.Segment) (bool, error)) error {
 	_, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, account))
 	return r.Scan(schema.SegmentKey(account, from), upper, false, func(_, value []byte) (bool, error) {

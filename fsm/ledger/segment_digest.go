@@ -10,12 +10,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A statement has the SHA-256 of its lines' hashes. To compute that from segments would read a column of each. But when a line
-// is sealed, its statement is nearly always known. So sealing carries the hash on, and a segment records SHA-256's
-// internal state before and after its lines. A draft whose own state is the one before can take the one after. Any other
-// draft reads the column, so a wrong guess costs only time.
+// A monthly statement contains the SHA-256 of its lines' hashes. Computing that hash from segments would read a column
+// of every file. But when a line is sealed, the line's statement is nearly always known. So sealing computes the hash
+// in advance, and a segment records a digest: SHA-256's internal state before and after the segment's lines. If a draft
+// statement's hash is in the state before, the draft jumps to the state after. Any other draft reads the column, so a
+// wrong guess costs only time.
 
-// maxDigests is more than the months in which events can lie.
+// maxDigests bounds the months for which one segment records the state of a statement's hash. A segment's events cannot
+// span so many months.
 const maxDigests = 16
 
 func stateOf(h hash.Hash) []byte {
@@ -27,7 +29,8 @@ func setState(h hash.Hash, state []byte) error {
 	return h.(encoding.BinaryUnmarshaler).UnmarshalBinary(state)
 }
 
-// HashSegment adds the hashes of all lines of a segment to a statement's.
+// HashSegment adds the hashes of all lines in a segment to sum, the running SHA-256 of a statement. It reads the
+// segment's file only if no recorded digest fits.
 func (h *Reader) HashSegment(sum hash.Hash, x *schema.Segment) error {
 	before := sha256.Sum256(stateOf(sum))
 	for _, d := range x.Digests {
@@ -40,14 +43,17 @@ func (h *Reader) HashSegment(sum hash.Hash, x *schema.Segment) error {
 	return err
 }
 
-// digester makes the digests of one segment.
+// digester computes, for each month in a new segment, the state of the statement's hash before and after the segment's
+// lines.
 type digester struct {
-	h       *Reader
-	zone    period.Zone
-	latest  *schema.StatementHead // finalized; nil: none
+	h    *Reader
+	zone period.Zone
+	// latest is the account's latest finalized statement, or nil.
+	latest  *schema.StatementHead
 	month   schema.Interval
 	digests []schema.StatementDigest
-	hashes  []hash.Hash // of digests
+	// hashes[i] is the running hash for digests[i].
+	hashes []hash.Hash
 }
 
 func (d *digester) open(h *Reader, zone period.Zone) (err error) {
@@ -59,8 +65,9 @@ func (d *digester) open(h *Reader, zone period.Zone) (err error) {
 func (d *digester) add(l *schema.Line) error {
 	at := l.Event.At
 	if d.latest != nil && at < d.latest.To {
+		// A line that a finalized statement already includes belongs to no future statement.
 		if l.Seq <= d.latest.Through {
-			return nil // its statement is finalized
+			return nil
 		}
 		at = d.latest.To
 	}
@@ -81,7 +88,8 @@ func (d *digester) add(l *schema.Line) error {
 	return nil
 }
 
-// resume goes on with the hash of a month from the latest segment that has it.
+// resume starts the digest of the month that begins at the time from. The month's hash continues from the latest
+// segment that has a digest of that month.
 func (d *digester) resume(from int64) error {
 	sum := sha256.New()
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, d.h.account))
@@ -93,7 +101,9 @@ func (d *digester) resume(from int64) error {
 		if i := slices.IndexFunc(s.Digests, func(x schema.StatementDigest) bool { return x.From == from }); i >= 0 {
 			return false, setState(sum, s.Digests[i].After)
 		}
-		return s.LastSettled >= from-schema.DayMS, nil // earlier segments have no line of the month
+		// The search ends at a segment that was settled over a day before the month began, because earlier segments
+		// have no line of the month.
+		return s.LastSettled >= from-schema.DayMS, nil
 	})
 	d.digests, d.hashes = append(d.digests,
 		schema.StatementDigest{From: from, Before: sha256.Sum256(stateOf(sum))}), append(d.hashes, sum)

@@ -8,25 +8,23 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A subtotal stands for the lines of a segment that differ only in their amounts, as far as reports can tell:
-// those of one hour, kind, reason, chain and member, with the same models and capabilities. It is a line with
-// the sums of their amounts, and their number. So a report adds it up as it adds up a line.
-//
-// A segment has them one after the other: the number, the length of the line, and the line as it is stored.
-
 const (
-	// maxSubtotals bounds the memory of sealing. A segment ends when it has so many.
+	// maxSubtotals bounds the memory that sealing needs. A segment ends when it has this many subtotals.
 	maxSubtotals = 1 << 16
-	// maxSubtotalAmount is where a subtotal is closed. One more line cannot take it, or a share of it, beyond int64.
+	// maxSubtotalAmount is the amount above which a subtotal takes no more lines. Adding one more line to a smaller
+	// subtotal cannot overflow int64, in the whole or in any model's share.
 	maxSubtotalAmount = 1 << 52
 )
 
+// segmentSubtotal stands for the lines of a segment that share an hour, kind, reason, entity chain and member, and have
+// the same models and capabilities. A subtotal is itself a line, with summed amounts, so reports add up subtotals with
+// the code that adds up lines.
 type segmentSubtotal struct {
 	line  schema.Line
 	lines int64
 }
 
-// subtotals adds up the lines of one segment.
+// subtotals groups the lines of one segment into subtotals while the segment is written.
 type subtotals struct {
 	zone      period.Zone
 	hour, day schema.Interval
@@ -75,7 +73,7 @@ func (s *subtotals) setKey(l *schema.Line) {
 	s.key = b
 }
 
-// reportedPart copies the fields of a line that a subtotal has.
+// reportedPart returns a copy of a line with only the fields that a subtotal keeps.
 func reportedPart(l *schema.Line) schema.Line {
 	e := &l.Event
 	part := schema.Line{Kind: l.Kind, Reason: l.Reason, Event: schema.Event{
@@ -113,7 +111,7 @@ func (s *subtotals) encode() (b []byte) {
 	return b
 }
 
-// Subtotals calls visit with each subtotal of a segment and the number of its lines.
+// Subtotals calls visit with each subtotal of a segment, and with the number of lines that the subtotal stands for.
 func (h *Reader) Subtotals(s *schema.Segment, visit func(l *schema.Line, lines int64) error) error {
 	b, err := h.files.Subtotals(h.ctx, &s.File)
 	if err != nil {
@@ -138,8 +136,9 @@ func (h *Reader) Subtotals(s *schema.Segment, visit func(l *schema.Line, lines i
 	return nil
 }
 
-// EachTotal calls visit with what the lines up to through that pass a filter add up to: subtotals where they
-// can tell, and otherwise lines, for which n is 1. The time of a subtotal is exact to the hour.
+// EachTotal visits the usage of the lines that pass a filter, up to line through. Where a segment's subtotals are
+// detailed enough for the filter, visit receives each subtotal and the number n of its lines. Elsewhere visit receives
+// single lines, and n is 1. A subtotal's time is exact only to the hour.
 func (h *Reader) EachTotal(f *Filter, through uint64, visit func(l *schema.Line, n int64) error) error {
 	splitsNoHour := func(at int64, s *schema.Segment) bool {
 		if at == 0 || at <= s.FirstAt || at > s.LastAt {

@@ -9,25 +9,28 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// SumDimension is what the stored sums are kept by.
+// SumDimension is a property of events, such as the entity or the member, by which stored sums are grouped.
 type SumDimension byte
 
-// The dimensions; see fsm/schema/rollup.go.
+// These are the dimensions of the stored sums; see fsm/schema/rollup.go.
 const (
 	SumByEntity  SumDimension = schema.DimEntity
 	SumByType    SumDimension = schema.DimType
 	SumByMember  SumDimension = schema.DimMember
 	SumBySubject SumDimension = schema.DimSubject
 
-	SumByProvider     SumDimension = schema.DimProvider // these four are within a place; see fsm/schema/rollup_breakdown.go
+	// The following dimensions are breakdowns: each sum covers only the usage within one entity, or for sessions one
+	// member. See fsm/schema/rollup_breakdown.go.
+	SumByProvider     SumDimension = schema.DimProvider
 	SumByMemberWithin SumDimension = schema.DimMemberIn
 	SumBySharedKey    SumDimension = schema.DimSharedKey
 	SumBySessionOf    SumDimension = schema.DimSessionOf
 )
 
-// SumKey identifies a sum among those of one bucket length and dimension.
+// SumKey identifies a stored sum among the sums of one dimension and one bucket length (hour, day or month).
 type SumKey struct {
-	Start        int64 // of the bucket
+	// Start is the start of the sum's hour, day or month, in Unix milliseconds.
+	Start        int64
 	Value, Model string
 }
 
@@ -36,34 +39,35 @@ func (k SumKey) Compare(o SumKey) int {
 	return cmp.Or(cmp.Compare(k.Start, o.Start), cmp.Compare(k.Value, o.Value), cmp.Compare(k.Model, o.Model))
 }
 
-// Cursor returns the key as a text for a URL.
+// Cursor encodes the key as a page cursor that is safe in a URL.
 func (k SumKey) Cursor() string {
 	return base64.RawURLEncoding.EncodeToString(schema.AppendRollupRow(nil, k.Start, k.Value, k.Model))
 }
 
-// ParseSumCursor reverses SumKey.Cursor.
+// ParseSumCursor decodes a page cursor that SumKey.Cursor made. ok is false if the cursor is malformed.
 func ParseSumCursor(cursor string) (k SumKey, ok bool) {
 	row, err := base64.RawURLEncoding.DecodeString(cursor)
 	k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row)
 	return k, ok && err == nil
 }
 
-// Sum adds up usage without overflow. The zero value is empty.
+// Sum adds up usage by capability, in 128 bits so that no total overflows. The zero value is an empty sum.
 type Sum struct{ r schema.Rollup }
 
-// Add adds what a ShareFunc gets.
+// Add adds an event's usage to the sum, and adds events to the sum's count of events.
 func (s *Sum) Add(e *schema.Event, events int64) { s.r.AddEvent(e, events) }
 
-// Merge adds another sum.
+// Merge adds the amounts and the event count of another sum to this sum.
 func (s *Sum) Merge(o *Sum) { s.r.Merge(&o.r) }
 
-// Subtract takes a part off the sum, and forgets each capability of which nothing is left.
+// Subtract subtracts part from the sum, and removes each capability whose amount and event count are then zero.
 func (s *Sum) Subtract(part *Sum) {
 	s.r.Events -= part.r.Events
 	for _, x := range part.r.Sums {
 		left := &s.r.Sums[s.r.Place(x.Capability)]
 		left.Events -= x.Events
-		left.Add(^x.Hi, ^x.Lo) // two's complement
+		// Adding the two's complement (all bits inverted, plus one) subtracts the 128-bit amount.
+		left.Add(^x.Hi, ^x.Lo)
 		left.Add(0, 1)
 	}
 	s.r.Sums = slices.DeleteFunc(s.r.Sums,
@@ -73,13 +77,13 @@ func (s *Sum) Subtract(part *Sum) {
 // IsEmpty reports whether the sum has neither events nor amounts.
 func (s *Sum) IsEmpty() bool { return s.r.Events == 0 && len(s.r.Sums) == 0 }
 
-// Events returns the number of events.
+// Events returns the number of events in the sum.
 func (s *Sum) Events() int64 { return s.r.Events }
 
-// Capabilities returns how many amounts the sum has.
+// Capabilities returns the number of capabilities for which the sum has a total.
 func (s *Sum) Capabilities() int { return len(s.r.Sums) }
 
-// Amounts returns the totals, ascending by capability.
+// Amounts returns the sum's total for each capability, sorted by capability.
 func (s *Sum) Amounts() []Amount {
 	all := make([]Amount, len(s.r.Sums))
 	for i := range all {
@@ -88,21 +92,23 @@ func (s *Sum) Amounts() []Amount {
 	return all
 }
 
-// Amount returns one of Amounts.
+// Amount returns the total of the sum's i-th capability, in the order of Amounts.
 func (s *Sum) Amount(i int) Amount {
 	x := &s.r.Sums[i]
 	amount, fits := x.Amount()
 	return Amount{schema.Quantity{Capability: x.Capability, Amount: amount}, x.Events, !fits}
 }
 
-// Amount is a sum's total of one capability.
+// Amount is the total of one capability in a Sum.
 type Amount struct {
 	schema.Quantity
-	Events   int64 // that have the capability
-	TooLarge bool  // for Quantity
+	// Events is the number of events that used the capability.
+	Events int64
+	// TooLarge is set if the total does not fit into an int64. Quantity.Amount is then meaningless.
+	TooLarge bool
 }
 
-// SumIterator goes forward through stored sums. Begin with Seek, and end with Close.
+// SumIterator iterates over stored sums in ascending key order. Call Seek first, and Close at the end.
 type SumIterator struct {
 	rows   *rowIterator
 	prefix []byte
@@ -126,10 +132,10 @@ func (it *SumIterator) parse() (ok bool) {
 	return ok
 }
 
-// Key returns the present sum's key.
+// Key returns the key of the sum at which the iterator stands.
 func (it *SumIterator) Key() SumKey { return it.key }
 
-// AddTo adds the present sum to another.
+// AddTo adds the sum at which the iterator stands to the given sum.
 func (it *SumIterator) AddTo(s *Sum) error {
 	if err := s.r.MergeStored(it.rows.value); err != nil {
 		return fmt.Errorf("key %q: %w", it.rows.key, err)
@@ -137,10 +143,11 @@ func (it *SumIterator) AddTo(s *Sum) error {
 	return nil
 }
 
-// Close returns the error that has ended the iteration early, if any.
+// Close releases the iterator, and returns any error that ended the iteration early.
 func (it *SumIterator) Close() error { return it.rows.close() }
 
-// Sums returns an iterator over the sums of hours, days or months that begin in [from, to).
+// Sums returns an iterator over one dimension's sums of the hours, days or months that begin in [from, to). The times
+// are Unix milliseconds.
 func (l *Reader) Sums(bucket schema.Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
 	code, err := schema.BucketCode(bucket)
 	if err != nil {

@@ -15,63 +15,73 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// The hazard: a customer's call belongs to 16 rollups that no other customer's call shares. To read and write those for
-// each call costs several times all else that an event costs.
+// The hazard: one customer's call belongs to 16 stored sums (rollups) that no other customer's call shares. Reading and
+// writing those sums for each call would cost several times as much as the rest of applying the event.
 //
-// So usage goes into a buffer for its account and hour, which has one value for all rollups of a caller and model. An event
-// rewrites that value and reads nothing from the store. A buffer that is due (see isDue) is folded into the rollups, in the
-// order of their keys and a part with each commit.
+// So usage first goes into a buffer for its account and hour. A buffer keeps one value for all sums of a caller and
+// model. An event rewrites that value, and reads nothing from the store. Later the buffer is folded: its usage is added
+// to the stored sums in key order, a part with each commit.
 //
-// Invariant, whenever the write buffer is empty: a sum is its row in the store, plus its sealed rows, plus what the buffers have
-// beyond their Folded. The buffers in memory are those in the store.
+// Invariant, whenever the state machine's write buffer is empty: a sum equals its row in the store, plus its sealed
+// rows, plus the buffered usage that is not yet folded. The buffers in memory then equal the buffers in the store.
 //
-// What is buffered differs between replicas, so only whole sums may leave a node or decide an entry: see Snapshot and
-// foldRange.
+// Replicas buffer different usage, so only complete sums may leave a node or decide a log entry's outcome. See
+// Snapshot.EachReplicatedRow and SumBuffers.FoldRange.
 
 const (
-	// MaxBufferBytes is the size of all buffers from which the oldest is folded: about 240,000 callers and models.
+	// MaxBufferBytes is the total size of the sum buffers above which the oldest buffer is folded into the stored sums.
+	// The size holds about 240,000 pairs of caller and model.
 	MaxBufferBytes = 128 << 20
-	// minFoldedNames is how many names a commit folds, beyond twice those that it has added. They take about 10 ms.
+	// minFoldedNames is the least work that a commit spends on due buffers, counted in names of sums. This work takes
+	// about 10 ms. A commit also folds two names for each name that it has added to a buffer.
 	minFoldedNames = 1024
-	// emptyBufferBytes is about the memory of a buffer without its names and values.
+	// emptyBufferBytes estimates the memory of a sum buffer that holds no usage.
 	emptyBufferBytes = 1 << 10
 
-	// MaxAccountBuffers bounds what a reader merges. Usage of a further hour is folded at once, unless it is the present one.
+	// MaxAccountBuffers bounds the sum buffers of one account, because a reader must merge them all. Beyond the bound,
+	// usage of any hour but the current one goes directly to the stored sums.
 	MaxAccountBuffers = 64
-	// BufferIdleMS is how long a buffer waits for more usage, once its hour is not the present one.
+	// BufferIdleMS is how long a buffer of any hour but the current one waits for more usage, before it is folded into
+	// the stored sums.
 	BufferIdleMS = 60_000
-	// An account with more than crowdedBuffers waits only CrowdedIdleMS, so an import that goes from hour to hour finds room.
+	// crowdedBuffers is the number of sum buffers above which an account's buffers wait only CrowdedIdleMS.
 	crowdedBuffers = 48
-	CrowdedIdleMS  = 5_000
+	// CrowdedIdleMS replaces BufferIdleMS for an account with many sum buffers, so that an import which moves from hour
+	// to hour can always open another buffer.
+	CrowdedIdleMS = 5_000
 )
 
-// A name in a buffer is a rollup's key without what the buffer's head gives: one of these bytes, the dimension, the value
-// and the model. A group's value is the time of its latest call as a varint, and a stored rollup.
+// A sum buffer identifies a sum by a name: the sum's key without the account and the time. The name's first byte says
+// which kind of stored row the name stands for.
 const (
+	// NameOfLastCall begins a buffered name that stands for one row, which records the time of a latest call.
 	NameOfLastCall = schema.BucketLastCall
-	NameInBuckets  = 'b' // stands for one row in each bucket
+	// NameInBuckets begins a buffered name that stands for three stored sums: the hour's, the day's and the month's.
+	NameInBuckets = 'b'
 )
 
-// The kinds of rows in TableSumBuffer, in their order.
+// These bytes mark the three kinds of rows in which a sum buffer is stored. The rows sort in this order.
 const (
 	bufferHeadRow  = 'h'
 	bufferNamesRow = 'n'
 	bufferValueRow = 'v'
 )
 
-// bufferHead says which rollups a buffer's names stand for.
+// bufferHead holds the account and the starts of the hour, day and month that all sums in one buffer share.
 type bufferHead struct {
 	Account string              `msgpack:"a"`
 	Starts  schema.BucketStarts `msgpack:"s"`
-	Folded  []byte              `msgpack:"f,omitempty"` // the last name that the rollups have; nil: it still takes usage
+	// Folded is the last name whose usage was added to the stored sums. While Folded is nil, the buffer accepts usage.
+	Folded []byte `msgpack:"f,omitempty"`
 }
 
-// isOf reports whether a time is in the buffer's hour. A change of the clocks may cut that short, which only delays folding.
+// isOf reports whether a time lies in the buffer's hour. A change of the clocks may end that hour sooner than isOf
+// assumes, which only delays folding the buffer.
 func (h *bufferHead) isOf(now int64) bool {
 	return now >= h.Starts[0] && now < h.Starts[0]+schema.HourMS
 }
 
-// appendKey appends the key of the row that a name stands for in buckets[bucket].
+// appendKey appends the key of the stored sum that a buffered name stands for. bucket is an index into schema.Buckets.
 func (h *bufferHead) appendKey(dst, name []byte, bucket int) []byte {
 	code, start := schema.Buckets[bucket].Code, h.Starts[bucket]
 	if name[0] == NameOfLastCall {
@@ -81,7 +91,7 @@ func (h *bufferHead) appendKey(dst, name []byte, bucket int) []byte {
 	return append(schema.AppendRollupStart(dst, start), name[2:]...)
 }
 
-// rowOfName returns what a group's value adds to the rows of one of its names.
+// rowOfName converts a buffered value into the encoded sum that must be added to each stored row of a name.
 func rowOfName(name, value []byte) []byte {
 	lastCall, size := binary.Varint(value)
 	if name[0] == NameOfLastCall {
@@ -90,12 +100,13 @@ func rowOfName(name, value []byte) []byte {
 	return value[max(0, size):]
 }
 
-// sumBuffer has usage of one account in one hour.
+// sumBuffer holds usage of one account and hour that is waiting to be added to the stored sums.
 type sumBuffer struct {
 	bufferHead
-	number  uint64
-	table   *namegroup.Table
-	addedAt int64 // when it last took usage, by the log's clock; 0 after a start
+	number uint64
+	table  *namegroup.Table
+	// addedAt is the log's time when usage was last added, in Unix milliseconds. It is 0 after a restart.
+	addedAt int64
 }
 
 func (b *sumBuffer) rowKey(dst []byte, kind byte, position uint32) []byte {
@@ -103,35 +114,42 @@ func (b *sumBuffer) rowKey(dst []byte, kind byte, position uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, kind), position)
 }
 
-// SumBuffers has what the rollups in the store lack. The zero value is empty.
+// SumBuffers holds the recent usage of all accounts that the stored sums still lack. The zero value is ready to use.
 type SumBuffers struct {
-	queue    []*sumBuffer // oldest first
+	// queue lists all buffers, oldest first.
+	queue    []*sumBuffer
 	accounts map[string][]*sumBuffer
-	next     uint64 // number
-	bytes    int
-	checked  int64 // the second of the log's clock in which no buffer was left due
+	// next is the number that the next new buffer gets.
+	next  uint64
+	bytes int
+	// checked is the latest second of the log's clock in which a commit left no buffer due for folding.
+	checked int64
 
-	// Of the write buffer.
+	// changed lists the buffers that have received usage since the last commit.
 	changed []*sumBuffer
-	deltas  map[string][]byte // to be added to rollups, by their keys
-	err     error
+	// deltas maps the key of a stored sum to the encoded usage that the next commit adds to that sum.
+	deltas map[string][]byte
+	err    error
 
-	sum        schema.Rollup // scratch, as the next two
+	// sum, key and value are scratch space that calls reuse.
+	sum        schema.Rollup
 	key, value []byte
 }
 
 func (c *SumBuffers) fail(err error) { c.err = cmp.Or(c.err, err) }
 
-// Usage is the sum of some lines of one account and hour.
+// Usage is the total of some ledger lines of one account and hour, to be added to SumBuffers.
 type Usage struct {
 	Account string
-	Starts  schema.BucketStarts // of the lines' hour, day and month
-	Sum     *schema.Rollup
+	// Starts holds the starts of the lines' hour, day and month.
+	Starts schema.BucketStarts
+	Sum    *schema.Rollup
 	// LastCall is the time of the latest event, in Unix milliseconds.
 	LastCall int64
 }
 
-// Add adds usage to the rows of some names.
+// Add adds usage to each of the named sums, through the buffer of the usage's hour if the account may have one. now is
+// the log's clock, in Unix milliseconds.
 func (c *SumBuffers) Add(s Usage, names namegroup.Group, now int64) {
 	if len(names) == 0 {
 		return
@@ -150,7 +168,7 @@ func (c *SumBuffers) Add(s Usage, names namegroup.Group, now int64) {
 	c.bytes += b.table.Bytes()
 }
 
-// AddUnbuffered is add for rows that the next commit is to write.
+// AddUnbuffered adds usage to each of the named sums without a buffer, so the next commit rewrites the stored sums.
 func (c *SumBuffers) AddUnbuffered(s Usage, names namegroup.Group) {
 	head := bufferHead{Account: s.Account, Starts: s.Starts}
 	value := slices.Clone(c.valueWith(nil, s))
@@ -159,7 +177,8 @@ func (c *SumBuffers) AddUnbuffered(s Usage, names namegroup.Group) {
 	}
 }
 
-// valueWith returns a group's value plus some usage. It is valid until the next call.
+// valueWith adds usage to an encoded buffer value, which may be nil. The result is scratch space, and is valid until
+// the next call of valueWith or sumOf.
 func (c *SumBuffers) valueWith(old []byte, s Usage) []byte {
 	c.sum.ResetAsScratch()
 	lastCall, size := binary.Varint(old)
@@ -171,7 +190,7 @@ func (c *SumBuffers) valueWith(old []byte, s Usage) []byte {
 	return c.value
 }
 
-// open returns the buffer that takes an hour's usage, or nil if the account may have no further buffer.
+// open finds or creates the buffer that accepts an hour's usage. It returns nil if the account has too many buffers.
 func (c *SumBuffers) open(head bufferHead, now int64) *sumBuffer {
 	buffers := c.accounts[head.Account]
 	for _, b := range buffers {
@@ -197,7 +216,8 @@ func (c *SumBuffers) enqueue(b *sumBuffer) {
 	c.bytes += emptyBufferBytes + b.table.Bytes()
 }
 
-// addDeltas notes what a group's value adds to the rows of one of its names. The value must not change afterwards.
+// addDeltas schedules a buffered value to be added to the stored sums that a name stands for. The caller must not
+// change the value afterwards.
 func (c *SumBuffers) addDeltas(head *bufferHead, name, value []byte) {
 	if c.deltas == nil {
 		c.deltas = map[string][]byte{}
@@ -216,7 +236,7 @@ func (c *SumBuffers) addDeltas(head *bufferHead, name, value []byte) {
 	}
 }
 
-// sumOf adds two stored rollups. The result is valid until the next call.
+// sumOf adds two encoded sums. The result is scratch space, and is valid until the next call of sumOf or valueWith.
 func (c *SumBuffers) sumOf(a, b []byte) []byte {
 	c.sum.ResetAsScratch()
 	c.fail(c.sum.MergeStored(a))
@@ -225,18 +245,19 @@ func (c *SumBuffers) sumOf(a, b []byte) []byte {
 	return c.value
 }
 
-// SumWrite is the commit to which SumBuffers add their rows.
+// SumWrite describes the store's next commit, to which SumBuffers adds its writes.
 type SumWrite struct {
 	Batch *kv.Batch
-	// Stored reads the store, with the batch's earlier writes if the batch is indexed.
+	// Stored reads the store. If Batch is an indexed batch, Stored also sees the batch's earlier writes.
 	Stored kv.Reader
 	// Now is the log's clock, in Unix milliseconds.
 	Now int64
-	// MaxBytes is the size of all buffers from which the oldest buffer is folded.
+	// MaxBytes is the total size of the sum buffers above which the oldest buffer is folded into the stored sums.
 	MaxBytes int
 }
 
-// Write adds the write buffer's usage to its batch, and folds a part of the buffers that are due.
+// Write adds the usage that has arrived since the last commit to the commit's batch. Write also folds a part of the
+// buffers that are due into the stored sums.
 func (c *SumBuffers) Write(w SumWrite) error {
 	added := 0
 	for _, b := range c.changed {
@@ -247,13 +268,16 @@ func (c *SumBuffers) Write(w SumWrite) error {
 	return c.writeDeltas(w)
 }
 
-// foldDue folds about so many names of the buffers that are due, oldest first.
+// foldDue moves usage from the buffers that are due to the stored sums, oldest buffer first. It stops after about the
+// given number of names.
 func (c *SumBuffers) foldDue(w SumWrite, names int) {
 	second := w.Now / 1000
+	// Every account may have a buffer, so the buffers are checked once a second instead of in every commit.
 	if second == c.checked && c.bytes <= w.MaxBytes {
-		return // there may be a buffer for each account, which are too many to look at in each commit
+		return
 	}
-	var finished []*sumBuffer // no other buffer's rows lie between theirs
+	// finished collects adjacent buffers that are completely folded, so that one range deletion removes their rows.
+	var finished []*sumBuffer
 	for i := 0; i < len(c.queue); {
 		b := c.queue[i]
 		if !c.isDue(b, w) {
@@ -265,7 +289,8 @@ func (c *SumBuffers) foldDue(w SumWrite, names int) {
 		names = c.fold(b, names)
 		if names <= 0 {
 			c.writeHead(w.Batch, b)
-			second = 0 // the next commit goes on
+			// Work remains, so the next commit must check the buffers again, even within the same second.
+			second = 0
 			break
 		}
 		c.dequeue(b)
@@ -275,7 +300,7 @@ func (c *SumBuffers) foldDue(w SumWrite, names int) {
 	c.checked = second
 }
 
-// isDue reports whether a buffer is to be folded.
+// isDue reports whether a buffer's usage should now be moved to the stored sums.
 func (c *SumBuffers) isDue(b *sumBuffer, w SumWrite) bool {
 	idle := w.Now - b.addedAt
 	switch {
@@ -283,7 +308,8 @@ func (c *SumBuffers) isDue(b *sumBuffer, w SumWrite) bool {
 		return true
 	case b.isOf(w.Now):
 		return false
-	case idle < 0: // the log's time was reset
+	// The idle time is negative only if the log's clock was set back.
+	case idle < 0:
 		return true
 	case len(c.accounts[b.Account]) > crowdedBuffers:
 		return idle >= CrowdedIdleMS
@@ -311,10 +337,12 @@ func (c *SumBuffers) writeHead(batch *kv.Batch, b *sumBuffer) {
 	c.fail(batch.Set(b.rowKey(nil, bufferHeadRow, 0), value, nil))
 }
 
-// fold turns about so many of a buffer's next names into deltas. If it comes to the end, some are left.
+// fold schedules the usage of about the given number of a buffer's names to be added to the stored sums. It returns the
+// unused part of that number, which is at least 1 if the buffer is finished, and otherwise 0.
 func (c *SumBuffers) fold(b *sumBuffer, names int) (left int) {
 	for it := b.view().unfolded(); it.Valid(); it.Next() {
-		if names <= 0 && !bytes.Equal(it.Name(), b.Folded) { // a name is folded with all its groups
+		// A name may have several values, and progress is recorded by name. So folding stops only between names.
+		if names <= 0 && !bytes.Equal(it.Name(), b.Folded) {
 			return 0
 		}
 		c.addDeltas(&b.bufferHead, it.Name(), it.Value())
@@ -326,7 +354,8 @@ func (c *SumBuffers) fold(b *sumBuffer, names int) (left int) {
 
 func (c *SumBuffers) dequeue(b *sumBuffer) {
 	i := slices.Index(c.queue, b)
-	copy(c.queue[1:], c.queue[:i]) // it is usually near the front
+	// The removed buffer is usually near the front of the queue, so the buffers before it are shifted.
+	copy(c.queue[1:], c.queue[:i])
 	c.queue[0], c.queue = nil, c.queue[1:]
 	c.accounts[b.Account] = slices.DeleteFunc(c.accounts[b.Account], func(other *sumBuffer) bool { return other == b })
 	if len(c.accounts[b.Account]) == 0 {
@@ -335,14 +364,16 @@ func (c *SumBuffers) dequeue(b *sumBuffer) {
 	c.bytes -= emptyBufferBytes + b.table.Bytes()
 }
 
-// deleteRows deletes consecutive buffers as one range, because each range that is deleted slows the store's readers.
+// deleteRows deletes the stored rows of consecutive buffers as one range, because every range deletion slows the
+// store's readers.
 func (c *SumBuffers) deleteRows(batch *kv.Batch, buffers ...*sumBuffer) {
 	if n := len(buffers); n > 0 {
 		c.fail(batch.DeleteRange(buffers[0].rowKey(nil, 0, 0), buffers[n-1].rowKey(nil, 0xff, 0), nil))
 	}
 }
 
-// writeDeltas adds the deltas to their rows. In the order of the keys, one iterator finds each near the last.
+// writeDeltas adds the scheduled usage to the stored sums. It works in key order, so that one iterator finds each sum
+// near the previous sum.
 func (c *SumBuffers) writeDeltas(w SumWrite) error {
 	if len(c.deltas) == 0 || c.err != nil {
 		return c.err
@@ -374,7 +405,8 @@ func (c *SumBuffers) writeDeltas(w SumWrite) error {
 	return c.err
 }
 
-// FoldRange folds each buffer that has sums in [lower, upper), which are keys of one account.
+// FoldRange completes the stored sums in [lower, upper), by folding into the store every buffer that has usage for
+// them. Both keys must belong to one account.
 func (c *SumBuffers) FoldRange(w SumWrite, lower, upper []byte) error {
 	for _, b := range slices.Clone(c.accounts[AccountOfRollup(lower)]) {
 		if len(b.view().cursors(lower, upper)) > 0 {
@@ -386,7 +418,7 @@ func (c *SumBuffers) FoldRange(w SumWrite, lower, upper []byte) error {
 	return c.writeDeltas(w)
 }
 
-// Drop forgets an account's buffers, and deletes their rows.
+// Drop discards an account's sum buffers, and deletes the buffers' stored rows.
 func (c *SumBuffers) Drop(batch *kv.Batch, account string) {
 	for _, b := range slices.Clone(c.accounts[account]) {
 		c.dequeue(b)
@@ -394,10 +426,10 @@ func (c *SumBuffers) Drop(batch *kv.Batch, account string) {
 	}
 }
 
-// Forget drops the unbuffered usage that the next commit would add to the rollup with a key.
+// Forget discards the unbuffered usage that the next commit would add to the stored sum with the given key.
 func (c *SumBuffers) Forget(key []byte) { delete(c.deltas, string(key)) }
 
-// Heads returns the head of each buffer, the oldest first.
+// Heads returns the account, the hour and the progress of folding for each buffer, oldest buffer first.
 func (c *SumBuffers) Heads() (heads []bufferHead) {
 	for _, b := range c.queue {
 		heads = append(heads, b.bufferHead)
@@ -405,7 +437,7 @@ func (c *SumBuffers) Heads() (heads []bufferHead) {
 	return heads
 }
 
-// Load reads the buffers of a store.
+// Load reads the sum buffers from a store into memory.
 func (c *SumBuffers) Load(r kv.Reader) error {
 	const kindAt, keyBytes = 9, 14
 	type storedBuffer struct {

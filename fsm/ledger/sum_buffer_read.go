@@ -11,7 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// Snapshot must be called while the write buffer is empty. accounts nil: all.
+// Snapshot returns a view of the store together with the sum buffers of some accounts, or of all accounts if accounts
+// is nil. The state machine's write buffer must be empty, so that the store and the sum buffers agree.
 func (c *SumBuffers) Snapshot(db *kv.DB, files *segment.Dir, accounts []string) *Snapshot {
 	if accounts == nil {
 		accounts = slices.Collect(maps.Keys(c.accounts))
@@ -27,7 +28,7 @@ func (c *SumBuffers) Snapshot(db *kv.DB, files *segment.Dir, accounts []string) 
 	return s
 }
 
-// bufferView is a buffer as of a commit.
+// bufferView is an unchanging view of a sum buffer as of one commit.
 type bufferView struct {
 	bufferHead
 	names namegroup.View
@@ -41,7 +42,8 @@ func (b *bufferView) unfolded() *namegroup.Iterator {
 	return it
 }
 
-// cursors returns a cursor for each length of bucket in which the buffer has rows in [lower, upper).
+// cursors returns cursors over the buffered usage of the sums with keys in [lower, upper). Hours, days, months and last
+// calls each get a cursor, if the buffer has such rows in the range.
 func (b *bufferView) cursors(lower, upper []byte) (all []*bufferCursor) {
 	open := func(kind byte, bucket int) {
 		c := &bufferCursor{head: &b.bufferHead, kind: kind, bucket: bucket}
@@ -62,13 +64,15 @@ func (b *bufferView) cursors(lower, upper []byte) (all []*bufferCursor) {
 	return all
 }
 
-// bufferCursor goes forward through a buffer's rows in one length of bucket. It may stop at a key several times.
+// bufferCursor iterates in key order over a buffer's usage for one kind of row: hours, days, months or last calls. The
+// cursor returns a key several times if several buffered values add to the same sum.
 type bufferCursor struct {
-	head   *bufferHead
-	kind   byte // of its names
+	head *bufferHead
+	// kind is NameOfLastCall or NameInBuckets, the first byte of the names that the cursor visits.
+	kind   byte
 	bucket int
 	names  *namegroup.Iterator
-	key    []byte // of the present row
+	key    []byte
 }
 
 func (c *bufferCursor) keyOf(name []byte) []byte {

@@ -11,25 +11,33 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// maxRememberedSums bounds what AddSums remembers of its caller's answers.
+// maxRememberedSums bounds the keys for which AddSums caches the target that its callback returned.
 const maxRememberedSums = 1 << 16
 
-// SumRange selects stored sums of one dimension.
+// SumRange selects stored sums of one dimension and one bucket length (hour, day or month).
 type SumRange struct {
-	Bucket    schema.Bucket
-	From, To  int64 // buckets that begin in [From, To)
+	Bucket schema.Bucket
+	// From and To select the buckets that begin in [From, To), in Unix milliseconds.
+	From, To  int64
 	Dimension SumDimension
-	Place     string   // of a breakdown
-	Values    []string // ascending; nil: all that begin with Prefix
-	Prefix    string
-	PerBucket bool // AddSums tells buckets apart
+	// Place is the entity or member within which a breakdown, such as SumByProvider, is kept. Other dimensions leave
+	// Place empty.
+	Place string
+	// Values lists the wanted values of the dimension in ascending order. If Values is nil, every value that begins
+	// with Prefix is wanted.
+	Values []string
+	Prefix string
+	// PerBucket makes AddSums keep the sums of different hours, days or months apart.
+	PerBucket bool
 }
 
-// SumTarget is what sums are added to. It must not keep the sum, or the names of its capabilities.
+// SumTarget receives the stored sums that AddSums reads. Merge must not keep the sum or the sum's capability names,
+// because their memory is reused.
 type SumTarget interface{ Merge(*Sum) }
 
-// AddSums adds each sum of a range to what into returns for its key; nil passes it over. Without PerBucket the
-// key has no start. into is asked about twice for each key, however many buckets have it.
+// AddSums merges each stored sum in a range into the target that the callback into returns for the sum's key. A nil
+// target skips the sum. Unless PerBucket is set, the key's Start is 0 and targets are cached, so the callback runs
+// about twice for each key, however many buckets have that key.
 func (l *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error {
 	code, err := schema.BucketCode(s.Bucket)
 	if err != nil {
@@ -45,7 +53,8 @@ func (l *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error
 				return err
 			}
 			firstStart = min(firstStart, k.Start)
-			mayComeAgain := !s.PerBucket && k.Start > firstStart // one bucket is often all there is
+			// Many ranges have only one bucket, so targets are cached only from the second bucket on.
+			mayComeAgain := !s.PerBucket && k.Start > firstStart
 			if !s.PerBucket {
 				k.Start = 0
 			}
@@ -66,9 +75,9 @@ func (l *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error
 	})
 }
 
-// EachSpan covers [from, to) with the longest buckets that fit. So a month is one row for each
-// group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
-// hours.
+// EachSpan covers the time range [from, to) with the longest buckets that fit, so that a whole month is read as one sum
+// instead of 720 hourly sums. EachSpan visits hours up to midnight, days up to the first of a month, whole months, and
+// then the remaining days and hours.
 func EachSpan(from, to int64, zone period.Zone, visit func(b schema.Bucket, from, to int64)) {
 	const day, month = schema.EveryDay, schema.EveryMonth
 	next := func(every schema.Every, at int64) int64 {
@@ -86,7 +95,8 @@ func EachSpan(from, to int64, zone period.Zone, visit func(b schema.Bucket, from
 	}
 	firstDay, lastDay := next(day, from), last(day, to)
 	firstMonth, lastMonth := next(month, from), last(month, to)
-	if firstDay > lastDay { // within one day
+	// A range within one day has only hourly buckets.
+	if firstDay > lastDay {
 		add(schema.BucketHour, from, to)
 		return
 	}
@@ -101,7 +111,8 @@ func EachSpan(from, to int64, zone period.Zone, visit func(b schema.Bucket, from
 	add(schema.BucketHour, lastDay, to)
 }
 
-// sumKeyWithin reads a row's key without its prefix, and takes the place off its value.
+// sumKeyWithin parses the key of a stored sum, given without the table's prefix. If place is set, the sum belongs to a
+// breakdown within that entity, and the entity is removed from the front of the key's Value.
 func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 	var ok bool
 	if k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row); !ok {
@@ -113,9 +124,11 @@ func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 	return k, nil
 }
 
-// eachStored visits the rows of a range, with their keys less the prefix. Both are valid during the call only.
+// eachStored visits the key and the value of each stored sum in a range. The key lacks the prefix of account, bucket
+// length and dimension. Key and value are valid only during the call.
 func (l *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byte) error) error {
-	const rowsPerCheck = 1024 // of whether the caller has left
+	// rowsPerCheck is the number of rows between two checks for a canceled context.
+	const rowsPerCheck = 1024
 	prefix := schema.RollupPrefix(nil, l.account, bucket, byte(s.Dimension))
 	if s.Values != nil && len(s.Values) == 0 {
 		return nil
@@ -149,13 +162,14 @@ func (l *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 	return cmp.Or(err, it.close())
 }
 
-// wantedRows goes forward through what the keys of a range begin with.
+// wantedRows steps through the key prefixes that a SumRange selects: one prefix for each bucket and wanted value.
 type wantedRows struct {
 	SumRange
 	prefix []byte
-	start  int64 // of the present bucket
-	at     int   // in Values
-	key    []byte
+	// start is the start of the current bucket, and at is the index of the current value in Values.
+	start int64
+	at    int
+	key   []byte
 }
 
 func (w *wantedRows) firstOf(start int64) []byte {
@@ -174,7 +188,8 @@ func (w *wantedRows) moveTo(at int) []byte {
 	return w.key
 }
 
-// atOrAfter returns what a key of a bucket begins with if it is wanted, or else what the next wanted one does.
+// atOrAfter returns the selected prefix that key begins with. If the range does not select key, atOrAfter returns the
+// next selected prefix. start is the start of the key's bucket.
 func (w *wantedRows) atOrAfter(key []byte, start int64) []byte {
 	reaches := func(wanted []byte) bool { return bytes.Compare(wanted, key[:min(len(key), len(wanted))]) >= 0 }
 	if start != w.start {
@@ -194,7 +209,8 @@ func (w *wantedRows) atOrAfter(key []byte, start int64) []byte {
 	return w.firstOf(start + 1)
 }
 
-// HasBrokenDown reports whether the breakdowns have every line with a time from one on, in Unix milliseconds.
+// HasBrokenDown reports whether the breakdowns (the sums by provider, member and so on within each entity) include
+// every line whose time is at or after from, in Unix milliseconds.
 func (l *Reader) HasBrokenDown(from int64) (bool, error) {
 	mark := &l.mark
 	switch {
@@ -209,10 +225,12 @@ func (l *Reader) HasBrokenDown(from int64) (bool, error) {
 	return len(earlier) == 0 && next == 0, err
 }
 
-// KnowsAllLastCalls reports whether a key or a member without a last call has made none that the ledger still has.
+// KnowsAllLastCalls reports whether the times of last calls cover the whole ledger. If so, a key or member without a
+// recorded last call has no call in the ledger.
 func (l *Reader) KnowsAllLastCalls() bool { return l.mark.BrokenDown == 1 }
 
-// LastCallOfKey returns the time of a key's latest call, its children's included, or 0.
+// LastCallOfKey returns the time of the latest call by an API key or its child keys, in Unix milliseconds. The time is
+// 0 if no call is recorded.
 func (l *Reader) LastCallOfKey(id string) (at int64, err error) {
 	key := schema.LastCallKey(l.account, id)
 	err = l.r.ScanUnsealed(key, schema.KeyAfter(key), func(_, value []byte) (_ bool, err error) {
@@ -222,7 +240,8 @@ func (l *Reader) LastCallOfKey(id string) (at int64, err error) {
 	return at, err
 }
 
-// LastCallsOfMembers visits the time of each member's latest call in a place. Names are as they are stored.
+// LastCallsOfMembers visits the time of each member's latest call within the entity place, in Unix milliseconds.
+// Members are named as they are stored, so a name may be a pseudonym.
 func (l *Reader) LastCallsOfMembers(place string, visit func(member string, at int64)) error {
 	return l.eachStored(SumRange{Dimension: SumByMemberWithin, Place: place, To: 1}, schema.BucketLastCall,
 		func(row, value []byte) error {

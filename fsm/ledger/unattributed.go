@@ -11,29 +11,35 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// UnattributedPage is the sum of some of an account's unattributed events, with their corrections.
-// No entity that such an event names existed when it was accepted, so it is charged to the
+// UnattributedPage adds up one page of an account's unattributed events, with their corrections. An event is
+// unattributed if none of the entities that it names existed when it was accepted. Such an event is charged to the
 // account's root.
 type UnattributedPage struct {
-	Entities []UnattributedSum // by the entity that the events named, most events first
-	Total    UnattributedSum   // each event once; its Entity is empty
-	Next     uint64            // line after which the next page begins; 0: this is the last page
+	// Entities has a sum for each entity ID that the events named. The sum with the most events comes first.
+	Entities []UnattributedSum
+	// Total counts each event once, even if the event named several entities. Total.Entity is empty.
+	Total UnattributedSum
+	// Next is the sequence number of the line after which the next page begins, or 0 on the last page.
+	Next uint64
 }
 
-// UnattributedSum is a part of an UnattributedPage.
+// UnattributedSum is the usage of the events that named one unknown entity.
 type UnattributedSum struct {
-	Entity string // as the events named it; empty: they named none
+	// Entity is the entity ID as the events gave it. Entity is empty for events that named no entity.
+	Entity string
 	Events int64
-	Usage  []schema.Quantity // ascending by capability
+	// Usage is sorted by capability.
+	Usage []schema.Quantity
 }
 
-// The bounds of one page.
+// A page of unattributed events ends once it covers this many lines or entity IDs.
 const (
 	maxUnattributedLines    = 10 * MaxPage
 	maxUnattributedEntities = 1000
 )
 
-// Unattributed adds up one page of the unattributed events of [from, to), oldest first, after a line.
+// Unattributed adds up one page of the unattributed events with times in [from, to), oldest first. after is 0 for the
+// first page, and otherwise the previous page's Next.
 func (l *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, error) {
 	total, entities := &schema.Rollup{}, map[string]*schema.Rollup{}
 	f := Filter{Unattributed: true, From: from, To: to, OldestFirst: true}
@@ -91,14 +97,15 @@ func unattributedSum(id string, r *schema.Rollup) (UnattributedSum, error) {
 	return s, nil
 }
 
-// Bounds of UnknownNames.
+// UnknownNames reads at most this many days and this many stored sums.
 const (
 	unknownNamesDays    = 7
-	maxUnknownNamesRows = 100_000 // of stored sums
+	maxUnknownNamesRows = 100_000
 )
 
-// UnknownNames adds up the events by each entity ID that they named and for which exists returns false, most events
-// first. It reads the stored sums of the whole days that [from, to) touches, the latest first, within its bounds.
+// UnknownNames adds up the events that named entity IDs for which exists returns false. It returns one sum for each ID,
+// most events first. It reads the daily sums that overlap [from, to), latest day first, and stops after 7 days or when
+// it has read too many sums or IDs.
 func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (all []UnattributedSum, err error) {
 	names, rows := map[string]*Sum{}, 0
 	into := func(k SumKey) (SumTarget, error) {
@@ -106,7 +113,8 @@ func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (
 		if rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
 			return nil, ErrEnough
 		}
-		isKey := strings.HasPrefix(k.Value, schema.KeyIDPrefix) // a key may be gone, but was not misspelled
+		// An unknown API key was deleted rather than misspelled, so keys are not reported.
+		isKey := strings.HasPrefix(k.Value, schema.KeyIDPrefix)
 		if isKey || exists(k.Value) {
 			return nil, nil
 		}

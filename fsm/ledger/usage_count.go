@@ -12,45 +12,51 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// A count reads stored sums where they can tell, and lines for the rest:
-//
-//	stored sums   an entity; a member or a provider, in any entity but a key; a tag in the whole account
-//	lines         a tag below the root; a scope; the odd minutes of a period; the time before an entity joined its customer
-
-// BackfillSlack is how much earlier than its own time a line can have been settled, by the log's
-// clock. An event's time may be up to MaxFuture ahead of the clock of the node that accepted it,
-// and that clock may be off by as much again.
+// BackfillSlack is how long before its event's time a line can have been settled by the log's clock, in milliseconds.
+// An event's time may be up to schema.MaxFuture ahead of the clock of the node that accepted the event, and that clock
+// may be wrong by as much again.
 const BackfillSlack = 2 * int64(schema.MaxFuture/time.Millisecond)
 
-// maxIndexedValues is for how many values the index finds the lines of each sooner than one pass reads those of all.
+// maxIndexedValues is the most members or tag values whose lines are looked up separately in the index. For more
+// values, one pass over all of the entity's lines is faster.
 const maxIndexedValues = 16
 
-// errLongCount says that a count has read as many lines as it may.
+// errLongCount means that a UsageCount would have to read more lines than its bound allows.
 var errLongCount = errors.New("the count needs too many lines")
 
-// usageCounter adds up BackfillSums at one index of an account's ledger.
+// usageCounter holds the ledger reader and the bound on lines that all groups of a UsageCount share.
 type usageCounter struct {
 	*Reader
-	names    *Names
-	placedAt map[schema.EntityID]int64 // by customer and entity; see withinSince
-	maxLines int                       // 0: any number
+	names *Names
+	// placedAt gives the time from which all of an entity's lines belong to a customer. The key's Account field holds
+	// the customer's ID.
+	placedAt map[schema.EntityID]int64
+	// maxLines bounds the lines that the count reads. 0 means no bound.
+	maxLines int
 	lines    int
 }
 
-// sumGroup names the sums that one reading serves. They differ in their subject's value, capability and models.
+// sumGroup identifies the backfill sums that one pass over the ledger can compute together. The sums of a group differ
+// only in their subject's value, their capability and their models.
 type sumGroup struct {
 	schema.Interval
 	entity, subjectName, within, scope string
 }
 
-// UsageCount fills in the amounts of some BackfillSums from an account's ledger.
+// UsageCount computes from an account's ledger the usage with which new budgets start, and writes each amount into a
+// schema.BackfillSum. The count reads stored sums where they are detailed enough, and otherwise lines:
+//
+//	stored sums   an entity; a member or a provider within any entity but a key; a tag in the whole account
+//	lines         a tag below the account's root; a budget with a scope; the partial hours at a period's ends;
+//	              the time before an entity joined its customer
 type UsageCount struct {
 	counter usageCounter
 	groups  map[sumGroup]SpenderSums
 }
 
-// NewUsageCount marks some sums as Unfinished, and prepares their count. maxLines bounds the lines that the count
-// reads; 0 is no bound. withinSince returns a time from which all of an entity's lines have a customer in their chains.
+// NewUsageCount marks the given sums as Unfinished, and prepares to compute their amounts. maxLines bounds the lines
+// that the count reads, and 0 means no bound. withinSince returns a time from which all of an entity's lines belong to
+// the given customer.
 func NewUsageCount(
 	sums []schema.BackfillSum, maxLines int, withinSince func(entity, customer string) int64,
 ) *UsageCount {
@@ -73,8 +79,8 @@ func NewUsageCount(
 	return c
 }
 
-// Run fills in the amounts. After an error, the sums that it has not completed stay Unfinished. A sum's Subject without
-// a value stands for all values: found then gets a sum for each value that has lines.
+// Run computes the amounts of the backfill sums. After an error, the incomplete sums stay Unfinished. A sum whose
+// Subject has no value is a template for all values: found then holds a filled copy for each value that has usage.
 func (c *UsageCount) Run(l *Reader, names *Names) (found []*schema.BackfillSum, err error) {
 	c.counter.Reader = l
 	c.counter.names = names
@@ -91,14 +97,18 @@ func (c *UsageCount) Run(l *Reader, names *Names) (found []*schema.BackfillSum, 
 	return found, nil
 }
 
-// groupReading adds up the sums of one group.
+// groupReading is one pass over the ledger, which computes all backfill sums of one sumGroup.
 type groupReading struct {
 	*usageCounter
 	sumGroup
-	sums      SpenderSums
-	template  []*schema.BackfillSum // of all values, or nil
-	found     []*schema.BackfillSum // the copies of template
-	lostUntil int64                 // the latest time of lines that were needed and are gone, or 0
+	sums SpenderSums
+	// template holds the sums that are wanted for every value of the subject. It is nil if only listed values are
+	// wanted.
+	template []*schema.BackfillSum
+	// found collects the copies of the template sums, for each value of the subject that has usage.
+	found []*schema.BackfillSum
+	// lostUntil is the latest time of a needed line that was dropped or written off, or 0 if no such line is missing.
+	lostUntil int64
 }
 
 func (r *groupReading) finish() {
@@ -112,7 +122,8 @@ func (r *groupReading) finish() {
 	}
 }
 
-// sumsOf returns the sums of a Spender.Subject.
+// sumsOf returns the backfill sums of a subject, given as "name:value", or of the entity itself for "". For a new
+// value, sumsOf first copies the template sums.
 func (r *groupReading) sumsOf(subject string) []*schema.BackfillSum {
 	sp := schema.Spender{Entity: r.entity, Subject: subject}.Folded()
 	if r.sums[sp] == nil && sp.SubjectName() == r.subjectName {
@@ -150,7 +161,8 @@ func (r *groupReading) read() error {
 	return r.readLines(stored, schema.Interval{Start: lastHour, End: whole.End})
 }
 
-// storedRange returns stored sums that include all lines of the group. isExact says that they include no others.
+// storedRange selects stored sums that include all lines which the group must count. isExact reports that the selected
+// sums include no other lines.
 func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) {
 	isRoot := r.entity == r.account
 	isBrokenDown := false
@@ -184,7 +196,8 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 	return stored, isExact, err
 }
 
-// eachSum adds the stored sums of some whole hours to what into returns for their Spender.Subject and model.
+// eachSum merges the stored sums of some whole hours into the targets that the callback into returns. The callback
+// receives each sum's model and subject. The subject is "name:value", or "" for the entity's own sum.
 func (r *groupReading) eachSum(
 	stored SumRange, hours schema.Interval, into func(subject, model string) SumTarget,
 ) (err error) {
@@ -206,7 +219,8 @@ func (r *groupReading) eachSum(
 	return err
 }
 
-// readLines adds the lines of a time, as far as the stored sums of its hours show that there are any.
+// readLines adds the ledger lines of a time range to the backfill sums. It first checks the stored sums of the
+// surrounding hours, and looks only for the subjects that have usage there.
 func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
 	if of.Start >= of.End {
 		return nil
@@ -233,7 +247,7 @@ func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
 	return nil
 }
 
-// filtersFor returns filters that together find each line of some subjects once.
+// filtersFor returns filters that together find each line of the given subjects in a time range exactly once.
 func (r *groupReading) filtersFor(subjects []string, of schema.Interval) (all []Filter) {
 	whole := Filter{Entity: r.entity, From: of.Start, To: of.End, SkipWrittenOff: true}
 	if subjects[0] == "" || r.subjectName == schema.SubjectProvider || len(subjects) > maxIndexedValues {
@@ -269,13 +283,13 @@ func (r *groupReading) addLine(e schema.Event) error {
 	return nil
 }
 
-// sumsOfModel is a SumTarget for the stored sums of one spender and model.
+// sumsOfModel is a SumTarget that adds one model's stored sums to the backfill sums of one spender.
 type sumsOfModel struct {
 	sums  []*schema.BackfillSum
 	model string
 }
 
-// Merge implements SumTarget.
+// Merge adds a stored sum to each backfill sum that counts the model.
 func (t *sumsOfModel) Merge(stored *Sum) {
 	usage := make([]schema.Quantity, stored.Capabilities())
 	for i := range usage {
@@ -292,10 +306,12 @@ func (t *sumsOfModel) Merge(stored *Sum) {
 	}
 }
 
-// SpenderSums has the sums that are being added up, by Spender.Folded.
+// SpenderSums holds the backfill sums that are being computed, by spender. Each key is normalized with
+// schema.Spender.Folded, so that the case of a name does not matter.
 type SpenderSums map[schema.Spender][]*schema.BackfillSum
 
-// Add adds the event of a stored line.
+// Add adds a stored line's event to the sums of every spender that the event counts for. Add first replaces the event's
+// pseudonyms with names.
 func (all SpenderSums) Add(names *Names, e schema.Event) {
 	names.Reveal(&e)
 	e.EachSpender(true, func(sp schema.Spender) {
@@ -305,7 +321,8 @@ func (all SpenderSums) Add(names *Names, e schema.Event) {
 	})
 }
 
-// AddToEachInChain is SpenderSums.Add for sums of entities. An entity that a chain has twice counts twice.
+// AddToEachInChain adds an event to the sums of each entity in the event's chain, and ignores subjects. An entity that
+// occurs twice in the chain counts the event twice.
 func (all SpenderSums) AddToEachInChain(e *schema.Event) {
 	for _, id := range e.Chain {
 		for _, sum := range all[schema.Spender{Entity: id}] {

@@ -2,61 +2,78 @@ package ledger
 
 import "github.com/bursar-dev/bursar/fsm/schema"
 
-// The dimensions of a usage query. Only one of ByEntity, ByEntityType, ByMember and BySubject can be used
-// at a time. ByModel and ByCapability go with each of them.
+// These are the dimensions by which a usage query can group. A query may use only one of ByEntity, ByEntityType,
+// ByMember and BySubject. ByModel and ByCapability combine with any of those four.
 const (
 	ByEntity     schema.Dimension = "entity"
 	ByEntityType schema.Dimension = "entity_type"
-	ByKey        schema.Dimension = "key" // an entity whose type is TypeKey
+	// ByKey groups usage by API key, which is an entity of the type schema.TypeKey.
+	ByKey        schema.Dimension = "key"
 	ByMember     schema.Dimension = "member"
 	ByModel      schema.Dimension = "model"
 	ByCapability schema.Dimension = "capability"
 )
 
-// The dimensions that have no place in statements.
+// These dimensions can group a usage query, but not a statement.
 const (
-	ByProvider schema.Dimension = "provider"       // MetadataProvider
-	BySpender  schema.Dimension = "spender"        // the member, or else the key
-	ByFeature  schema.Dimension = "priced_feature" // see Event.FeatureGroup
+	// ByProvider groups usage by the provider that an event names in its metadata.
+	ByProvider schema.Dimension = "provider"
+	// BySpender groups usage by member, and by API key for events without a member.
+	BySpender schema.Dimension = "spender"
+	// ByFeature groups usage by the priced features that an event used; see schema.Event.FeatureGroup.
+	ByFeature schema.Dimension = "priced_feature"
 )
 
-// UsageQuery asks for sums of an account's ledger lines. Zero fields match all.
+// UsageQuery asks for sums of an account's ledger lines. A filter field that is left zero matches all lines.
 type UsageQuery struct {
-	Bucket     schema.Bucket
-	From, To   int64 // buckets that begin in [From, To), Unix milliseconds
-	GroupBy    []schema.Dimension
-	Provider   string     // only with ByProvider
-	Spender    OneSpender // only with BySpender
-	Feature    string     // only with ByFeature
-	Entity     string     // only events with this entity in their chain; grouped by entity: only the entity and what was below it
-	Only       []string   // grouped by entity or key: only these, ascending; nil: all
-	EntityType string     // grouped by entity: only entities of this type
+	Bucket schema.Bucket
+	// From and To select the buckets that begin in [From, To), in Unix milliseconds.
+	From, To int64
+	GroupBy  []schema.Dimension
+	// Provider, Spender and Feature each select one group, and require grouping by ByProvider, BySpender or ByFeature.
+	Provider string
+	Spender  OneSpender
+	Feature  string
+	// Entity selects the events that were charged to this entity or to a descendant. A query that groups by entity then
+	// returns only this entity and the entities that were below it.
+	Entity string
+	// Only restricts a query that groups by entity or by key to these IDs, in ascending order. Nil means all IDs.
+	Only []string
+	// EntityType restricts a query that groups by entity to the entities of this type.
+	EntityType string
 	Member     string
-	Subject    string // name:value
+	// Subject selects the events with a tag, written as "name:value".
+	Subject    string
 	Model      string
 	Capability string
-	After      string // next of the page before
-	Limit      int    // at most MaxPage; the page ends after the group that reaches it
+	// After is the cursor that the previous page returned, or empty for the first page.
+	After string
+	// Limit is the page size, at most MaxPage. The page ends after the group that reaches the limit.
+	Limit int
 }
 
-// OneSpender names a group of BySpender: a member, or a key.
+// OneSpender identifies a member or an API key in a query that groups by BySpender.
 type OneSpender struct {
 	ID    string
 	IsKey bool
 }
 
-// UsageRow is one group in one bucket. The fields that the query did not group by are empty.
+// UsageRow is the usage of one group in one bucket of time. The fields that the query did not group by are empty.
 type UsageRow struct {
-	Bucket     int64 // its start, Unix milliseconds
+	// Bucket is the start of the row's bucket of time, in Unix milliseconds.
+	Bucket     int64
 	Entity     string
 	EntityType string
 	Key        string
 	Member     string
-	Subject    string // its value
-	Metadata   string // the value of the key, or the group of ByFeature
+	// Subject is the value of the tag that the query grouped by, without the tag's name.
+	Subject string
+	// Metadata is the value of the metadata key that the query grouped by. With ByFeature, Metadata names the features.
+	Metadata   string
 	Provider   string
 	Model      string
 	Capability string
-	Usage      []schema.Quantity // ascending by capability
-	Events     int64
+	// Usage is sorted by capability.
+	Usage  []schema.Quantity
+	Events int64
 }
