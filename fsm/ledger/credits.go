@@ -26,12 +26,24 @@ func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 // and expiries are made, all usage is assigned to grants, and revenue is booked. CreditsAt stores nothing.
 func CreditsAt(row *schema.CreditRow, r kv.Reader, zones period.Rules, now int64) (*credit.Change, error) {
 	used, err := CreditsUsed(row, r)
-	x := row.Credits.Change(zones, used, 0)
-	x.Rules = credit.StatementRules
-	x.CatchUp(now)
-	x.Draw()
-	x.BookRevenue()
-	return x, err
+	change := row.Credits.Change(zones, used, 0)
+	change.Rules = credit.StatementRules
+	change.CatchUp(now)
+	change.Draw()
+	change.BookRevenue()
+	return change, err
+}
+
+// CreditStatement accounts for one budget's credits in one month. A negative balance is an overdraft.
+//
+//	Closing = Opening + Granted − Used − Expired − Voided − Debited = the Opening of the next month
+type CreditStatement struct {
+	Assignment, Entity, Subject, Capability string
+	// Deleted is set if the budget's assignment was deleted. Subject is then empty.
+	Deleted bool
+
+	Opening, Closing int64
+	credit.CreditMovements
 }
 
 // ReadCreditStatement returns one month's statement of a budget's credits. If grants is not nil, the movements of that
@@ -39,8 +51,11 @@ func CreditsAt(row *schema.CreditRow, r kv.Reader, zones period.Rules, now int64
 func ReadCreditStatement(
 	row *schema.CreditRow, r kv.Reader, zones period.Rules, account, month string, now int64, grants *GrantStatements,
 ) (CreditStatement, error) {
-	s := CreditStatement{Assignment: row.Assignment, Entity: row.Entity, Subject: row.Subject, Capability: row.Capability, Deleted: row.Num == 0}
-	x, err := CreditsAt(row, r, zones, now)
+	s := CreditStatement{
+		Assignment: row.Assignment, Entity: row.Entity, Subject: row.Subject, Capability: row.Capability,
+		Deleted: row.Num == 0,
+	}
+	change, err := CreditsAt(row, r, zones, now)
 	if err != nil {
 		return s, err
 	}
@@ -54,7 +69,7 @@ func ReadCreditStatement(
 			s.Add(m.CreditMovements)
 		}
 	}
-	for _, m := range append(slices.Clone(x.Closed), x.Month) {
+	for _, m := range append(slices.Clone(change.Closed), change.Month) {
 		count(&m)
 	}
 	if row.Credits.Month.Seq > 0 {
@@ -62,30 +77,6 @@ func ReadCreditStatement(
 	}
 	s.Closing = s.Opening + s.Sum()
 	return s, err
-}
-
-// EachValue decodes each stored value whose key begins with prefix, and calls f with the result.
-func EachValue[T any](r kv.Reader, prefix []byte, f func(*T)) error {
-	lower, upper := schema.PrefixRange(prefix)
-	return store.Scan(r, lower, upper, false, func(_, value []byte) (bool, error) {
-		v, ok, err := schema.DecodeItem[T](value)
-		if ok {
-			f(&v)
-		}
-		return true, err
-	})
-}
-
-// CreditStatement accounts for one budget's credits in one month. A negative balance is an overdraft.
-//
-//	Closing = Opening + Granted − Used − Expired − Voided − Debited = the Opening of the next month
-type CreditStatement struct {
-	Assignment, Entity, Subject, Capability string
-	// Deleted is set if the budget's assignment was deleted. Subject is then empty.
-	Deleted bool
-
-	Opening, Closing int64
-	credit.CreditMovements
 }
 
 // GrantStatement accounts for the credits and money of one credit.GrantAccount in one month. The zero GrantAccount

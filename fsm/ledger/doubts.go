@@ -119,28 +119,28 @@ type DoubtSum struct {
 
 // Add adds an entity's uncertain and unpriced events from a time on, in Unix milliseconds. Add reads stored sums where
 // it can. It reads lines for the first partial hour, and for times that the stored sums do not cover.
-func (d *Doubts) Add(l *Reader, entity string, from int64) error {
+func (d *Doubts) Add(r *Reader, entity string, from int64) error {
 	// Nobody can review a line that was dropped or written off, so the sums are read only for later hours.
-	_, firstHour := schema.BucketHour.Period(l.zone, max(from-1, l.mark.LostUntil(), period.MinTime))
-	summed, err := l.HasBrokenDown(firstHour)
+	_, firstHour := schema.BucketHour.Period(r.zone, max(from-1, r.mark.LostUntil(), period.MinTime))
+	summed, err := r.HasBrokenDown(firstHour)
 	if err != nil {
 		return err
 	}
 	f := Filter{Entity: entity, From: from, SkipWrittenOff: true}
 	if summed && schema.HasBreakdowns(entity) {
-		if err := d.addSums(l, entity, firstHour); err != nil || firstHour == from {
+		if err := d.addSums(r, entity, firstHour); err != nil || firstHour == from {
 			return err
 		}
 		f.To = firstHour
 	}
 	touched := func(w schema.WriteOff) bool { return f.Touches(w.FirstAt, w.LastAt) }
-	d.Truncated = d.Truncated || slices.ContainsFunc(l.mark.WriteOffs, touched)
-	return cmp.Or(d.addLines(l, f, schema.DimUncertain), d.addLines(l, f, schema.DimUnpriced))
+	d.Truncated = d.Truncated || slices.ContainsFunc(r.mark.WriteOffs, touched)
+	return cmp.Or(d.addLines(r, f, schema.DimUncertain), d.addLines(r, f, schema.DimUnpriced))
 }
 
 // addSums adds an entity's stored sums of uncertain and unpriced events. from must be the start of an hour.
-func (d *Doubts) addSums(l *Reader, place string, from int64) error {
-	_, midnight := schema.BucketDay.Period(l.zone, from-1)
+func (d *Doubts) addSums(r *Reader, place string, from int64) error {
+	_, midnight := schema.BucketDay.Period(r.zone, from-1)
 	sums := map[schema.RollupName]*Sum{}
 	for _, dimension := range []byte{schema.DimUncertain, schema.DimUnpriced} {
 		into := func(k SumKey) (SumTarget, error) {
@@ -155,7 +155,7 @@ func (d *Doubts) addSums(l *Reader, place string, from int64) error {
 			Bucket: schema.BucketDay, From: midnight, To: period.MaxTime, Dimension: SumDimension(dimension),
 			Place: place,
 		}
-		if err := cmp.Or(l.AddSums(hours, into), l.AddSums(days, into)); err != nil {
+		if err := cmp.Or(r.AddSums(hours, into), r.AddSums(days, into)); err != nil {
 			return err
 		}
 	}
@@ -167,13 +167,13 @@ func (d *Doubts) addSums(l *Reader, place string, from int64) error {
 		if usd.TooLarge {
 			usd.Amount = schema.MaxAmount
 		}
-		d.count(name, DoubtSum{Events: s.Events(), USD: usd.Amount, LastAt: s.r.Last, Account: l.account})
+		d.count(name, DoubtSum{Events: s.Events(), USD: usd.Amount, LastAt: s.rollup.Last, Account: r.account})
 	}
 	return nil
 }
 
 // addLines adds either the uncertain or the unpriced lines that pass a filter, newest first.
-func (d *Doubts) addLines(h *Reader, f Filter, dimension byte) error {
+func (d *Doubts) addLines(r *Reader, f Filter, dimension byte) error {
 	f.Uncertain, f.Unpriced = dimension == schema.DimUncertain, dimension == schema.DimUnpriced
 	read := &d.Read[0]
 	if f.Unpriced {
@@ -181,9 +181,9 @@ func (d *Doubts) addLines(h *Reader, f Filter, dimension byte) error {
 	}
 	// A short page counts as MaxPage lines, because the search for it cost as much as a full page.
 	for after := uint64(0); *read < MaxDoubtfulLines; *read += MaxPage {
-		lines, next, err := h.Page(&f, after, MaxPage)
+		lines, next, err := r.Page(&f, after, MaxPage)
 		for i := 0; i < len(lines) && err == nil; i++ {
-			err = d.addLine(h, &lines[i], dimension)
+			err = d.addLine(r, &lines[i], dimension)
 		}
 		if after = next; err != nil || next == 0 {
 			*read += len(lines)
@@ -194,8 +194,8 @@ func (d *Doubts) addLines(h *Reader, f Filter, dimension byte) error {
 	return nil
 }
 
-func (d *Doubts) addLine(h *Reader, l *schema.Line, dimension byte) error {
-	rows, err := OpenDoubtsOf(h, l)
+func (d *Doubts) addLine(r *Reader, l *schema.Line, dimension byte) error {
+	rows, err := OpenDoubtsOf(r, l)
 	for _, name := range rows {
 		if e := &l.Event; name.Dimension == dimension {
 			d.count(name, DoubtSum{
@@ -206,14 +206,14 @@ func (d *Doubts) addLine(h *Reader, l *schema.Line, dimension byte) error {
 	return err
 }
 
-func (d *Doubts) count(name schema.RollupName, x DoubtSum) {
+func (d *Doubts) count(name schema.RollupName, added DoubtSum) {
 	reason, hasReason := strings.CutPrefix(name.Value, reasonPrefix)
 	sums := &d.unpriced
 	switch {
 	case hasReason:
 		sums = &d.reasons
 	case name.Dimension == schema.DimUncertain:
-		d.Events, d.USD = d.Events+x.Events, saturate.Add(d.USD, x.USD)
+		d.Events, d.USD = d.Events+added.Events, saturate.Add(d.USD, added.USD)
 		return
 	}
 	if *sums == nil {
@@ -221,9 +221,9 @@ func (d *Doubts) count(name schema.RollupName, x DoubtSum) {
 	}
 	k := Doubt{name.Model, reason}
 	s := cmp.Or((*sums)[k], &DoubtSum{Doubt: k})
-	s.Events, s.USD = s.Events+x.Events, saturate.Add(s.USD, x.USD)
-	if x.LastAt >= s.LastAt {
-		s.LastAt, s.Account = x.LastAt, x.Account
+	s.Events, s.USD = s.Events+added.Events, saturate.Add(s.USD, added.USD)
+	if added.LastAt >= s.LastAt {
+		s.LastAt, s.Account = added.LastAt, added.Account
 	}
 	(*sums)[k] = s
 }

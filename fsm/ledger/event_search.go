@@ -18,63 +18,9 @@ type IDSearch struct {
 	unknown []error
 }
 
-// Run looks for the event IDs in the segments whose lines have left the store.
-func (s *IDSearch) Run(h *Reader) error {
-	return EachSegment(h, h.account, h.mark.Dropped+1, func(x *schema.Segment) (bool, error) {
-		s.segment(h, x)
-		return x.File.Through < h.mark.Evicted, h.ctx.Err()
-	})
-}
-
-// Results returns one result for each event, in the order given to NewIDSearch. If unknown[i] is not nil, the search
-// could not decide about event i, and found[i] is meaningless. err is the error that ended the search early, or nil.
-func (s *IDSearch) Results(err error) (found []RecalledEvent, unknown []error) {
-	for i := range s.found {
-		s.unknown[i] = cmp.Or(s.unknown[i], err)
-		if s.found[i].Seq != 0 {
-			s.unknown[i] = nil
-		}
-	}
-	return s.found, s.unknown
-}
-
-// segment searches one segment for the wanted event IDs. A written-off (lost) segment is skipped: either the store
-// still has the segment's IDs, or the segment's time range is closed to new events.
-func (s *IDSearch) segment(h *Reader, x *schema.Segment) {
-	mayHave := func(w wantedID) bool { return w.span.Overlaps(x.FirstAt, x.LastAt) }
-	if x.WrittenOff || !s.span.Overlaps(x.FirstAt, x.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
-		return
-	}
-	groups, err := h.files.Groups(h.ctx, &x.File)
-	var filters []segment.Filter
-	if err == nil {
-		filters, err = h.files.Events(h.ctx, &x.File)
-	}
-	if err != nil {
-		for i, w := range s.wanted {
-			if mayHave(w) {
-				s.unknown[i] = err
-			}
-		}
-		return
-	}
-	for number, g := range groups {
-		for i, w := range s.wanted {
-			if !w.span.Overlaps(g.FirstAt, g.LastAt) || s.found[i].Seq != 0 || !filters[number].MayHave(w.key) {
-				continue
-			}
-			f := Filter{EventID: s.found[i].ID, OldestFirst: true}
-			from, through := max(g.From, h.mark.Dropped+1), min(g.Through, h.mark.Evicted)
-			if from > through {
-				continue
-			}
-			// After one failure to read the segment's file, the file is not requested again.
-			if err == nil {
-				_, err = newSealedScan(h, &f, from, through, s.found[i].take).group(&x.File, number, g)
-			}
-			s.unknown[i] = cmp.Or(err, s.unknown[i])
-		}
-	}
+type wantedID struct {
+	key  uint64
+	span schema.TimeSpan
 }
 
 // NewIDSearch prepares a search for the IDs of some events of one account. Each ID is looked for among the sealed lines
@@ -95,34 +41,63 @@ func NewIDSearch(events []schema.Event) *IDSearch {
 	return s
 }
 
-type wantedID struct {
-	key  uint64
-	span schema.TimeSpan
+// Run looks for the event IDs in the segments whose lines have left the store.
+func (s *IDSearch) Run(r *Reader) error {
+	return EachSegment(r, r.account, r.mark.Dropped+1, func(seg *schema.Segment) (bool, error) {
+		s.segment(r, seg)
+		return seg.File.Through < r.mark.Evicted, r.ctx.Err()
+	})
 }
 
-// EventLine returns the sequence number of an event's ledger line, or 0 if there is no such line. If the store has
-// forgotten the event ID, EventLine searches the segments' indexes one after another.
-func (h *Reader) EventLine(id string) (uint64, error) {
-	var row schema.EventRow
-	if _, err := h.Get(schema.EventKey(h.account, id), &row); err != nil || row.Seq != 0 ||
-		h.mark.Forgotten <= h.mark.Dropped {
-		return row.Seq, err
+// Results returns one result for each event, in the order given to NewIDSearch. If unknown[i] is not nil, the search
+// could not decide about event i, and found[i] is meaningless. err is the error that ended the search early, or nil.
+func (s *IDSearch) Results(err error) (found []RecalledEvent, unknown []error) {
+	for i := range s.found {
+		s.unknown[i] = cmp.Or(s.unknown[i], err)
+		if s.found[i].Seq != 0 {
+			s.unknown[i] = nil
+		}
 	}
-	var found RecalledEvent
-	find := func(from, through uint64) error {
-		return newSealedScan(h, &Filter{EventID: id, SkipWrittenOff: true}, max(h.mark.Dropped, from)+1,
-			min(h.mark.Forgotten, through), found.take).run()
+	return s.found, s.unknown
+}
+
+// segment searches one segment for the wanted event IDs. A written-off (lost) segment is skipped: either the store
+// still has the segment's IDs, or the segment's time range is closed to new events.
+func (s *IDSearch) segment(r *Reader, seg *schema.Segment) {
+	mayHave := func(w wantedID) bool { return w.span.Overlaps(seg.FirstAt, seg.LastAt) }
+	if seg.WrittenOff || !s.span.Overlaps(seg.FirstAt, seg.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
+		return
 	}
-	// A repricing looks up consecutive events, so the search begins near the line that was found last.
-	near := h.lastFound.Load()
-	err := find(near-min(near, schema.MaxForgetLines), near+schema.MaxForgetLines)
-	if found.Seq == 0 {
-		err = find(0, AllLines)
+	groups, err := r.files.Groups(r.ctx, &seg.File)
+	var filters []segment.Filter
+	if err == nil {
+		filters, err = r.files.Events(r.ctx, &seg.File)
 	}
-	if found.Seq != 0 {
-		h.lastFound.Store(found.Seq)
+	if err != nil {
+		for i, w := range s.wanted {
+			if mayHave(w) {
+				s.unknown[i] = err
+			}
+		}
+		return
 	}
-	return found.Seq, err
+	for number, g := range groups {
+		for i, w := range s.wanted {
+			if !w.span.Overlaps(g.FirstAt, g.LastAt) || s.found[i].Seq != 0 || !filters[number].MayHave(w.key) {
+				continue
+			}
+			f := Filter{EventID: s.found[i].ID, OldestFirst: true}
+			from, through := max(g.From, r.mark.Dropped+1), min(g.Through, r.mark.Evicted)
+			if from > through {
+				continue
+			}
+			// After one failure to read the segment's file, the file is not requested again.
+			if err == nil {
+				_, err = newSealedScan(r, &f, from, through, s.found[i].take).group(&seg.File, number, g)
+			}
+			s.unknown[i] = cmp.Or(err, s.unknown[i])
+		}
+	}
 }
 
 // RecalledEvent is the result of searching sealed lines for an event ID: the sequence number of the event's line, and
@@ -135,9 +110,34 @@ type RecalledEvent struct {
 
 // take records a usage line as the search's result, which ends the scan. A correction with the same event ID is
 // skipped.
-func (x *RecalledEvent) take(l *schema.Line, _ []byte) (more bool, err error) {
+func (e *RecalledEvent) take(l *schema.Line, _ []byte) (more bool, err error) {
 	if l.Kind == schema.KindUsage {
-		x.Hash, x.Seq = l.Event.Hash, l.Seq
+		e.Hash, e.Seq = l.Event.Hash, l.Seq
 	}
-	return x.Seq == 0, nil
+	return e.Seq == 0, nil
+}
+
+// EventLine returns the sequence number of an event's ledger line, or 0 if there is no such line. If the store has
+// forgotten the event ID, EventLine searches the segments' indexes one after another.
+func (r *Reader) EventLine(id string) (uint64, error) {
+	var row schema.EventRow
+	if _, err := r.Get(schema.EventKey(r.account, id), &row); err != nil || row.Seq != 0 ||
+		r.mark.Forgotten <= r.mark.Dropped {
+		return row.Seq, err
+	}
+	var found RecalledEvent
+	find := func(from, through uint64) error {
+		return newSealedScan(r, &Filter{EventID: id, SkipWrittenOff: true}, max(r.mark.Dropped, from)+1,
+			min(r.mark.Forgotten, through), found.take).run()
+	}
+	// A repricing looks up consecutive events, so the search begins near the line that was found last.
+	near := r.lastFound.Load()
+	err := find(near-min(near, schema.MaxForgetLines), near+schema.MaxForgetLines)
+	if found.Seq == 0 {
+		err = find(0, AllLines)
+	}
+	if found.Seq != 0 {
+		r.lastFound.Store(found.Seq)
+	}
+	return found.Seq, err
 }

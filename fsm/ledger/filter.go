@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -54,6 +53,11 @@ func (f *Filter) Match(e *schema.Event) bool {
 		(f.Basis == "" || f.Basis == e.Basis.String())
 }
 
+// Touches reports whether the filter's time range overlaps [first, last], in Unix milliseconds.
+func (f *Filter) Touches(first, last int64) bool {
+	return (f.From == 0 || last >= f.From) && (f.To == 0 || first < f.To)
+}
+
 // matchStored reports whether a line passes the filter, without decoding the whole line. It ignores EventID and
 // MetadataKey.
 func (f *Filter) matchStored(l *schema.LineReader) bool {
@@ -86,7 +90,10 @@ func (f *Filter) prefixes(account string) (all [][]byte) {
 	if f.Entity != "" && f.Entity != account {
 		add(schema.IndexEntity, f.Entity)
 	}
-	for dimension, value := range map[byte]string{schema.IndexModel: f.Model, schema.IndexKey: f.Key, schema.IndexMember: f.Member, schema.IndexSubject: f.Subject, schema.IndexCapability: f.Capability} {
+	for dimension, value := range map[byte]string{
+		schema.IndexModel: f.Model, schema.IndexKey: f.Key, schema.IndexMember: f.Member,
+		schema.IndexSubject: f.Subject, schema.IndexCapability: f.Capability,
+	} {
 		if value != "" {
 			add(dimension, value)
 		}
@@ -112,30 +119,4 @@ func (f *Filter) terms(account string) (all []uint64) {
 		all = append(all, segment.Key(prefix[len(schema.AccountPrefix(schema.TableIndex, account)):len(prefix)-1]))
 	}
 	return all
-}
-
-// seekFilter returns the first block of lines, from block on, whose record of hashes includes all of the query's terms.
-// After ruling out schema.FiltersPerStep blocks, seekFilter returns the next block untested.
-func (q *ledgerQuery) seekFilter(block uint64) (found uint64, ok bool, err error) {
-	complete := q.last >> schema.BlockShift
-	if q.filters == nil || block >= complete {
-		return block, true, nil
-	}
-	it, key := q.filters, schema.FilterKey(q.account, block)
-	step := it.Next
-	if q.f.OldestFirst {
-		ok = it.SeekGE(key)
-	} else {
-		ok, step = it.SeekLT(schema.KeyAfter(key)), it.Prev
-	}
-	for read := 0; ok; read, ok = read+1, step() {
-		filter, err := it.ValueAndErr()
-		if err != nil || read == schema.FiltersPerStep || schema.FilterHas(filter, q.terms) {
-			return binary.BigEndian.Uint64(it.Key()[len(key)-8:]), err == nil, err
-		}
-	}
-	if q.f.OldestFirst {
-		return complete, true, it.Error()
-	}
-	return schema.BlockOf(q.mark.Filtered) - 1, q.mark.Filtered > 1, it.Error()
 }

@@ -9,6 +9,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
+// maxKnownNames bounds the cache of translated pseudonyms in one Names.
+const maxKnownNames = 1 << 14
+
+// SpellingFunc returns the capitalized spellings that the ledger contains of a lower-case value. hasAny reports whether
+// any value of the subject has such a spelling. See Spellings.Of.
+type SpellingFunc func(account, subject, value string) (all []string, hasAny bool)
+
 // Names translates between the names of an account's members and tags and the pseudonyms that are stored in their place
 // (see fsm/privacy_pseudonym.go). A pseudonym whose name was erased is left untranslated. A Names serves one request on
 // one goroutine, and must not be used inside an fsm.View.
@@ -23,13 +30,6 @@ type Names struct {
 
 	spellings SpellingFunc
 }
-
-// maxKnownNames bounds the cache of translated pseudonyms in one Names.
-const maxKnownNames = 1 << 14
-
-// SpellingFunc returns the capitalized spellings that the ledger contains of a lower-case value. hasAny reports whether
-// any value of the subject has such a spelling. See Spellings.Of.
-type SpellingFunc func(account, subject, value string) (all []string, hasAny bool)
 
 // NewNames returns a translator of an account's pseudonyms. setting is nil if the account has never used pseudonyms.
 // get reads one stored value. If spellings is nil, other capitalizations of a name are not looked for.
@@ -77,7 +77,7 @@ func (n *Names) lookUp(stored string) (subject, value string) {
 // Name returns the name behind a stored value of a subject, such as schema.SubjectMember. A value that is not a known
 // pseudonym of that subject is returned unchanged.
 func (n *Names) Name(subject, stored string) string {
-	if its, value := n.lookUp(stored); its == subject && value != "" {
+	if owner, value := n.lookUp(stored); owner == subject && value != "" {
 		return value
 	}
 	return stored
@@ -162,17 +162,18 @@ func (n *Names) Reveal(e *schema.Event) {
 	}
 }
 
-// nameTable maps pseudonyms to names. An empty table is nil.
-type nameTable map[string]string
+var pseudonymInReason = regexp.MustCompile(`\{(` + schema.PseudonymPattern + `)\}`)
 
-func (t *nameTable) add(stored, name string) {
-	if name == stored || name == "" {
-		return
+// Reason returns the reason that a line states, with names in place of pseudonyms. An erased name becomes
+// schema.ErasedText.
+func (n *Names) Reason(stored string) string {
+	if !n.Used() {
+		return stored
 	}
-	if *t == nil {
-		*t = nameTable{}
-	}
-	(*t)[stored] = name
+	return pseudonymInReason.ReplaceAllStringFunc(stored, func(found string) string {
+		_, name := n.lookUp(strings.Trim(found, "{}"))
+		return cmp.Or(name, schema.ErasedText)
+	})
 }
 
 // OfEvent maps each pseudonym in a line's event to the name behind it. The result is nil if there are no such names.
@@ -184,6 +185,18 @@ func (n *Names) OfEvent(e *schema.Event) map[string]string {
 	names.add(e.Member, n.Name(schema.SubjectMember, e.Member))
 	for subject, stored := range e.Subjects.All() {
 		names.add(string(stored), n.Name(string(subject), string(stored)))
+	}
+	return names
+}
+
+// OfLine maps each pseudonym in a line's event, and in the line's reason, to the name behind it.
+func (n *Names) OfLine(l *schema.Line) map[string]string {
+	names := nameTable(n.OfEvent(&l.Event))
+	if n.Used() && l.Reason != "" {
+		for _, match := range pseudonymInReason.FindAllStringSubmatch(l.Reason, -1) {
+			_, name := n.lookUp(match[1])
+			names.add(match[1], name)
+		}
 	}
 	return names
 }
@@ -238,60 +251,22 @@ func (n *Names) Statement(s *schema.Statement) *schema.Statement {
 			(*rows)[i].Group = n.Name(subject, (*rows)[i].Group)
 		}
 		slices.SortStableFunc(*rows, func(a, b schema.StatementRow) int {
-			return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Period, b.Period), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Entity, b.Entity))
+			return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Period, b.Period),
+				cmp.Compare(a.Group, b.Group), cmp.Compare(a.Entity, b.Entity))
 		})
 	}
 	return &named
 }
 
-// mergedPage reads one page of lines for each filter, and merges the pages. The merged page ends at the earliest cursor
-// of any page, so that the next page misses no line.
-func mergedPage(
-	filters []Filter, limit int, page func(*Filter) ([]schema.Line, uint64, error),
-) (items []schema.Line, next uint64, err error) {
-	order := func(a, b uint64) int { return cmp.Compare(b, a) }
-	if filters[0].OldestFirst {
-		order = cmp.Compare[uint64]
-	}
-	for i := range filters {
-		lines, end, err := page(&filters[i])
-		if err != nil || len(filters) == 1 {
-			return lines, end, err
-		}
-		if items = append(items, lines...); end != 0 && (next == 0 || order(end, next) < 0) {
-			next = end
-		}
-	}
-	items = slices.DeleteFunc(items, func(l schema.Line) bool { return next != 0 && order(l.Seq, next) > 0 })
-	slices.SortFunc(items, func(a, b schema.Line) int { return order(a.Seq, b.Seq) })
-	if len(items) > limit {
-		items, next = items[:limit], items[limit-1].Seq
-	}
-	return items, next, nil
-}
+// nameTable maps pseudonyms to names. An empty table is nil.
+type nameTable map[string]string
 
-var pseudonymInReason = regexp.MustCompile(`\{(` + schema.PseudonymPattern + `)\}`)
-
-// Reason returns the reason that a line states, with names in place of pseudonyms. An erased name becomes
-// schema.ErasedText.
-func (n *Names) Reason(stored string) string {
-	if !n.Used() {
-		return stored
+func (t *nameTable) add(stored, name string) {
+	if name == stored || name == "" {
+		return
 	}
-	return pseudonymInReason.ReplaceAllStringFunc(stored, func(found string) string {
-		_, name := n.lookUp(strings.Trim(found, "{}"))
-		return cmp.Or(name, schema.ErasedText)
-	})
-}
-
-// OfLine maps each pseudonym in a line's event, and in the line's reason, to the name behind it.
-func (n *Names) OfLine(l *schema.Line) map[string]string {
-	names := nameTable(n.OfEvent(&l.Event))
-	if n.Used() && l.Reason != "" {
-		for _, match := range pseudonymInReason.FindAllStringSubmatch(l.Reason, -1) {
-			_, name := n.lookUp(match[1])
-			names.add(match[1], name)
-		}
+	if *t == nil {
+		*t = nameTable{}
 	}
-	return names
+	(*t)[stored] = name
 }

@@ -12,29 +12,64 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
+// MaxPage is the largest number of items that one page of a query returns.
+const MaxPage = 1_000
+
+// MaxScan bounds the stored values that a filtered query reads for one page.
+const MaxScan = 10_000
+
+// PageSize clamps a requested page size to the range from 1 to MaxPage.
+func PageSize(limit int) int { return min(max(limit, 1), MaxPage) }
+
 // List returns one page of the lines that pass any of the filters. No line may pass two filters. after is 0 for the
 // first page, and otherwise the previous page's next. Only a next of 0 marks the end: a page may be short or empty.
-func (h *Reader) List(filters []Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+func (r *Reader) List(filters []Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
 	limit = PageSize(limit)
 	return mergedPage(filters, limit, func(f *Filter) ([]schema.Line, uint64, error) {
 		if f.EventID != "" {
-			return h.eventPage(f, after, limit)
+			return r.eventPage(f, after, limit)
 		}
-		return h.Page(f, after, limit)
+		return r.Page(f, after, limit)
 	})
+}
+
+// mergedPage reads one page of lines for each filter, and merges the pages. The merged page ends at the earliest cursor
+// of any page, so that the next page misses no line.
+func mergedPage(
+	filters []Filter, limit int, page func(*Filter) ([]schema.Line, uint64, error),
+) (items []schema.Line, next uint64, err error) {
+	order := func(a, b uint64) int { return cmp.Compare(b, a) }
+	if filters[0].OldestFirst {
+		order = cmp.Compare[uint64]
+	}
+	for i := range filters {
+		lines, end, err := page(&filters[i])
+		if err != nil || len(filters) == 1 {
+			return lines, end, err
+		}
+		if items = append(items, lines...); end != 0 && (next == 0 || order(end, next) < 0) {
+			next = end
+		}
+	}
+	items = slices.DeleteFunc(items, func(l schema.Line) bool { return next != 0 && order(l.Seq, next) > 0 })
+	slices.SortFunc(items, func(a, b schema.Line) int { return order(a.Seq, b.Seq) })
+	if len(items) > limit {
+		items, next = items[:limit], items[limit-1].Seq
+	}
+	return items, next, nil
 }
 
 // eventPage returns one page of an event's own line and the lines that correct the event. It does not use the ledger's
 // index.
-func (h *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
-	seq, err := h.EventLine(f.EventID)
+func (r *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	seq, err := r.EventLine(f.EventID)
 	seq = cmp.Or(seq, schema.BookingLine(f.EventID))
 	if err != nil || seq == 0 {
 		return nil, 0, err
 	}
 	seqs := []uint64{seq}
-	lower, upper := schema.PrefixRange(schema.CorrectionPrefix(h.account, seq))
-	err = h.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
+	lower, upper := schema.PrefixRange(schema.CorrectionPrefix(r.account, seq))
+	err = r.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		seqs = append(seqs, binary.BigEndian.Uint64(key[len(key)-8:]))
 		return len(seqs) < MaxScan, nil
 	})
@@ -52,7 +87,7 @@ func (h *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.L
 			return items, items[limit-1].Seq, nil
 		}
 		var line schema.Line
-		ok, err := h.Line(seq, &line)
+		ok, err := r.Line(seq, &line)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -66,10 +101,10 @@ func (h *Reader) eventPage(f *Filter, after uint64, limit int) (items []schema.L
 // ledgerQuery reads one page of the lines in the store. The query uses the ledger's index to skip blocks of 64 lines
 // that cannot match. It moves in the filter's direction: newest first, unless OldestFirst is set.
 type ledgerQuery struct {
-	r       kv.Reader
-	account string
-	f       *Filter
-	limit   int
+	snapshot kv.Reader
+	account  string
+	filter   *Filter
+	limit    int
 	// If visit is set, matching lines are passed to visit instead of being added to the page.
 	visit  func(*schema.Line) error
 	packed schema.PackedLine
@@ -100,7 +135,7 @@ type ledgerQuery struct {
 // open finds the first and last line in the store, and opens the iterators over the lines and the index.
 func (q *ledgerQuery) open() error {
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, q.account))
-	err := store.Scan(q.r, lower, upper, true, func(key, _ []byte) (bool, error) {
+	err := store.Scan(q.snapshot, lower, upper, true, func(key, _ []byte) (bool, error) {
 		q.last = binary.BigEndian.Uint64(key[len(key)-8:])
 		return false, nil
 	})
@@ -108,23 +143,23 @@ func (q *ledgerQuery) open() error {
 		q.first = 1
 		return err
 	}
-	if _, err := store.Get(q.r, schema.LedgerMarkKey(q.account), &q.mark); err != nil {
+	if _, err := store.Get(q.snapshot, schema.LedgerMarkKey(q.account), &q.mark); err != nil {
 		return err
 	}
 	q.first = q.mark.StoredAfter() + 1
-	q.texts = q.f.texts(q.account)
-	if q.lines, err = q.r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
+	q.texts = q.filter.texts(q.account)
+	if q.lines, err = q.snapshot.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
 		return err
 	}
-	if q.terms = q.f.terms(q.account); len(q.terms) > 0 {
+	if q.terms = q.filter.terms(q.account); len(q.terms) > 0 {
 		lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableFilter, q.account))
-		if q.filters, err = q.r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
+		if q.filters, err = q.snapshot.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
 			return err
 		}
 	}
-	for _, prefix := range q.f.prefixes(q.account) {
+	for _, prefix := range q.filter.prefixes(q.account) {
 		lower, upper := schema.PrefixRange(prefix)
-		it, err := q.r.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper})
+		it, err := q.snapshot.NewIter(kv.IterOptions{LowerBound: lower, UpperBound: upper})
 		if err != nil {
 			return err
 		}
@@ -162,7 +197,7 @@ func (q *ledgerQuery) page(after uint64) (items []schema.Line, next uint64, err 
 		if items, next, err = q.readBlock(seq, items); next != 0 || err != nil {
 			return items, next, err
 		}
-		if seq = schema.FirstLineOf(block + 1); !q.f.OldestFirst {
+		if seq = schema.FirstLineOf(block + 1); !q.filter.OldestFirst {
 			seq = schema.FirstLineOf(block) - 1
 		}
 	}
@@ -174,7 +209,7 @@ func (q *ledgerQuery) page(after uint64) (items []schema.Line, next uint64, err 
 func (q *ledgerQuery) readBlock(seq uint64, items []schema.Line) (_ []schema.Line, next uint64, err error) {
 	block, step := schema.BlockOf(seq), q.lines.Next
 	ok := false
-	if q.f.OldestFirst {
+	if q.filter.OldestFirst {
 		ok = q.lines.SeekGE(schema.LedgerKey(q.account, seq))
 	} else {
 		ok, step = q.lines.SeekLT(schema.LedgerKey(q.account, seq+1)), q.lines.Prev
@@ -208,12 +243,12 @@ func (q *ledgerQuery) take(value []byte, items []schema.Line) ([]schema.Line, er
 	}
 	if q.visit != nil {
 		l, err := q.packed.Decode(value)
-		if err != nil || !q.f.Match(&l.Event) {
+		if err != nil || !q.filter.Match(&l.Event) {
 			return items, err
 		}
 		return items, q.visit(l)
 	}
-	if err := q.line.Read(value); err != nil || !q.f.matchStored(&q.line) {
+	if err := q.line.Read(value); err != nil || !q.filter.matchStored(&q.line) {
 		return items, err
 	}
 	var line schema.Line
@@ -224,7 +259,7 @@ func (q *ledgerQuery) take(value []byte, items []schema.Line) ([]schema.Line, er
 // start returns the sequence number of the first line to examine after a page cursor.
 func (q *ledgerQuery) start(after uint64) uint64 {
 	switch {
-	case q.f.OldestFirst:
+	case q.filter.OldestFirst:
 		return max(after+1, q.first)
 	case after == 0 || after > q.last:
 		return q.last
@@ -234,7 +269,7 @@ func (q *ledgerQuery) start(after uint64) uint64 {
 
 // before returns the page cursor that makes the next page begin at line seq.
 func (q *ledgerQuery) before(seq uint64) uint64 {
-	if q.f.OldestFirst {
+	if q.filter.OldestFirst {
 		return seq - 1
 	}
 	return seq + 1
@@ -242,7 +277,7 @@ func (q *ledgerQuery) before(seq uint64) uint64 {
 
 // entry returns the line at which the query enters a block: the first line when reading oldest first, or else the last.
 func (q *ledgerQuery) entry(block uint64) uint64 {
-	if q.f.OldestFirst {
+	if q.filter.OldestFirst {
 		return schema.FirstLineOf(block)
 	}
 	return min(q.last, schema.FirstLineOf(block)+schema.BlockLines-1)
@@ -271,12 +306,38 @@ func (q *ledgerQuery) find(block uint64) (found uint64, ok bool, err error) {
 	}
 }
 
+// seekFilter returns the first block of lines, from block on, whose record of hashes includes all of the query's terms.
+// After ruling out schema.FiltersPerStep blocks, seekFilter returns the next block untested.
+func (q *ledgerQuery) seekFilter(block uint64) (found uint64, ok bool, err error) {
+	complete := q.last >> schema.BlockShift
+	if q.filters == nil || block >= complete {
+		return block, true, nil
+	}
+	it, key := q.filters, schema.FilterKey(q.account, block)
+	step := it.Next
+	if q.filter.OldestFirst {
+		ok = it.SeekGE(key)
+	} else {
+		ok, step = it.SeekLT(schema.KeyAfter(key)), it.Prev
+	}
+	for read := 0; ok; read, ok = read+1, step() {
+		filter, err := it.ValueAndErr()
+		if err != nil || read == schema.FiltersPerStep || schema.FilterHas(filter, q.terms) {
+			return binary.BigEndian.Uint64(it.Key()[len(key)-8:]), err == nil, err
+		}
+	}
+	if q.filter.OldestFirst {
+		return complete, true, it.Error()
+	}
+	return schema.BlockOf(q.mark.Filtered) - 1, q.mark.Filtered > 1, it.Error()
+}
+
 // seekRows skips blocks that lack a value which the filter requires. It serves the older blocks, which the index lists
 // in one row for each value. Newer blocks have one record of hashes, and use seekFilter.
 func (q *ledgerQuery) seekRows(block uint64) (found uint64, ok bool, err error) {
 	for i := range q.parts {
 		if block, ok, err = q.seek(i, block); err != nil || !ok {
-			return schema.BlockOf(q.mark.Filtered), q.f.OldestFirst && q.mark.Filtered != 0, err
+			return schema.BlockOf(q.mark.Filtered), q.filter.OldestFirst && q.mark.Filtered != 0, err
 		}
 	}
 	return block, true, nil
@@ -286,7 +347,7 @@ func (q *ledgerQuery) seekRows(block uint64) (found uint64, ok bool, err error) 
 func (q *ledgerQuery) seek(i int, block uint64) (found uint64, ok bool, err error) {
 	it := q.parts[i]
 	key := binary.BigEndian.AppendUint64(slices.Clone(q.keys[i]), block)
-	if q.f.OldestFirst {
+	if q.filter.OldestFirst {
 		ok = it.SeekGE(key)
 	} else {
 		ok = it.SeekLT(schema.KeyAfter(key))
@@ -299,7 +360,7 @@ func (q *ledgerQuery) seek(i int, block uint64) (found uint64, ok bool, err erro
 
 // inTime returns the first block, from block on, that may contain lines in the filter's time range.
 func (q *ledgerQuery) inTime(block uint64) (found uint64, ok bool, err error) {
-	if q.f.From == 0 && q.f.To == 0 {
+	if q.filter.From == 0 && q.filter.To == 0 {
 		return block, true, nil
 	}
 	for block <= schema.BlockOf(q.last) {
@@ -312,7 +373,7 @@ func (q *ledgerQuery) inTime(block uint64) (found uint64, ok bool, err error) {
 		}
 		stride := block >> (schema.BlockShift * over)
 		switch {
-		case q.f.OldestFirst:
+		case q.filter.OldestFirst:
 			block = (stride + 1) << (schema.BlockShift * over)
 		case stride == 0:
 			return 0, false, nil
@@ -329,22 +390,13 @@ func (q *ledgerQuery) inTime(block uint64) (found uint64, ok bool, err error) {
 func (q *ledgerQuery) outOfTime(block uint64) (int, error) {
 	for level := schema.SpanLevels - 1; level >= 0; level-- {
 		var s schema.TimeSpan
-		ok, err := store.Get(q.r, schema.TimesKey(q.account, level, block>>(schema.BlockShift*level)), &s)
+		ok, err := store.Get(q.snapshot, schema.TimesKey(q.account, level, block>>(schema.BlockShift*level)), &s)
 		if err != nil {
 			return 0, err
 		}
-		if ok && (q.f.From != 0 && s.Last < q.f.From || q.f.To != 0 && s.First >= q.f.To) {
+		if ok && (q.filter.From != 0 && s.Last < q.filter.From || q.filter.To != 0 && s.First >= q.filter.To) {
 			return level, nil
 		}
 	}
 	return -1, nil
 }
-
-// MaxPage is the largest number of items that one page of a query returns.
-const MaxPage = 1_000
-
-// PageSize clamps a requested page size to the range from 1 to MaxPage.
-func PageSize(limit int) int { return min(max(limit, 1), MaxPage) }
-
-// MaxScan bounds the stored values that a filtered query reads for one page.
-const MaxScan = 10_000

@@ -14,64 +14,108 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
+// AllLines is a sequence number above every line's. As the end of a range, it selects the rest of the ledger.
+const AllLines = math.MaxUint64 - 1
+
+// ErrTooManyLines is returned by a read that needs more sealed lines than Reader.Limit allows.
+var ErrTooManyLines = errors.New("too many sealed lines would be read")
+
+// ErrEnough is the error that a callback returns to end a scan early.
+var ErrEnough = errors.New("enough lines were read")
+
+// ErrUnreadable means that the store is damaged: a Pebble block has a wrong checksum, or no listed segment holds a line
+// that has left the store.
+var ErrUnreadable = errors.New("the store cannot be read")
+
+// IsReadFailure reports whether an error means that the store is damaged or that a segment file is unavailable.
+func IsReadFailure(err error) bool {
+	_, sealed := errors.AsType[*segment.UnavailableError](err)
+	return sealed || errors.Is(err, ErrUnreadable)
+}
+
 // Reader reads one account's ledger at one log index, whether the lines are in segment files or in the store. All code
 // that reads lines outside the state machine's Apply uses a Reader. A read that needs an unreadable segment fails with
 // a *segment.UnavailableError. A Reader serves one request, and is not safe for concurrent use.
 type Reader struct {
-	ctx     context.Context
-	r       *Snapshot
-	files   *segment.Dir
-	account string
+	ctx      context.Context
+	snapshot *Snapshot
+	files    *segment.Dir
+	account  string
 	// known is false if the account does not exist.
 	known bool
 	zone  period.Zone
 	mark  schema.LedgerMark
 
 	// maxSealedRead bounds sealedRead, the number of sealed lines that were read. 0 means no bound.
-	maxRead int
-	read    int
+	maxSealedRead int
+	sealedRead    int
 	// lastFound is the sequence number of the sealed line that a search by event ID found last.
 	lastFound *atomic.Uint64
 	work      PageWork
 }
 
-// PageWork counts the lines that were read and the index steps that were taken to produce pages of stored lines.
-type PageWork struct{ Lines, IndexSteps int }
-
-// AllLines is a sequence number above every line's. As the end of a range, it selects the rest of the ledger.
-const AllLines = math.MaxUint64 - 1
-
 // NewReader returns a reader of an account's ledger. The snapshot must include that account's sum buffers. The readers
 // of one node share lastFound, the sequence number of the sealed line that a search by event ID found last.
 func NewReader(ctx context.Context, snapshot *Snapshot, account string, lastFound *atomic.Uint64) (*Reader, error) {
-	h := &Reader{ctx: ctx, r: snapshot, files: snapshot.files, account: account, lastFound: lastFound}
-	_, err := h.Get(schema.LedgerMarkKey(account), &h.mark)
+	r := &Reader{ctx: ctx, snapshot: snapshot, files: snapshot.files, account: account, lastFound: lastFound}
+	_, err := r.Get(schema.LedgerMarkKey(account), &r.mark)
 	if err != nil {
 		return nil, err
 	}
-	h.zone, h.known, err = storedZone(snapshot, account)
-	return h, err
+	r.zone, r.known, err = storedZone(snapshot, account)
+	return r, err
 }
+
+// HasAccount reports whether the account exists.
+func (r *Reader) HasAccount() bool { return r.known }
+
+// Zone returns the account's time zone.
+func (r *Reader) Zone() period.Zone { return r.zone }
 
 // Mark returns the record of how far the account's lines are sealed, evicted and dropped. The caller must not change
 // the record.
-func (h *Reader) Mark() *schema.LedgerMark { return &h.mark }
+func (r *Reader) Mark() *schema.LedgerMark { return &r.mark }
+
+// DroppedUntil returns the latest time of an event that retention has dropped, in Unix milliseconds. ok is false if
+// retention has dropped no event.
+func (r *Reader) DroppedUntil() (at int64, ok bool) {
+	return r.mark.DroppedLast, r.mark.Dropped > 0
+}
+
+// WriteOffsOf returns the ranges of written-off (lost) lines that may include lines of a statement.
+func (r *Reader) WriteOffsOf(s *schema.StatementHead) []schema.WriteOff { return r.mark.WriteOffsOf(s) }
+
+// Billing returns the account's invoice settings and latest finalized statement. latest is nil if no statement is
+// finalized.
+func (r *Reader) Billing() (settings schema.InvoiceSettings, latest *schema.StatementHead, err error) {
+	if settings, err = schema.InvoiceSettingsOf(r, r.account); err == nil {
+		latest, err = schema.LatestStatement(r, r.account)
+	}
+	return settings, latest, err
+}
+
+// Limit bounds how many sealed lines the reader may read from now on. A read beyond the bound fails with
+// ErrTooManyLines. 0 means no bound.
+func (r *Reader) Limit(lines int) { r.sealedRead, r.maxSealedRead = 0, lines }
+
+// PageWork counts the lines that were read and the index steps that were taken to produce pages of stored lines.
+type PageWork struct{ Lines, IndexSteps int }
 
 // Work returns how many lines and index steps the reader has spent on pages of stored lines.
-func (h *Reader) Work() PageWork { return h.work }
+func (r *Reader) Work() PageWork { return r.work }
 
 // Get decodes the value of a key in the store, and reports whether the key exists. Get reads no sealed files.
-func (h *Reader) Get(key []byte, into any) (bool, error) { return store.Get(h.r, key, into) }
+func (r *Reader) Get(key []byte, into any) (bool, error) { return store.Get(r.snapshot, key, into) }
 
 // Scan calls f for the store's keys in [lower, upper) until f returns false. Scan reads no sealed files or sum buffers.
-func (h *Reader) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
-	return store.Scan(h.r, lower, upper, reverse, f)
+func (r *Reader) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
+	return store.Scan(r.snapshot, lower, upper, reverse, f)
 }
 
 // Last returns the sequence number of the account's newest line, even if retention has dropped that line.
-func (h *Reader) Last() (seq uint64, err error) {
-	seq = h.mark.Dropped
-	err = h.Scan(schema.LedgerKey(h.account, 0), schema.LedgerKey(h.account, math.MaxUint64), true,
+func (r *Reader) Last() (seq uint64, err error) {
+	seq = r.mark.Dropped
+	err = r.Scan(schema.LedgerKey(r.account, 0), schema.LedgerKey(r.account, math.MaxUint64), true,
 		func(key, _ []byte) (bool, error) {
 			seq = max(seq, binary.BigEndian.Uint64(key[len(key)-8:]))
 			return false, nil
@@ -80,11 +124,11 @@ func (h *Reader) Last() (seq uint64, err error) {
 }
 
 // Line reads the line with a sequence number. ok is false if the line does not exist, or if retention has dropped it.
-func (h *Reader) Line(seq uint64, into *schema.Line) (ok bool, err error) {
-	if seq <= h.mark.Dropped || seq > h.mark.Evicted {
-		return h.Get(schema.LedgerKey(h.account, seq), into)
+func (r *Reader) Line(seq uint64, into *schema.Line) (ok bool, err error) {
+	if seq <= r.mark.Dropped || seq > r.mark.Evicted {
+		return r.Get(schema.LedgerKey(r.account, seq), into)
 	}
-	err = newSealedScan(h, &Filter{OldestFirst: true}, seq, seq,
+	err = newSealedScan(r, &Filter{OldestFirst: true}, seq, seq,
 		func(l *schema.Line, packed []byte) (_ bool, err error) {
 			*into, err = ownLine(l, packed)
 			ok = err == nil
@@ -96,15 +140,15 @@ func (h *Reader) Line(seq uint64, into *schema.Line) (ok bool, err error) {
 // Page returns up to limit lines that pass a filter, from the store and from segments. The filter must have no EventID.
 // after is 0 for the first page, and otherwise the previous page's next. Only a next of 0 marks the end: a page may be
 // short or empty.
-func (h *Reader) Page(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
-	edge := h.mark.Evicted
-	if edge <= h.mark.Dropped {
-		return h.storedPage(f, after, limit)
+func (r *Reader) Page(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	edge := r.mark.Evicted
+	if edge <= r.mark.Dropped {
+		return r.storedPage(f, after, limit)
 	}
-	first, second := h.storedPage, h.sealedPage
+	first, second := r.storedPage, r.sealedPage
 	crossed, crossing := after != 0 && after <= edge+1, edge+1
 	if f.OldestFirst {
-		first, second, crossed, crossing = h.sealedPage, h.storedPage, after >= edge, edge
+		first, second, crossed, crossing = r.sealedPage, r.storedPage, after >= edge, edge
 	}
 	if crossed {
 		return second(f, after, limit)
@@ -119,44 +163,45 @@ func (h *Reader) Page(f *Filter, after uint64, limit int) (items []schema.Line, 
 	return append(items, more...), next, err
 }
 
-func (h *Reader) storedPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
-	q := &ledgerQuery{r: h.r, account: h.account, f: f, limit: limit}
+func (r *Reader) storedPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	q := &ledgerQuery{snapshot: r.snapshot, account: r.account, filter: f, limit: limit}
 	if err = q.open(); err == nil {
 		items, next, err = q.page(after)
 	}
-	h.work.Lines += q.read
-	h.work.IndexSteps += q.steps
+	r.work.Lines += q.read
+	r.work.IndexSteps += q.steps
 	return items, next, errors.Join(err, q.close())
 }
 
 // Each calls visit, oldest first, with the lines that pass a filter and whose sequence numbers are in (after, through].
 // A line is valid only during the call, but the line's strings may be kept.
-func (h *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line) error) error {
+func (r *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line) error) error {
 	ascending := *f
 	ascending.OldestFirst = true
-	err := newSealedScan(h, &ascending, max(after, h.mark.Dropped)+1, min(through, h.mark.Evicted),
+	err := newSealedScan(r, &ascending, max(after, r.mark.Dropped)+1, min(through, r.mark.Evicted),
 		func(l *schema.Line, _ []byte) (bool, error) {
 			return true, visit(l)
 		}).run()
 	if err != nil {
 		return err
 	}
-	if after = max(after, h.mark.StoredAfter()); after >= through {
+	if after = max(after, r.mark.StoredAfter()); after >= through {
 		return nil
 	}
 	beyond := false
-	q := &ledgerQuery{r: h.r, account: h.account, f: &ascending, limit: MaxPage, visit: func(l *schema.Line) error {
-		if beyond = l.Seq > through; beyond {
-			return ErrEnough
-		}
-		// The last few written-off lines may still be in the store. They are skipped too, so that a result does not
-		// change when they are evicted.
-		if f.SkipWrittenOff && h.mark.IsWrittenOff(l.Seq) {
-			return nil
-		}
-		return visit(l)
-	}}
-	for err = cmp.Or(q.open(), h.ctx.Err()); err == nil; err = h.ctx.Err() {
+	q := &ledgerQuery{snapshot: r.snapshot, account: r.account, filter: &ascending, limit: MaxPage,
+		visit: func(l *schema.Line) error {
+			if beyond = l.Seq > through; beyond {
+				return ErrEnough
+			}
+			// The last few written-off lines may still be in the store. They are skipped too, so that a result does not
+			// change when they are evicted.
+			if f.SkipWrittenOff && r.mark.IsWrittenOff(l.Seq) {
+				return nil
+			}
+			return visit(l)
+		}}
+	for err = cmp.Or(q.open(), r.ctx.Err()); err == nil; err = r.ctx.Err() {
 		q.read, q.steps = 0, 0
 		if _, after, err = q.page(after); err != nil || after == 0 || after >= through {
 			break
@@ -171,11 +216,12 @@ func (h *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 // Walk visits lines as Each does, but lets the caller handle a segment in one piece. Walk calls whole for each segment
 // that lies entirely in (after, through] and overlaps the filter's time range. If whole returns true, the segment's
 // lines are not read.
-func (h *Reader) Walk(
-	f *Filter, after, through uint64, whole func(*schema.Segment) (taken bool, err error), visit func(*schema.Line) error,
+func (r *Reader) Walk(
+	f *Filter, after, through uint64, whole func(*schema.Segment) (taken bool, err error),
+	visit func(*schema.Line) error,
 ) error {
-	after = max(after, h.mark.Dropped)
-	err := EachSegment(h, h.account, after+1, func(s *schema.Segment) (_ bool, err error) {
+	after = max(after, r.mark.Dropped)
+	err := EachSegment(r, r.account, after+1, func(s *schema.Segment) (_ bool, err error) {
 		if s.File.Through > through {
 			return false, nil
 		}
@@ -184,26 +230,18 @@ func (h *Reader) Walk(
 			taken, err = whole(s)
 		}
 		if err == nil && !taken {
-			err = h.Each(f, after, s.File.Through, visit)
+			err = r.Each(f, after, s.File.Through, visit)
 		}
 		if after = s.File.Through; err != nil {
 			return false, err
 		}
-		return true, h.ctx.Err()
+		return true, r.ctx.Err()
 	})
 	if err != nil {
 		return err
 	}
-	return h.Each(f, after, through, visit)
+	return r.Each(f, after, through, visit)
 }
-
-// Touches reports whether the filter's time range overlaps [first, last], in Unix milliseconds.
-func (f *Filter) Touches(first, last int64) bool {
-	return (f.From == 0 || last >= f.From) && (f.To == 0 || first < f.To)
-}
-
-// ErrTooManyLines is returned by a read that needs more sealed lines than Reader.Limit allows.
-var ErrTooManyLines = errors.New("too many sealed lines would be read")
 
 // Position is the point in the Raft log and in an account's ledger at which a Reader's snapshot was taken.
 type Position struct {
@@ -217,44 +255,19 @@ type Position struct {
 
 // Position returns the log index, the log's time and the newest line of the reader's snapshot. It fails with
 // schema.ErrNotFound if the account does not exist.
-func (l *Reader) Position() (p Position, err error) {
-	if !l.known {
-		return p, schema.NotFound("There is no account %q.", l.account)
+func (r *Reader) Position() (p Position, err error) {
+	if !r.known {
+		return p, schema.NotFound("There is no account %q.", r.account)
 	}
-	applied, err := store.ReadApplied(l.r)
+	applied, err := store.ReadApplied(r.snapshot)
 	if err != nil {
 		return p, err
 	}
 	p.Index = applied.Index
 	p.Now = applied.Now
-	p.Last, err = l.Last()
+	p.Last, err = r.Last()
 	return p, err
 }
-
-// Billing returns the account's invoice settings and latest finalized statement. latest is nil if no statement is
-// finalized.
-func (l *Reader) Billing() (settings schema.InvoiceSettings, latest *schema.StatementHead, err error) {
-	if settings, err = schema.InvoiceSettingsOf(l, l.account); err == nil {
-		latest, err = schema.LatestStatement(l, l.account)
-	}
-	return settings, latest, err
-}
-
-// HasAccount reports whether the account exists.
-func (l *Reader) HasAccount() bool { return l.known }
-
-// Zone returns the account's time zone.
-func (l *Reader) Zone() period.Zone { return l.zone }
-
-// DroppedUntil returns the latest time of an event that retention has dropped, in Unix milliseconds. ok is false if
-// retention has dropped no event.
-func (l *Reader) DroppedUntil() (at int64, ok bool) {
-	return l.mark.DroppedLast, l.mark.Dropped > 0
-}
-
-// Limit bounds how many sealed lines the reader may read from now on. A read beyond the bound fails with
-// ErrTooManyLines. 0 means no bound.
-func (l *Reader) Limit(lines int) { l.read, l.maxRead = 0, lines }
 
 // ShareFunc receives one model's share of a line or of a subtotal, as an event without parts. events is the amount that
 // the share adds to the count of events. The event is valid only during the call, but the event's strings may be kept.
@@ -269,33 +282,17 @@ func (f ShareFunc) line(l *schema.Line) error { return f.lines(l, 1) }
 
 // Totals visits the usage of the lines that pass a filter, split by model. Where possible, Totals reads a segment's
 // subtotals instead of its lines. A subtotal keeps the entity chain, member, model and usage, and the time to the hour.
-func (l *Reader) Totals(f *Filter, visit ShareFunc) error {
-	return l.EachTotal(f, AllLines, visit.lines)
+func (r *Reader) Totals(f *Filter, visit ShareFunc) error {
+	return r.EachTotal(f, AllLines, visit.lines)
 }
 
 // Lines visits the usage of each line that passes a filter, split by model. Lines leaves out each whole segment for
 // which skip returns true.
-func (l *Reader) Lines(f *Filter, skip func(*schema.Segment) bool, visit ShareFunc) error {
-	return l.Walk(f, 0, AllLines, func(s *schema.Segment) (bool, error) { return skip(s), nil }, visit.line)
+func (r *Reader) Lines(f *Filter, skip func(*schema.Segment) bool, visit ShareFunc) error {
+	return r.Walk(f, 0, AllLines, func(s *schema.Segment) (bool, error) { return skip(s), nil }, visit.line)
 }
 
 // LinesOf visits the usage of each line in one segment that passes a filter, split by model.
-func (l *Reader) LinesOf(s *schema.Segment, f *Filter, visit ShareFunc) error {
-	return l.Each(f, s.File.From-1, s.File.Through, visit.line)
-}
-
-// BySubject returns the dimension that groups usage by the values of the named subject (a tag, such as the end user).
-func BySubject(name string) schema.Dimension { return schema.Dimension(schema.BySubjectPrefix + name) }
-
-// ErrEnough is the error that a callback returns to end a scan early.
-var ErrEnough = errors.New("enough lines were read")
-
-// ErrUnreadable means that the store is damaged: a Pebble block has a wrong checksum, or no listed segment holds a line
-// that has left the store.
-var ErrUnreadable = errors.New("the store cannot be read")
-
-// IsReadFailure reports whether an error means that the store is damaged or that a segment file is unavailable.
-func IsReadFailure(err error) bool {
-	_, sealed := errors.AsType[*segment.UnavailableError](err)
-	return sealed || errors.Is(err, ErrUnreadable)
+func (r *Reader) LinesOf(s *schema.Segment, f *Filter, visit ShareFunc) error {
+	return r.Each(f, s.File.From-1, s.File.Through, visit.line)
 }

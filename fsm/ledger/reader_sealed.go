@@ -22,8 +22,8 @@ const (
 // sealedScan reads the lines that pass a filter from segment files, in the filter's direction. The scan covers the
 // sequence numbers in [from, through].
 type sealedScan struct {
-	h             *Reader
-	f             *Filter
+	reader        *Reader
+	filter        *Filter
 	from, through uint64
 	// visit receives each matching line and the line's packed bytes, which are valid only during the call. visit
 	// returns false to end the scan.
@@ -40,87 +40,90 @@ type sealedScan struct {
 }
 
 func newSealedScan(
-	h *Reader, f *Filter, from, through uint64, visit func(*schema.Line, []byte) (bool, error),
+	r *Reader, f *Filter, from, through uint64, visit func(*schema.Line, []byte) (bool, error),
 ) *sealedScan {
-	return &sealedScan{h: h, f: f, from: from, through: through, visit: visit, texts: f.texts(h.account), terms: f.terms(h.account)}
+	return &sealedScan{
+		reader: r, filter: f, from: from, through: through, visit: visit,
+		texts: f.texts(r.account), terms: f.terms(r.account),
+	}
 }
 
 func (s *sealedScan) run() error {
 	if s.from > s.through {
 		return nil
 	}
-	h, end := s.h, uint64(0)
-	err := EachSegment(h, h.account, s.through,
+	r, end := s.reader, uint64(0)
+	err := EachSegment(r, r.account, s.through,
 		func(last *schema.Segment) (bool, error) { end = last.File.Through; return false, nil })
 	if err != nil {
 		return err
 	}
 	// next is the line that the following segment must contain. A gap between segments is an error.
 	next, more := s.from, true
-	if !s.f.OldestFirst {
+	if !s.filter.OldestFirst {
 		next = s.through
 	}
-	err = h.Scan(schema.SegmentKey(h.account, s.from), schema.SegmentKey(h.account, max(end, s.from)+1),
-		!s.f.OldestFirst, func(_, value []byte) (_ bool, err error) {
+	err = r.Scan(schema.SegmentKey(r.account, s.from), schema.SegmentKey(r.account, max(end, s.from)+1),
+		!s.filter.OldestFirst, func(_, value []byte) (_ bool, err error) {
 			var each schema.Segment
 			if err := schema.DecodeValue(value, &each); err != nil || next < each.File.From ||
 				next > each.File.Through {
 				return false, err
 			}
-			if next = each.File.Through + 1; !s.f.OldestFirst {
+			if next = each.File.Through + 1; !s.filter.OldestFirst {
 				next = each.File.From - 1
 			}
 			more, err = s.segment(&each)
 			return more, err
 		})
 	if err == nil && more && next >= s.from && next <= s.through {
-		return fmt.Errorf("%w: no segment of account %q has line %d", ErrUnreadable, h.account, next)
+		return fmt.Errorf("%w: no segment of account %q has line %d", ErrUnreadable, r.account, next)
 	}
 	return err
 }
 
 // pauses reports whether the scan's pause function ends the scan before the lines in [from, through] are read.
 func (s *sealedScan) pauses(from, through uint64) bool {
-	if s.f.OldestFirst {
+	if s.filter.OldestFirst {
 		return s.pause != nil && s.pause(max(from, s.from))
 	}
 	return s.pause != nil && s.pause(min(through, s.through))
 }
 
-func (s *sealedScan) segment(x *schema.Segment) (more bool, err error) {
-	h, file := s.h, &x.File
-	if !s.f.Touches(x.FirstAt, x.LastAt) {
+func (s *sealedScan) segment(seg *schema.Segment) (more bool, err error) {
+	r, file := s.reader, &seg.File
+	if !s.filter.Touches(seg.FirstAt, seg.LastAt) {
 		return true, nil
 	}
-	if x.WrittenOff && s.f.SkipWrittenOff {
+	if seg.WrittenOff && s.filter.SkipWrittenOff {
 		return true, nil
 	}
-	if x.WrittenOff {
-		return false, schema.WriteOffOf(x).Refusal()
+	if seg.WrittenOff {
+		return false, schema.WriteOffOf(seg).Refusal()
 	}
 	if s.pauses(file.From, file.Through) {
 		return false, nil
 	}
 	s.segments++
-	groups, err := h.files.Groups(h.ctx, file)
+	groups, err := r.files.Groups(r.ctx, file)
 	filters, keys := []segment.Filter(nil), s.terms
 	switch {
 	case err != nil:
-	case s.f.EventID != "":
-		filters, err = h.files.Events(h.ctx, file)
-		keys = []uint64{segment.Key([]byte(s.f.EventID))}
+	case s.filter.EventID != "":
+		filters, err = r.files.Events(r.ctx, file)
+		keys = []uint64{segment.Key([]byte(s.filter.EventID))}
 	case len(keys) > 0:
-		filters, err = h.files.Terms(h.ctx, file)
+		filters, err = r.files.Terms(r.ctx, file)
 	}
 	if err != nil {
 		return false, err
 	}
 	order := slices.Backward(groups)
-	if s.f.OldestFirst {
+	if s.filter.OldestFirst {
 		order = slices.All(groups)
 	}
 	for i, g := range order {
-		if g.Through < s.from || g.From > s.through || !s.f.Touches(g.FirstAt, g.LastAt) ||
+		if g.Through < s.from || g.From > s.through || !s.filter.Touches(g.FirstAt, g.LastAt) ||
 			filters != nil && !filters[i].MayHave(keys...) {
 			continue
 		}
@@ -131,33 +134,35 @@ func (s *sealedScan) segment(x *schema.Segment) (more bool, err error) {
 			return false, err
 		}
 	}
-	return true, h.ctx.Err()
+	return true, r.ctx.Err()
 }
 
 func (s *sealedScan) group(file *segment.File, number int, g segment.Group) (more bool, err error) {
 	s.groups++
-	if s.h.read += int(g.Through - g.From + 1); s.h.maxRead > 0 && s.h.read > s.h.maxRead {
+	s.reader.sealedRead += int(g.Through - g.From + 1)
+	if s.reader.maxSealedRead > 0 && s.reader.sealedRead > s.reader.maxSealedRead {
 		return false, ErrTooManyLines
 	}
-	lines, err := s.h.files.Lines(s.h.ctx, file, number)
+	lines, err := s.reader.files.Lines(s.reader.ctx, file, number)
 	if err != nil {
 		return false, err
 	}
 	from, through := max(g.From, s.from), min(g.Through, s.through)
 	for n := range through - from + 1 {
 		seq := through - n
-		if s.f.OldestFirst {
+		if s.filter.OldestFirst {
 			seq = from + n
 		}
 		id, hash, packed := lines.Line(int(seq - g.From))
-		if s.f.EventID != "" && s.f.EventID != string(id) || slices.ContainsFunc(s.texts, func(text []byte) bool { return !bytes.Contains(packed, text) }) {
+		if s.filter.EventID != "" && s.filter.EventID != string(id) ||
+			slices.ContainsFunc(s.texts, func(text []byte) bool { return !bytes.Contains(packed, text) }) {
 			continue
 		}
 		l, err := s.packed.Decode(packed)
 		if err != nil || l.Seq != seq {
 			return false, &segment.UnavailableError{File: *file, Err: fmt.Errorf("line %d: %w", seq, schema.ErrLine)}
 		}
-		if l.Event.ID, l.Hash = string(id), hash; !s.f.Match(&l.Event) {
+		if l.Event.ID, l.Hash = string(id), hash; !s.filter.Match(&l.Event) {
 			continue
 		}
 		if more, err := s.visit(l, packed); err != nil || !more {
@@ -176,14 +181,14 @@ func ownLine(l *schema.Line, packed []byte) (own schema.Line, err error) {
 
 // sealedPage returns one page of the lines that have left the store and are only in segments. next is 0 when no such
 // lines remain.
-func (h *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
-	from, through, cursor := h.mark.Dropped+1, h.mark.Evicted, (&ledgerQuery{f: f}).before
+func (r *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.Line, next uint64, err error) {
+	from, through, cursor := r.mark.Dropped+1, r.mark.Evicted, (&ledgerQuery{filter: f}).before
 	if f.OldestFirst {
 		from = max(from, after+1)
 	} else {
 		through = min(through, after-1)
 	}
-	s := newSealedScan(h, f, from, through, func(l *schema.Line, packed []byte) (bool, error) {
+	s := newSealedScan(r, f, from, through, func(l *schema.Line, packed []byte) (bool, error) {
 		if len(items) == limit {
 			next = cursor(l.Seq)
 			return false, nil
@@ -193,7 +198,8 @@ func (h *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.
 		return true, err
 	})
 	s.pause = func(seq uint64) bool {
-		if len(items) == limit || s.segments > maxPageSegments || s.groups >= maxEmptyPageGroups || s.groups >= maxPageGroups && len(items) > 0 {
+		if len(items) == limit || s.segments > maxPageSegments || s.groups >= maxEmptyPageGroups ||
+			s.groups >= maxPageGroups && len(items) > 0 {
 			next = cursor(seq)
 		}
 		return next != 0
@@ -202,5 +208,15 @@ func (h *Reader) sealedPage(f *Filter, after uint64, limit int) (items []schema.
 	return items, next, err
 }
 
-// WriteOffsOf returns the ranges of written-off (lost) lines that may include lines of a statement.
-func (l *Reader) WriteOffsOf(s *schema.StatementHead) []schema.WriteOff { return l.mark.WriteOffsOf(s) }
+// EachSegment calls f with an account's segments in order, until f returns false. The first segment is the earliest
+// that ends at or after line from.
+func EachSegment(r schema.RowReader, account string, from uint64, f func(*schema.Segment) (bool, error)) error {
+	_, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, account))
+	return r.Scan(schema.SegmentKey(account, from), upper, false, func(_, value []byte) (bool, error) {
+		var s schema.Segment
+		if err := schema.DecodeValue(value, &s); err != nil {
+			return false, err
+		}
+		return f(&s)
+	})
+}

@@ -17,9 +17,9 @@ import (
 // Rows reads the store's keys and values together with the old sums and audit entries that were sealed into files.
 // Every sum that Rows returns includes the buffered usage. A Rows serves one request.
 type Rows struct {
-	ctx   context.Context
-	r     *Snapshot
-	files *segment.Dir
+	ctx      context.Context
+	snapshot *Snapshot
+	files    *segment.Dir
 }
 
 // Rows returns a reader of the snapshot's keys and values, including the rows that were sealed into files.
@@ -31,17 +31,17 @@ func (r *Rows) filesOf(lower, upper []byte) (files []schema.RowFile, err error) 
 		return nil, nil
 	}
 	_, end := schema.PrefixRange(schema.RowFileKey(lower[:1]))
-	err = store.Scan(r.r, schema.RowFileKey(lower), end, false, func(_, value []byte) (bool, error) {
-		var x schema.RowFile
-		if err := schema.DecodeValue(value, &x); err != nil {
+	err = store.Scan(r.snapshot, schema.RowFileKey(lower), end, false, func(_, value []byte) (bool, error) {
+		var file schema.RowFile
+		if err := schema.DecodeValue(value, &file); err != nil {
 			return false, err
 		}
-		if bytes.Compare(x.First, upper) < 0 {
-			files = append(files, x)
+		if bytes.Compare(file.First, upper) < 0 {
+			files = append(files, file)
 			return true, nil
 		}
 		// Files of sums can overlap each other, so a later file may still begin below upper. Other files never overlap.
-		return lower[0] == schema.TableRollup && bytes.Compare(x.Series, upper) < 0, nil
+		return lower[0] == schema.TableRollup && bytes.Compare(file.Series, upper) < 0, nil
 	})
 	slices.SortFunc(files, func(a, b schema.RowFile) int { return bytes.Compare(a.First, b.First) })
 	return files, err
@@ -50,7 +50,7 @@ func (r *Rows) filesOf(lower, upper []byte) (files []schema.RowFile, err error) 
 // Get decodes the value of a key from the store or from a sealed file, and reports whether the key exists. Get must not
 // be used for a sum, which may have parts in several places.
 func (r *Rows) Get(key []byte, into any) (bool, error) {
-	if ok, err := store.Get(r.r, key, into); ok || err != nil {
+	if ok, err := store.Get(r.snapshot, key, into); ok || err != nil {
 		return ok, err
 	}
 	return r.GetSealed(key, into)
@@ -72,7 +72,7 @@ func (r *Rows) GetSealed(key []byte, into any) (ok bool, err error) {
 func (r *Rows) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
 	switch {
 	case !schema.IsSealable(lower):
-		return store.Scan(r.r, lower, upper, reverse, f)
+		return store.Scan(r.snapshot, lower, upper, reverse, f)
 	case reverse:
 		return r.scanBack(lower, upper, f)
 	}
@@ -83,21 +83,11 @@ func (r *Rows) Scan(lower, upper []byte, reverse bool, f func(key, value []byte)
 	return it.each(lower, f)
 }
 
-// each calls f for the rows from the key lower on, until f returns false. It then closes the iterator.
-func (it *rowIterator) each(lower []byte, f func(key, value []byte) (bool, error)) (err error) {
-	for ok := it.seek(lower); ok; ok = it.next() {
-		if ok, err = f(it.key, it.value); err != nil || !ok {
-			break
-		}
-	}
-	return cmp.Or(err, it.close())
-}
-
 // scanBack scans [lower, upper) in reverse. The rows must be append-only, as audit entries are, so that all sealed rows
 // sort before the rows in the store.
 func (r *Rows) scanBack(lower, upper []byte, f func(key, value []byte) (bool, error)) error {
 	more := true
-	err := store.Scan(r.r, lower, upper, true, func(key, value []byte) (_ bool, err error) {
+	err := store.Scan(r.snapshot, lower, upper, true, func(key, value []byte) (_ bool, err error) {
 		more, err = f(key, value)
 		return more, err
 	})
@@ -108,8 +98,8 @@ func (r *Rows) scanBack(lower, upper []byte, f func(key, value []byte) (bool, er
 	if err != nil {
 		return err
 	}
-	for _, x := range slices.Backward(files) {
-		pairs, err := r.files.Pairs(r.ctx, &x.File)
+	for _, file := range slices.Backward(files) {
+		pairs, err := r.files.Pairs(r.ctx, &file.File)
 		if err != nil {
 			return err
 		}
@@ -122,16 +112,57 @@ func (r *Rows) scanBack(lower, upper []byte, f func(key, value []byte) (bool, er
 	return nil
 }
 
-// firstPair returns the index of the first pair whose key is at or after key.
-func firstPair(pairs []segment.Pair, key []byte) int {
-	i, _ := slices.BinarySearchFunc(pairs, key, func(p segment.Pair, key []byte) int { return bytes.Compare(p.Key, key) })
-	return i
+func (r *Rows) iterate(lower, upper []byte) (*rowIterator, error) {
+	files, err := r.filesOf(lower, upper)
+	if err != nil {
+		return nil, err
+	}
+	it, err := r.snapshot.iterateUnsealed(lower, upper)
+	it.rows, it.unread = r, files
+	return it, err
+}
+
+// AppendSpend appends each entity's usage of a capability to spend, for the month that starts at the time month. An
+// entity's usage includes its descendants'. The entities must be in ascending order, and AppendSpend stops at the first
+// entity of a different account.
+func (r *Rows) AppendSpend(
+	spend []int64, entities []schema.EntityID, capability string, month int64,
+) (_ []int64, err error) {
+	account := entities[0].Account
+	prefix := schema.AppendRollupStart(schema.RollupPrefix(nil, account, 'm', schema.DimEntity), month)
+	it, err := r.iterate(schema.PrefixRange(prefix))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = cmp.Or(err, it.close()) }()
+	// An entity has one stored sum for each model. models is the key prefix that those sums share.
+	models := slices.Clone(prefix)
+	for i := 0; i < len(entities) && entities[i].Account == account; i++ {
+		var total schema.RollupSum
+		add := func(name []byte, s schema.RollupSum) {
+			if string(name) == capability {
+				total.Add(s.Hi, s.Lo)
+			}
+		}
+		models = schema.RollupName{Value: entities[i].ID}.AppendValueAndModel(models[:len(prefix)])
+		for more := it.seekNear(models); more && bytes.HasPrefix(it.key, models); more = it.next() {
+			if _, err := schema.EachStoredSum(it.value, new(int64), add); err != nil {
+				return nil, err
+			}
+		}
+		amount, fits := total.Amount()
+		if !fits {
+			amount = math.MaxInt64
+		}
+		spend = append(spend, amount)
+	}
+	return spend, nil
 }
 
 // rowIterator merges the rows of the store, the sum buffers and the sealed files in ascending key order. The iterator
 // reads a file only when it reaches the file's first key.
 type rowIterator struct {
-	r      *Rows
+	rows   *Rows
 	upper  []byte
 	store  kv.Iterator
 	unread []schema.RowFile
@@ -156,14 +187,14 @@ type rowIterator struct {
 	sumValue []byte
 }
 
-func (r *Rows) iterate(lower, upper []byte) (*rowIterator, error) {
-	files, err := r.filesOf(lower, upper)
-	if err != nil {
-		return nil, err
+// each calls f for the rows from the key lower on, until f returns false. It then closes the iterator.
+func (it *rowIterator) each(lower []byte, f func(key, value []byte) (bool, error)) (err error) {
+	for ok := it.seek(lower); ok; ok = it.next() {
+		if ok, err = f(it.key, it.value); err != nil || !ok {
+			break
+		}
 	}
-	it, err := r.r.iterateUnsealed(lower, upper)
-	it.r, it.unread = r, files
-	return it, err
+	return cmp.Or(err, it.close())
 }
 
 // seek moves forward to the first row at or after a key, and reports whether there is such a row.
@@ -217,9 +248,9 @@ func (it *rowIterator) choose(from []byte) bool {
 			it.valid = !bytes.Equal(it.key, it.upper) && it.gather()
 			return it.valid
 		}
-		if x := &it.unread[0]; bytes.Compare(x.Last, from) >= 0 {
+		if file := &it.unread[0]; bytes.Compare(file.Last, from) >= 0 {
 			var pairs []segment.Pair
-			pairs, it.err = it.r.files.Pairs(it.r.ctx, &x.File)
+			pairs, it.err = it.rows.files.Pairs(it.rows.ctx, &file.File)
 			it.open = append(it.open, pairs[firstPair(pairs, from):])
 		}
 	}
@@ -294,39 +325,21 @@ func (it *rowIterator) close() error {
 	return cmp.Or(it.err, it.store.Close())
 }
 
-// AppendSpend appends each entity's usage of a capability to spend, for the month that starts at the time month. An
-// entity's usage includes its descendants'. The entities must be in ascending order, and AppendSpend stops at the first
-// entity of a different account.
-func (r *Rows) AppendSpend(
-	spend []int64, entities []schema.EntityID, capability string, month int64,
-) (_ []int64, err error) {
-	account := entities[0].Account
-	prefix := schema.AppendRollupStart(schema.RollupPrefix(nil, account, 'm', schema.DimEntity), month)
-	it, err := r.iterate(schema.PrefixRange(prefix))
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = cmp.Or(err, it.close()) }()
-	// An entity has one stored sum for each model. models is the key prefix that those sums share.
-	models := slices.Clone(prefix)
-	for i := 0; i < len(entities) && entities[i].Account == account; i++ {
-		var total schema.RollupSum
-		add := func(name []byte, s schema.RollupSum) {
-			if string(name) == capability {
-				total.Add(s.Hi, s.Lo)
-			}
+// firstPair returns the index of the first pair whose key is at or after key.
+func firstPair(pairs []segment.Pair, key []byte) int {
+	i, _ := slices.BinarySearchFunc(pairs, key,
+		func(p segment.Pair, key []byte) int { return bytes.Compare(p.Key, key) })
+	return i
+}
+
+// EachValue decodes each stored value whose key begins with prefix, and calls f with the result.
+func EachValue[T any](r kv.Reader, prefix []byte, f func(*T)) error {
+	lower, upper := schema.PrefixRange(prefix)
+	return store.Scan(r, lower, upper, false, func(_, value []byte) (bool, error) {
+		v, ok, err := schema.DecodeItem[T](value)
+		if ok {
+			f(&v)
 		}
-		models = schema.RollupName{Value: entities[i].ID}.AppendValueAndModel(models[:len(prefix)])
-		for more := it.seekNear(models); more && bytes.HasPrefix(it.key, models); more = it.next() {
-			if _, err := schema.EachStoredSum(it.value, new(int64), add); err != nil {
-				return nil, err
-			}
-		}
-		amount, fits := total.Amount()
-		if !fits {
-			amount = math.MaxInt64
-		}
-		spend = append(spend, amount)
-	}
-	return spend, nil
+		return true, err
+	})
 }

@@ -22,6 +22,8 @@ const (
 // before they are sealed; see SegmentSpan.
 const QuietLines = 4096
 
+var errUnfaithful = errors.New("differ from the lines in the store")
+
 // SegmentSpan returns how long lines are gathered for one segment, in milliseconds: 4,096 days divided by the number of
 // lines, but between 1 and 30 days. So a small account gets few files, few of its lines stay in the store, and
 // retention can soon delete a whole file.
@@ -31,13 +33,13 @@ func SegmentSpan(lines uint64) int64 {
 
 // BuildSegment writes the account's oldest unsealed lines to a segment file on this node, and verifies the file by
 // reading it back. BuildSegment fails if the lines do not continue the hash chain.
-func (h *Reader) BuildSegment() (*schema.Segment, error) {
-	w, err := h.files.Create(h.account, h.mark.UnsealedAfter()+1)
+func (r *Reader) BuildSegment() (*schema.Segment, error) {
+	w, err := r.files.Create(r.account, r.mark.UnsealedAfter()+1)
 	if err != nil {
 		return nil, err
 	}
 	defer w.Discard()
-	b := &segmentBuilder{h: h, w: w, stored: sha256.New()}
+	b := &segmentBuilder{reader: r, w: w, stored: sha256.New()}
 	if err := b.write(); err != nil {
 		return nil, err
 	}
@@ -48,14 +50,14 @@ func (h *Reader) BuildSegment() (*schema.Segment, error) {
 	// A file that differs from the stored lines is deleted, or else every attempt would leave a file behind. After any
 	// other error the file stays, because the cluster may already list an identical file as a segment.
 	if err = b.readBack(); errors.Is(err, errUnfaithful) {
-		_ = h.files.Evict(&s.File)
+		_ = r.files.Evict(&s.File)
 	}
 	return s, err
 }
 
 // segmentBuilder writes an account's stored lines into one segment file.
 type segmentBuilder struct {
-	h         *Reader
+	reader    *Reader
 	w         *segment.Writer
 	segment   schema.Segment
 	subtotals subtotals
@@ -74,23 +76,23 @@ type segmentBuilder struct {
 }
 
 func (b *segmentBuilder) write() (err error) {
-	h := b.h
-	b.subtotals.zone = h.zone
+	r := b.reader
+	b.subtotals.zone = r.zone
 	b.segment = schema.Segment{
-		LastHash: h.mark.DroppedHash, FirstAt: math.MaxInt64, LastAt: math.MinInt64, FirstSettled: math.MaxInt64,
+		LastHash: r.mark.DroppedHash, FirstAt: math.MaxInt64, LastAt: math.MinInt64, FirstSettled: math.MaxInt64,
 	}
-	if h.mark.Sealed > h.mark.Dropped {
+	if r.mark.Sealed > r.mark.Dropped {
 		var before schema.Segment
-		if _, err := h.Get(schema.SegmentKey(h.account, h.mark.Sealed), &before); err != nil {
+		if _, err := r.Get(schema.SegmentKey(r.account, r.mark.Sealed), &before); err != nil {
 			return err
 		}
 		b.segment.LastHash = before.LastHash
 	}
-	if err := b.digests.open(h, h.zone); err != nil {
+	if err := b.digests.open(r, r.zone); err != nil {
 		return err
 	}
 	var packed schema.PackedLine
-	err = h.Scan(schema.LedgerKey(h.account, h.mark.UnsealedAfter()+1), schema.LedgerKey(h.account, math.MaxUint64),
+	err = r.Scan(schema.LedgerKey(r.account, r.mark.UnsealedAfter()+1), schema.LedgerKey(r.account, math.MaxUint64),
 		false, func(_, value []byte) (bool, error) {
 			l, err := packed.Decode(value)
 			if err != nil || b.lines > 0 && l.Settled-b.segment.FirstSettled > SegmentSpan(uint64(b.lines)) {
@@ -98,7 +100,8 @@ func (b *segmentBuilder) write() (err error) {
 			}
 			b.stored.Write(value)
 			b.lines, b.bytes = b.lines+1, b.bytes+len(value)
-			return b.lines < MaxSegmentLines && b.bytes < maxSegmentBytes && len(b.subtotals.all) < maxSubtotals, errors.Join(b.add(l), pause.Step(h.ctx))
+			return b.lines < MaxSegmentLines && b.bytes < maxSegmentBytes && len(b.subtotals.all) < maxSubtotals,
+				errors.Join(b.add(l), pause.Step(r.ctx))
 		})
 	if err == nil && b.lines == 0 {
 		return errors.New("there are none")
@@ -130,7 +133,8 @@ func (b *segmentBuilder) fillRow(l *schema.Line) {
 	// The hash and the event ID do not compress and have columns of their own, so the packed line omits them.
 	rest.Hash, rest.Event.ID = [32]byte{}, ""
 	b.row = segment.Row{
-		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects), At: e.At, Settled: l.Settled,
+		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects),
+		At: e.At, Settled: l.Settled,
 		Chain: e.Chain, Key: e.Key, Member: e.Member, Model: e.Model, Subjects: e.Subjects.Map(),
 		Events: l.Counts(), USD: schema.AmountOf(e.Usage, schema.CapUSD), Usage: usageMap(b.row.Usage, e.Usage),
 		Hash: l.Hash, Line: schema.AppendLedgerLine(b.row.Line[:0], &b.packer, &rest),
@@ -156,18 +160,16 @@ func usageMap(reuse map[string]int64, usage []schema.Quantity) map[string]int64 
 	return reuse
 }
 
-var errUnfaithful = errors.New("differ from the lines in the store")
-
 // readBack checks that the new segment file reproduces every byte of the stored lines, and that the file's subtotals
 // add up to the lines' total.
 func (b *segmentBuilder) readBack() error {
 	read := sha256.New()
 	var value []byte
-	scan := newSealedScan(b.h, &Filter{OldestFirst: true}, b.segment.File.From, b.segment.File.Through,
+	scan := newSealedScan(b.reader, &Filter{OldestFirst: true}, b.segment.File.From, b.segment.File.Through,
 		func(l *schema.Line, _ []byte) (bool, error) {
 			value = schema.AppendLedgerLine(value[:0], &b.packer, l)
 			read.Write(value)
-			return true, pause.Step(b.h.ctx)
+			return true, pause.Step(b.reader.ctx)
 		})
 	if _, err := scan.segment(&b.segment); err != nil {
 		return err
@@ -176,7 +178,7 @@ func (b *segmentBuilder) readBack() error {
 		return fmt.Errorf("the lines of segment %s %w", b.segment.File.Name(), errUnfaithful)
 	}
 	var lines int64
-	err := b.h.Subtotals(&b.segment, func(l *schema.Line, n int64) error {
+	err := b.reader.Subtotals(&b.segment, func(l *schema.Line, n int64) error {
 		lines += n
 		for i := range l.Event.Usage {
 			l.Event.Usage[i].Amount *= -1
@@ -188,17 +190,4 @@ func (b *segmentBuilder) readBack() error {
 		return fmt.Errorf("the subtotals of segment %s %w", b.segment.File.Name(), errUnfaithful)
 	}
 	return err
-}
-
-// EachSegment calls f with an account's segments in order, until f returns false. The first segment is the earliest
-// that ends at or after line from.
-func EachSegment(r schema.RowReader, account string, from uint64, f func(*schema.Segment) (bool, error)) error {
-	_, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, account))
-	return r.Scan(schema.SegmentKey(account, from), upper, false, func(_, value []byte) (bool, error) {
-		var s schema.Segment
-		if err := schema.DecodeValue(value, &s); err != nil {
-			return false, err
-		}
-		return f(&s)
-	})
 }

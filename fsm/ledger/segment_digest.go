@@ -20,25 +20,16 @@ import (
 // span so many months.
 const maxDigests = 16
 
-func stateOf(h hash.Hash) []byte {
-	state, _ := h.(encoding.BinaryMarshaler).MarshalBinary() // SHA-256 returns no error
-	return state
-}
-
-func setState(h hash.Hash, state []byte) error {
-	return h.(encoding.BinaryUnmarshaler).UnmarshalBinary(state)
-}
-
 // HashSegment adds the hashes of all lines in a segment to sum, the running SHA-256 of a statement. It reads the
 // segment's file only if no recorded digest fits.
-func (h *Reader) HashSegment(sum hash.Hash, x *schema.Segment) error {
+func (r *Reader) HashSegment(sum hash.Hash, seg *schema.Segment) error {
 	before := sha256.Sum256(stateOf(sum))
-	for _, d := range x.Digests {
-		if d.Before == before && d.Lines == x.File.Lines() {
+	for _, d := range seg.Digests {
+		if d.Before == before && d.Lines == seg.File.Lines() {
 			return setState(sum, d.After)
 		}
 	}
-	hashes, err := h.files.Hashes(h.ctx, &x.File)
+	hashes, err := r.files.Hashes(r.ctx, &seg.File)
 	sum.Write(hashes)
 	return err
 }
@@ -46,8 +37,8 @@ func (h *Reader) HashSegment(sum hash.Hash, x *schema.Segment) error {
 // digester computes, for each month in a new segment, the state of the statement's hash before and after the segment's
 // lines.
 type digester struct {
-	h    *Reader
-	zone period.Zone
+	reader *Reader
+	zone   period.Zone
 	// latest is the account's latest finalized statement, or nil.
 	latest  *schema.StatementHead
 	month   schema.Interval
@@ -56,9 +47,9 @@ type digester struct {
 	hashes []hash.Hash
 }
 
-func (d *digester) open(h *Reader, zone period.Zone) (err error) {
-	d.h, d.zone = h, zone
-	d.latest, err = schema.LatestStatement(h, h.account)
+func (d *digester) open(r *Reader, zone period.Zone) (err error) {
+	d.reader, d.zone = r, zone
+	d.latest, err = schema.LatestStatement(r, r.account)
 	return err
 }
 
@@ -92,8 +83,8 @@ func (d *digester) add(l *schema.Line) error {
 // segment that has a digest of that month.
 func (d *digester) resume(from int64) error {
 	sum := sha256.New()
-	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, d.h.account))
-	err := d.h.Scan(lower, upper, true, func(_, value []byte) (bool, error) {
+	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, d.reader.account))
+	err := d.reader.Scan(lower, upper, true, func(_, value []byte) (bool, error) {
 		var s schema.Segment
 		if err := schema.DecodeValue(value, &s); err != nil {
 			return false, err
@@ -115,4 +106,14 @@ func (d *digester) finish() []schema.StatementDigest {
 		d.digests[i].After = stateOf(d.hashes[i])
 	}
 	return d.digests
+}
+
+// stateOf returns the internal state of a SHA-256 hash. Marshaling that state cannot fail.
+func stateOf(h hash.Hash) []byte {
+	state, _ := h.(encoding.BinaryMarshaler).MarshalBinary()
+	return state
+}
+
+func setState(h hash.Hash, state []byte) error {
+	return h.(encoding.BinaryUnmarshaler).UnmarshalBinary(state)
 }

@@ -77,7 +77,8 @@ func (s *subtotals) setKey(l *schema.Line) {
 func reportedPart(l *schema.Line) schema.Line {
 	e := &l.Event
 	part := schema.Line{Kind: l.Kind, Reason: l.Reason, Event: schema.Event{
-		Account: e.Account, Chain: slices.Clone(e.Chain), Member: e.Member, Model: e.Model, Usage: slices.Clone(e.Usage), At: e.At,
+		Account: e.Account, Chain: slices.Clone(e.Chain), Member: e.Member, Model: e.Model,
+		Usage: slices.Clone(e.Usage), At: e.At,
 	}}
 	if len(e.Parts()) > 0 {
 		part.Event.Billing = &schema.Billing{}
@@ -112,8 +113,8 @@ func (s *subtotals) encode() (b []byte) {
 }
 
 // Subtotals calls visit with each subtotal of a segment, and with the number of lines that the subtotal stands for.
-func (h *Reader) Subtotals(s *schema.Segment, visit func(l *schema.Line, lines int64) error) error {
-	b, err := h.files.Subtotals(h.ctx, &s.File)
+func (r *Reader) Subtotals(s *schema.Segment, visit func(l *schema.Line, lines int64) error) error {
+	b, err := r.files.Subtotals(r.ctx, &s.File)
 	if err != nil {
 		return err
 	}
@@ -139,12 +140,12 @@ func (h *Reader) Subtotals(s *schema.Segment, visit func(l *schema.Line, lines i
 // EachTotal visits the usage of the lines that pass a filter, up to line through. Where a segment's subtotals are
 // detailed enough for the filter, visit receives each subtotal and the number n of its lines. Elsewhere visit receives
 // single lines, and n is 1. A subtotal's time is exact only to the hour.
-func (h *Reader) EachTotal(f *Filter, through uint64, visit func(l *schema.Line, n int64) error) error {
+func (r *Reader) EachTotal(f *Filter, through uint64, visit func(l *schema.Line, n int64) error) error {
 	splitsNoHour := func(at int64, s *schema.Segment) bool {
 		if at == 0 || at <= s.FirstAt || at > s.LastAt {
 			return true
 		}
-		start, _ := schema.BucketHour.Period(h.zone, at)
+		start, _ := schema.BucketHour.Period(r.zone, at)
 		return start == at
 	}
 	coarse := *f == Filter{
@@ -154,12 +155,12 @@ func (h *Reader) EachTotal(f *Filter, through uint64, visit func(l *schema.Line,
 		if !coarse || !splitsNoHour(f.From, s) || !splitsNoHour(f.To, s) {
 			return false, nil
 		}
-		return true, h.Subtotals(s, func(l *schema.Line, n int64) error {
+		return true, r.Subtotals(s, func(l *schema.Line, n int64) error {
 			if !f.Match(&l.Event) {
 				return nil
 			}
 			return visit(l, n)
 		})
 	}
-	return h.Walk(f, 0, through, whole, func(l *schema.Line) error { return visit(l, 1) })
+	return r.Walk(f, 0, through, whole, func(l *schema.Line) error { return visit(l, 1) })
 }

@@ -91,28 +91,28 @@ func (s *Spellings) Of(
 	return slices.Clone(s.of[of][value]), len(s.of[of]) > 0
 }
 
-func (s *Spellings) loadMembers(l *Reader) error {
-	it, err := l.Sums(schema.BucketMonth, SumByMember, period.MinTime, period.MaxTime)
+func (s *Spellings) loadMembers(r *Reader) error {
+	it, err := r.Sums(schema.BucketMonth, SumByMember, period.MinTime, period.MaxTime)
 	if err != nil {
 		return err
 	}
 	for more := it.Seek(SumKey{Start: period.MinTime}); more; more = it.Next() {
-		s.NoteMember(l.account, it.Key().Value)
+		s.NoteMember(r.account, it.Key().Value)
 	}
 	return it.Close()
 }
 
-func (s *Spellings) loadEndUsers(l *Reader) error {
-	account := l.account
+func (s *Spellings) loadEndUsers(r *Reader) error {
+	account := r.account
 	lower, upper := schema.PrefixRange(schema.AppendPseudonymKey(nil, account, schema.SubjectEndUser, ""))
-	err := l.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
+	err := r.Scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		s.NoteSubject(account, schema.StringView(key[len(lower)-len(schema.EndUserPrefix):]))
 		return true, nil
 	})
 	if err != nil {
 		return err
 	}
-	it, err := l.Sums(schema.BucketMonth, SumBySubject, period.MinTime, period.MaxTime)
+	it, err := r.Sums(schema.BucketMonth, SumBySubject, period.MinTime, period.MaxTime)
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,8 @@ func StandInGroupOf(r schema.RowReader, l *schema.Line) (g StandInGroup, mark st
 func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) bool) (_ StandInGroup, ok bool) {
 	e := &l.Event
 	hasMark := e.Billing != nil && slices.Contains(e.Billing.Uncertain, mark)
-	// schema.Pricer.Price cannot mark an unpriced event that lacks the extended fields.
+	// For the sake of older programs' hashes, schema.Pricer.Price calls a plain event only unpriced, and adds no reason
+	// for uncertainty.
 	cannotCarryMark := e.Pricing != nil && e.Pricing.Unpriced && !e.Extended()
 	mayHaveMark := mark == price.MarkApproximate && cannotCarryMark
 	isMarked := hasMark || mayHaveMark

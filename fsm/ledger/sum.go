@@ -52,40 +52,40 @@ func ParseSumCursor(cursor string) (k SumKey, ok bool) {
 }
 
 // Sum adds up usage by capability, in 128 bits so that no total overflows. The zero value is an empty sum.
-type Sum struct{ r schema.Rollup }
+type Sum struct{ rollup schema.Rollup }
 
 // Add adds an event's usage to the sum, and adds events to the sum's count of events.
-func (s *Sum) Add(e *schema.Event, events int64) { s.r.AddEvent(e, events) }
+func (s *Sum) Add(e *schema.Event, events int64) { s.rollup.AddEvent(e, events) }
 
 // Merge adds the amounts and the event count of another sum to this sum.
-func (s *Sum) Merge(o *Sum) { s.r.Merge(&o.r) }
+func (s *Sum) Merge(o *Sum) { s.rollup.Merge(&o.rollup) }
 
 // Subtract subtracts part from the sum, and removes each capability whose amount and event count are then zero.
 func (s *Sum) Subtract(part *Sum) {
-	s.r.Events -= part.r.Events
-	for _, x := range part.r.Sums {
-		left := &s.r.Sums[s.r.Place(x.Capability)]
+	s.rollup.Events -= part.rollup.Events
+	for _, x := range part.rollup.Sums {
+		left := &s.rollup.Sums[s.rollup.Place(x.Capability)]
 		left.Events -= x.Events
 		// Adding the two's complement (all bits inverted, plus one) subtracts the 128-bit amount.
 		left.Add(^x.Hi, ^x.Lo)
 		left.Add(0, 1)
 	}
-	s.r.Sums = slices.DeleteFunc(s.r.Sums,
+	s.rollup.Sums = slices.DeleteFunc(s.rollup.Sums,
 		func(x schema.RollupSum) bool { return x == schema.RollupSum{Capability: x.Capability} })
 }
 
 // IsEmpty reports whether the sum has neither events nor amounts.
-func (s *Sum) IsEmpty() bool { return s.r.Events == 0 && len(s.r.Sums) == 0 }
+func (s *Sum) IsEmpty() bool { return s.rollup.Events == 0 && len(s.rollup.Sums) == 0 }
 
 // Events returns the number of events in the sum.
-func (s *Sum) Events() int64 { return s.r.Events }
+func (s *Sum) Events() int64 { return s.rollup.Events }
 
 // Capabilities returns the number of capabilities for which the sum has a total.
-func (s *Sum) Capabilities() int { return len(s.r.Sums) }
+func (s *Sum) Capabilities() int { return len(s.rollup.Sums) }
 
 // Amounts returns the sum's total for each capability, sorted by capability.
 func (s *Sum) Amounts() []Amount {
-	all := make([]Amount, len(s.r.Sums))
+	all := make([]Amount, len(s.rollup.Sums))
 	for i := range all {
 		all[i] = s.Amount(i)
 	}
@@ -94,7 +94,7 @@ func (s *Sum) Amounts() []Amount {
 
 // Amount returns the total of the sum's i-th capability, in the order of Amounts.
 func (s *Sum) Amount(i int) Amount {
-	x := &s.r.Sums[i]
+	x := &s.rollup.Sums[i]
 	amount, fits := x.Amount()
 	return Amount{schema.Quantity{Capability: x.Capability, Amount: amount}, x.Events, !fits}
 }
@@ -113,6 +113,18 @@ type SumIterator struct {
 	rows   *rowIterator
 	prefix []byte
 	key    SumKey
+}
+
+// Sums returns an iterator over one dimension's sums of the hours, days or months that begin in [from, to). The times
+// are Unix milliseconds.
+func (r *Reader) Sums(bucket schema.Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
+	code, err := schema.BucketCode(bucket)
+	if err != nil {
+		return nil, err
+	}
+	it := &SumIterator{prefix: schema.RollupPrefix(nil, r.account, code, byte(dimension))}
+	it.rows, err = r.snapshot.Rows(r.ctx).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
+	return it, err
 }
 
 func (it *SumIterator) row(k SumKey) []byte {
@@ -137,7 +149,7 @@ func (it *SumIterator) Key() SumKey { return it.key }
 
 // AddTo adds the sum at which the iterator stands to the given sum.
 func (it *SumIterator) AddTo(s *Sum) error {
-	if err := s.r.MergeStored(it.rows.value); err != nil {
+	if err := s.rollup.MergeStored(it.rows.value); err != nil {
 		return fmt.Errorf("key %q: %w", it.rows.key, err)
 	}
 	return nil
@@ -145,15 +157,3 @@ func (it *SumIterator) AddTo(s *Sum) error {
 
 // Close releases the iterator, and returns any error that ended the iteration early.
 func (it *SumIterator) Close() error { return it.rows.close() }
-
-// Sums returns an iterator over one dimension's sums of the hours, days or months that begin in [from, to). The times
-// are Unix milliseconds.
-func (l *Reader) Sums(bucket schema.Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
-	code, err := schema.BucketCode(bucket)
-	if err != nil {
-		return nil, err
-	}
-	it := &SumIterator{prefix: schema.RollupPrefix(nil, l.account, code, byte(dimension))}
-	it.rows, err = l.r.Rows(l.ctx).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
-	return it, err
-}

@@ -38,14 +38,14 @@ type SumTarget interface{ Merge(*Sum) }
 // AddSums merges each stored sum in a range into the target that the callback into returns for the sum's key. A nil
 // target skips the sum. Unless PerBucket is set, the key's Start is 0 and targets are cached, so the callback runs
 // about twice for each key, however many buckets have that key.
-func (l *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error {
+func (r *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error {
 	code, err := schema.BucketCode(s.Bucket)
 	if err != nil {
 		return err
 	}
 	known, firstStart := map[string]SumTarget{}, schema.Forever
 	var sum Sum
-	return l.eachStored(s, code, func(row, value []byte) error {
+	return r.eachStored(s, code, func(row, value []byte) error {
 		target, asked := known[string(row[8:])]
 		if !asked {
 			k, err := sumKeyWithin(row, s.Place)
@@ -68,74 +68,25 @@ func (l *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error
 		if target == nil {
 			return nil
 		}
-		sum.r.ResetAsScratch()
-		err := sum.r.MergeStored(value)
+		sum.rollup.ResetAsScratch()
+		err := sum.rollup.MergeStored(value)
 		target.Merge(&sum)
 		return err
 	})
 }
 
-// EachSpan covers the time range [from, to) with the longest buckets that fit, so that a whole month is read as one sum
-// instead of 720 hourly sums. EachSpan visits hours up to midnight, days up to the first of a month, whole months, and
-// then the remaining days and hours.
-func EachSpan(from, to int64, zone period.Zone, visit func(b schema.Bucket, from, to int64)) {
-	const day, month = schema.EveryDay, schema.EveryMonth
-	next := func(every schema.Every, at int64) int64 {
-		start, end := zone.Period(every, at)
-		if start == at {
-			return at
-		}
-		return end
-	}
-	last := func(every schema.Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
-	add := func(b schema.Bucket, from, to int64) {
-		if from < to {
-			visit(b, from, to)
-		}
-	}
-	firstDay, lastDay := next(day, from), last(day, to)
-	firstMonth, lastMonth := next(month, from), last(month, to)
-	// A range within one day has only hourly buckets.
-	if firstDay > lastDay {
-		add(schema.BucketHour, from, to)
-		return
-	}
-	add(schema.BucketHour, from, firstDay)
-	if firstMonth <= lastMonth {
-		add(schema.BucketDay, firstDay, firstMonth)
-		add(schema.BucketMonth, firstMonth, lastMonth)
-		add(schema.BucketDay, lastMonth, lastDay)
-	} else {
-		add(schema.BucketDay, firstDay, lastDay)
-	}
-	add(schema.BucketHour, lastDay, to)
-}
-
-// sumKeyWithin parses the key of a stored sum, given without the table's prefix. If place is set, the sum belongs to a
-// breakdown within that entity, and the entity is removed from the front of the key's Value.
-func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
-	var ok bool
-	if k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row); !ok {
-		return k, fmt.Errorf("row %q: %w", row, schema.ErrRollup)
-	}
-	if place != "" {
-		k.Value = k.Value[len(place)+1:]
-	}
-	return k, nil
-}
-
 // eachStored visits the key and the value of each stored sum in a range. The key lacks the prefix of account, bucket
 // length and dimension. Key and value are valid only during the call.
-func (l *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byte) error) error {
+func (r *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byte) error) error {
 	// rowsPerCheck is the number of rows between two checks for a canceled context.
 	const rowsPerCheck = 1024
-	prefix := schema.RollupPrefix(nil, l.account, bucket, byte(s.Dimension))
+	prefix := schema.RollupPrefix(nil, r.account, bucket, byte(s.Dimension))
 	if s.Values != nil && len(s.Values) == 0 {
 		return nil
 	}
 	wanted := &wantedRows{SumRange: s, prefix: prefix}
 	upper := slices.Clone(wanted.firstOf(s.To))
-	it, err := l.r.Rows(l.ctx).iterate(slices.Clone(wanted.firstOf(min(s.From, s.To))), upper)
+	it, err := r.snapshot.Rows(r.ctx).iterate(slices.Clone(wanted.firstOf(min(s.From, s.To))), upper)
 	if err != nil {
 		return err
 	}
@@ -156,10 +107,23 @@ func (l *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 			more = it.seek(next)
 		}
 		if rows%rowsPerCheck == 0 {
-			err = cmp.Or(err, l.ctx.Err())
+			err = cmp.Or(err, r.ctx.Err())
 		}
 	}
 	return cmp.Or(err, it.close())
+}
+
+// sumKeyWithin parses the key of a stored sum, given without the table's prefix. If place is set, the sum belongs to a
+// breakdown within that entity, and the entity is removed from the front of the key's Value.
+func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
+	var ok bool
+	if k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row); !ok {
+		return k, fmt.Errorf("row %q: %w", row, schema.ErrRollup)
+	}
+	if place != "" {
+		k.Value = k.Value[len(place)+1:]
+	}
+	return k, nil
 }
 
 // wantedRows steps through the key prefixes that a SumRange selects: one prefix for each bucket and wanted value.
@@ -211,8 +175,8 @@ func (w *wantedRows) atOrAfter(key []byte, start int64) []byte {
 
 // HasBrokenDown reports whether the breakdowns (the sums by provider, member and so on within each entity) include
 // every line whose time is at or after from, in Unix milliseconds.
-func (l *Reader) HasBrokenDown(from int64) (bool, error) {
-	mark := &l.mark
+func (r *Reader) HasBrokenDown(from int64) (bool, error) {
+	mark := &r.mark
 	switch {
 	case mark.Gap != 0 && from <= mark.Gap:
 		return false, nil
@@ -221,19 +185,19 @@ func (l *Reader) HasBrokenDown(from int64) (bool, error) {
 	case from <= mark.LostUntil():
 		return false, nil
 	}
-	earlier, next, err := l.Page(&Filter{From: from}, mark.BrokenDown, 1)
+	earlier, next, err := r.Page(&Filter{From: from}, mark.BrokenDown, 1)
 	return len(earlier) == 0 && next == 0, err
 }
 
 // KnowsAllLastCalls reports whether the times of last calls cover the whole ledger. If so, a key or member without a
 // recorded last call has no call in the ledger.
-func (l *Reader) KnowsAllLastCalls() bool { return l.mark.BrokenDown == 1 }
+func (r *Reader) KnowsAllLastCalls() bool { return r.mark.BrokenDown == 1 }
 
 // LastCallOfKey returns the time of the latest call by an API key or its child keys, in Unix milliseconds. The time is
 // 0 if no call is recorded.
-func (l *Reader) LastCallOfKey(id string) (at int64, err error) {
-	key := schema.LastCallKey(l.account, id)
-	err = l.r.ScanUnsealed(key, schema.KeyAfter(key), func(_, value []byte) (_ bool, err error) {
+func (r *Reader) LastCallOfKey(id string) (at int64, err error) {
+	key := schema.LastCallKey(r.account, id)
+	err = r.snapshot.ScanUnsealed(key, schema.KeyAfter(key), func(_, value []byte) (_ bool, err error) {
 		at, _, err = schema.CutRollupHead(value)
 		return false, err
 	})
@@ -242,8 +206,8 @@ func (l *Reader) LastCallOfKey(id string) (at int64, err error) {
 
 // LastCallsOfMembers visits the time of each member's latest call within the entity place, in Unix milliseconds.
 // Members are named as they are stored, so a name may be a pseudonym.
-func (l *Reader) LastCallsOfMembers(place string, visit func(member string, at int64)) error {
-	return l.eachStored(SumRange{Dimension: SumByMemberWithin, Place: place, To: 1}, schema.BucketLastCall,
+func (r *Reader) LastCallsOfMembers(place string, visit func(member string, at int64)) error {
+	return r.eachStored(SumRange{Dimension: SumByMemberWithin, Place: place, To: 1}, schema.BucketLastCall,
 		func(row, value []byte) error {
 			k, err := sumKeyWithin(row, place)
 			if err != nil {
@@ -253,4 +217,40 @@ func (l *Reader) LastCallsOfMembers(place string, visit func(member string, at i
 			visit(k.Value, at)
 			return err
 		})
+}
+
+// EachSpan covers the time range [from, to) with the longest buckets that fit, so that a whole month is read as one sum
+// instead of 720 hourly sums. EachSpan visits hours up to midnight, days up to the first of a month, whole months, and
+// then the remaining days and hours.
+func EachSpan(from, to int64, zone period.Zone, visit func(b schema.Bucket, from, to int64)) {
+	const day, month = schema.EveryDay, schema.EveryMonth
+	next := func(every schema.Every, at int64) int64 {
+		start, end := zone.Period(every, at)
+		if start == at {
+			return at
+		}
+		return end
+	}
+	last := func(every schema.Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
+	add := func(b schema.Bucket, from, to int64) {
+		if from < to {
+			visit(b, from, to)
+		}
+	}
+	firstDay, lastDay := next(day, from), last(day, to)
+	firstMonth, lastMonth := next(month, from), last(month, to)
+	// A range within one day has only hourly buckets.
+	if firstDay > lastDay {
+		add(schema.BucketHour, from, to)
+		return
+	}
+	add(schema.BucketHour, from, firstDay)
+	if firstMonth <= lastMonth {
+		add(schema.BucketDay, firstDay, firstMonth)
+		add(schema.BucketMonth, firstMonth, lastMonth)
+		add(schema.BucketDay, lastMonth, lastDay)
+	} else {
+		add(schema.BucketDay, firstDay, lastDay)
+	}
+	add(schema.BucketHour, lastDay, to)
 }

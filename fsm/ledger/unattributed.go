@@ -40,12 +40,12 @@ const (
 
 // Unattributed adds up one page of the unattributed events with times in [from, to), oldest first. after is 0 for the
 // first page, and otherwise the previous page's Next.
-func (l *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, error) {
+func (r *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, error) {
 	total, entities := &schema.Rollup{}, map[string]*schema.Rollup{}
 	f := Filter{Unattributed: true, From: from, To: to, OldestFirst: true}
 	for read := 0; read < maxUnattributedLines && len(entities) < maxUnattributedEntities; {
-		lines, next, err := l.Page(&f, after, MaxPage)
-		if err = cmp.Or(l.ctx.Err(), err); err != nil {
+		lines, next, err := r.Page(&f, after, MaxPage)
+		if err = cmp.Or(r.ctx.Err(), err); err != nil {
 			return nil, err
 		}
 		for i := range lines {
@@ -106,7 +106,7 @@ const (
 // UnknownNames adds up the events that named entity IDs for which exists returns false. It returns one sum for each ID,
 // most events first. It reads the daily sums that overlap [from, to), latest day first, and stops after 7 days or when
 // it has read too many sums or IDs.
-func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (all []UnattributedSum, err error) {
+func (r *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (all []UnattributedSum, err error) {
 	names, rows := map[string]*Sum{}, 0
 	into := func(k SumKey) (SumTarget, error) {
 		rows++
@@ -124,8 +124,8 @@ func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (
 		return names[k.Value], nil
 	}
 	for days := 0; days < unknownNamesDays && to > from && err == nil; days++ {
-		day, _ := schema.BucketDay.Period(l.zone, to-1)
-		err = l.AddSums(SumRange{
+		day, _ := schema.BucketDay.Period(r.zone, to-1)
+		err = r.AddSums(SumRange{
 			Bucket: schema.BucketDay, From: day, To: to, Dimension: SumByEntity, PerBucket: true,
 		}, into)
 		to = day
@@ -134,7 +134,7 @@ func (l *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (
 		return nil, err
 	}
 	for name, sum := range names {
-		s, err := unattributedSum(name, &sum.r)
+		s, err := unattributedSum(name, &sum.rollup)
 		if err != nil {
 			return nil, err
 		}

@@ -24,25 +24,6 @@ const maxIndexedValues = 16
 // errLongCount means that a UsageCount would have to read more lines than its bound allows.
 var errLongCount = errors.New("the count needs too many lines")
 
-// usageCounter holds the ledger reader and the bound on lines that all groups of a UsageCount share.
-type usageCounter struct {
-	*Reader
-	names *Names
-	// placedAt gives the time from which all of an entity's lines belong to a customer. The key's Account field holds
-	// the customer's ID.
-	placedAt map[schema.EntityID]int64
-	// maxLines bounds the lines that the count reads. 0 means no bound.
-	maxLines int
-	lines    int
-}
-
-// sumGroup identifies the backfill sums that one pass over the ledger can compute together. The sums of a group differ
-// only in their subject's value, their capability and their models.
-type sumGroup struct {
-	schema.Interval
-	entity, subjectName, within, scope string
-}
-
 // UsageCount computes from an account's ledger the usage with which new budgets start, and writes each amount into a
 // schema.BackfillSum. The count reads stored sums where they are detailed enough, and otherwise lines:
 //
@@ -81,8 +62,8 @@ func NewUsageCount(
 
 // Run computes the amounts of the backfill sums. After an error, the incomplete sums stay Unfinished. A sum whose
 // Subject has no value is a template for all values: found then holds a filled copy for each value that has usage.
-func (c *UsageCount) Run(l *Reader, names *Names) (found []*schema.BackfillSum, err error) {
-	c.counter.Reader = l
+func (c *UsageCount) Run(reader *Reader, names *Names) (found []*schema.BackfillSum, err error) {
+	c.counter.Reader = reader
 	c.counter.names = names
 	for g, members := range c.groups {
 		r := &groupReading{usageCounter: &c.counter, sumGroup: g, sums: members}
@@ -95,6 +76,25 @@ func (c *UsageCount) Run(l *Reader, names *Names) (found []*schema.BackfillSum, 
 		r.finish()
 	}
 	return found, nil
+}
+
+// usageCounter holds the ledger reader and the bound on lines that all groups of a UsageCount share.
+type usageCounter struct {
+	*Reader
+	names *Names
+	// placedAt gives the time from which all of an entity's lines belong to a customer. The key's Account field holds
+	// the customer's ID.
+	placedAt map[schema.EntityID]int64
+	// maxLines bounds the lines that the count reads. 0 means no bound.
+	maxLines int
+	lines    int
+}
+
+// sumGroup identifies the backfill sums that one pass over the ledger can compute together. The sums of a group differ
+// only in their subject's value, their capability and their models.
+type sumGroup struct {
+	schema.Interval
+	entity, subjectName, within, scope string
 }
 
 // groupReading is one pass over the ledger, which computes all backfill sums of one sumGroup.

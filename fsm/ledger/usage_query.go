@@ -24,6 +24,9 @@ const (
 	ByFeature schema.Dimension = "priced_feature"
 )
 
+// BySubject returns the dimension that groups usage by the values of the named subject (a tag, such as the end user).
+func BySubject(name string) schema.Dimension { return schema.Dimension(schema.BySubjectPrefix + name) }
+
 // UsageQuery asks for sums of an account's ledger lines. A filter field that is left zero matches all lines.
 type UsageQuery struct {
 	Bucket schema.Bucket
