@@ -23,7 +23,7 @@ func FuzzConfig(f *testing.F) {
 		if err := os.WriteFile(path, []byte(file), node.ModePrivate); err != nil {
 			t.Fatal(err)
 		}
-		var c cli
+		var c commandTree
 		parser, err := kong.New(&c, ctl.Vars(), kong.Name("bursar"), kong.DefaultEnvars("BURSAR_FUZZ"), kong.Exit(func(int) {}))
 		if err != nil {
 			t.Fatal(err)

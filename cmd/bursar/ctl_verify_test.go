@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
@@ -194,16 +195,16 @@ func TestStoppedNodeIsVerifiedOnItsDisk(t *testing.T) {
 	verify := func(format string) (string, error) {
 		var out bytes.Buffer
 		c := &ctl.LedgerVerifyCmd{DataDir: dir}
-		v := &ctl.Verification{Out: &out, Format: format, Shown: ctl.NewProgress(io.Discard)}
+		v := &ctl.Verification{Out: &out, Format: format, Shown: cli.NewProgress(io.Discard)}
 		err := c.VerifyDir(context.Background(), v, node.NewLogger(io.Discard, slog.LevelError))
 		err = errors.Join(err, v.End())
 		return out.String(), err
 	}
-	out, err := verify(ctl.OutputTable)
+	out, err := verify(cli.OutputTable)
 	if err != nil || !strings.HasPrefix(out, "acme: The ledger passed verification. Checked: 70 lines, 70 event IDs") {
 		t.Fatalf("%q, %v", out, err)
 	}
-	if out, err = verify(ctl.OutputJSON); err != nil || !strings.Contains(out, `"valid": true`) {
+	if out, err = verify(cli.OutputJSON); err != nil || !strings.Contains(out, `"valid": true`) {
 		t.Errorf("%s, %v", out, err)
 	}
 	if after := filesBelow(t, dir); !slices.Equal(before, after) {
@@ -214,13 +215,13 @@ func TestStoppedNodeIsVerifiedOnItsDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := verify(ctl.OutputTable); err == nil || !strings.Contains(err.Error(), "Stop the node first") {
+	if _, err := verify(cli.OutputTable); err == nil || !strings.Contains(err.Error(), "Stop the node first") {
 		t.Errorf("of a running node: %v", err)
 	}
 	lock.Close()
 
 	flipBits(t, filepath.Join(dir, node.StateDir))
-	if out, err = verify(ctl.OutputTable); err == nil {
+	if out, err = verify(cli.OutputTable); err == nil {
 		t.Errorf("with flipped bits: %q", out)
 	}
 }

@@ -8,6 +8,8 @@
 //	main.go, config.go        the command tree, exit codes, signals; flags from a YAML file
 //	node/                     one node, from its data directory to its open ports, and back
 //	ctl/                      the clients of the API, one file for each resource
+//	apply/                    configuration from a file, and an account's export as such files
+//	cli/                      what those commands share: connections, flags, edits and output
 //	dev/                      three nodes in one process, with a demo company
 //	recovery/                 everything out of a cluster, and into a new one: backup, salvage, restore
 //	resend/                   a ledger's export as events, for ingest after a restore

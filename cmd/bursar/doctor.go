@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/doctor"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -18,7 +18,7 @@ type doctorCmd struct {
 	Account   []string      `help:"Also test this account's own providers; repeatable." placeholder:"ID"`
 	BackupAge time.Duration `help:"Maximum acceptable age of the last backup." default:"25h"`
 	Strict    bool          `help:"Exit with 1 for warnings too."`
-	ctl.AdminFlags
+	cli.AdminFlags
 }
 
 // Help implements kong's HelpProvider.
@@ -32,9 +32,9 @@ To check a node's settings, run this command on the node's machine, with the sam
 }
 
 // Run prints the report. --config counts as a file to check if it has the settings of a node or a gateway.
-func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
+func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *commandTree) error {
 	if c.BackupAge <= 0 {
-		return ctl.UsageError{Err: message.New("--backup-age must be a duration above 0, such as 25h, not %v.", c.BackupAge)}
+		return cli.UsageError{Err: message.New("--backup-age must be a duration above 0, such as 25h, not %v.", c.BackupAge)}
 	}
 	if len(c.Settings) == 0 && root.Config != "" {
 		if commands, _ := commandsIn(string(root.Config)); len(commands) > 0 { // kong has read the file
@@ -45,13 +45,13 @@ func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 	if err != nil {
 		return err
 	}
-	if c.Output == ctl.OutputJSON {
-		err = ctl.WriteJSON(k.Stdout, report)
+	if c.Output == cli.OutputJSON {
+		err = cli.WriteJSON(k.Stdout, report)
 	} else {
 		err = report.Print(k.Stdout)
 	}
 	if err == nil && (report.Failures > 0 || c.Strict && report.Warnings > 0) {
-		return ctl.ExitStatus(exitFailed)
+		return cli.ExitStatus(exitFailed)
 	}
 	return err
 }
@@ -61,14 +61,14 @@ func (c *doctorCmd) examine(ctx context.Context, k *kong.Context) (*doctor.Repor
 		return checkSettings(c.Settings), nil
 	}
 	if len(c.Admin) == 0 {
-		return nil, ctl.UsageError{Err: message.New("There is nothing to check. Give the nodes' addresses with --admin, or name a settings file.")}
+		return nil, cli.UsageError{Err: message.New("There is nothing to check. Give the nodes' addresses with --admin, or name a settings file.")}
 	}
 	nodes, token, err := c.Credentials(ctx, k)
-	if errors.Is(err, ctl.ErrNoToken) { // the report says what it cannot check
+	if errors.Is(err, cli.ErrNoToken) { // the report says what it cannot check
 		nodes = c.Admin
 	} else if err != nil {
 		return nil, err
 	}
-	report := doctor.Cluster(ctx, doctor.Options{Admin: ctl.WithScheme(nodes), Token: token, Accounts: c.Account, BackupAge: c.BackupAge})
+	report := doctor.Cluster(ctx, doctor.Options{Admin: cli.WithScheme(nodes), Token: token, Accounts: c.Account, BackupAge: c.BackupAge})
 	return report, ctx.Err()
 }

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer"
@@ -11,7 +11,7 @@ import (
 
 func TestTheProcessTestsHaveTheProgramsConstants(t *testing.T) {
 	for name, c := range map[string]struct{ rig, program any }{
-		"ExitUsage":     {e2e.ExitUsage, ctl.ExitUsage},
+		"ExitUsage":     {e2e.ExitUsage, cli.ExitUsage},
 		"RootTokenEnv":  {e2e.RootTokenEnv, node.RootTokenEnv},
 		"RootTokenFile": {e2e.RootTokenFile, node.RootTokenFile},
 		"NoLeader":      {e2e.NoLeader, enforcer.NoLeader},

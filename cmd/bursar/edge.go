@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -102,7 +102,7 @@ func (f *edgeFlags) openEdge(log *slog.Logger) (e node.Edge, metrics []prometheu
 		return e, metrics, nil
 	}
 	if e.TLS, err = node.NewHTTPS(f.HTTPSCert, f.HTTPSKey, log); err != nil {
-		return e, nil, ctl.UsageError{Err: err}
+		return e, nil, cli.UsageError{Err: err}
 	}
 	return e, append(metrics, e.TLS.Metrics()...), nil
 }

@@ -21,7 +21,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/connlimit"
@@ -44,7 +44,7 @@ type gatewayCmd struct {
 	MasterKeyFile string        `help:"File with the nodes' master key. It lets the gateway use the providers, log exports, MCP servers and guardrails stored in the cluster. The gateway's token must cover all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
 	providerFlags
-	ctl.TokenFlags
+	cli.TokenFlags
 }
 
 // providerFlags choose the AI companies that a gateway calls.
@@ -70,7 +70,7 @@ func (f *providerFlags) open(own string, log *slog.Logger) (gateway.Providers, e
 	}
 	file, err := gateway.OpenFile(f.Providers, log)
 	if err != nil {
-		return nil, ctl.UsageError{Err: fmt.Errorf("--providers: %w", err)}
+		return nil, cli.UsageError{Err: fmt.Errorf("--providers: %w", err)}
 	}
 	return file, nil
 }
@@ -110,7 +110,7 @@ func networks(flag string, texts []string) (all outbound.Addresses, err error) {
 }
 
 // Run runs the gateway until ctx ends.
-func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
+func (c *gatewayCmd) Run(ctx context.Context, root *commandTree) error {
 	log := node.NewLogger(os.Stderr, node.LogLevel(root.LogLevel, slog.LevelInfo))
 	defer node.GatewayGarbage()()
 	options, err := c.options(log)
@@ -129,7 +129,7 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 	if c.MasterKeyFile != "" {
 		master, err := vault.ReadMasterKey(c.MasterKeyFile)
 		if err != nil {
-			return ctl.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}
+			return cli.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}
 		}
 		remote := &node.RemoteProviders{Client: options.Client, Master: master, Also: options.Providers, Log: log, KeepWhileAway: c.FailOpenFor > 0}
 		options.Providers, options.Sinks = remote, remote
@@ -169,22 +169,22 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 // options returns the gateway's options according to the flags.
 func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	if c.DataDir == "" {
-		return o, ctl.UsageError{Err: missingDataDir()}
+		return o, cli.UsageError{Err: missingDataDir()}
 	}
 	o.Dir = c.DataDir
 	token, err := c.Secret()
 	if err != nil {
-		return o, ctl.UsageError{Err: err}
+		return o, cli.UsageError{Err: err}
 	}
 	o.FailOpen, _ = c.failOpen() // Validate has refused bad bounds
 	wait := gateway.ClusterWait(o.FailOpen)
-	o.Client, err = client.New(client.Options{Endpoints: ctl.WithScheme(c.Endpoint), Token: token, ClusterWait: wait})
+	o.Client, err = client.New(client.Options{Endpoints: cli.WithScheme(c.Endpoint), Token: token, ClusterWait: wait})
 	if err != nil {
-		return o, ctl.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
+		return o, cli.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
 	}
 	o.Logger, o.Registerer = log, prometheus.NewRegistry()
 	if o.Allow, o.AllowShared, err = c.allowed(); err != nil {
-		return o, ctl.UsageError{Err: err}
+		return o, cli.UsageError{Err: err}
 	}
 	o.Providers, err = c.open(c.GatewayAddr, log)
 	o.Origins, o.Objects = c.GatewayOrigins, c.grants()

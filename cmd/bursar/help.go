@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 // firstCommands are the commands of a first week. With its heading and its end, the list fits a screen of 80 by 24.
@@ -58,7 +58,7 @@ func (c *helpCmd) Run(k *kong.Context) error {
 		err = traced.Error
 	}
 	if err != nil {
-		return ctl.UsageError{Err: fmt.Errorf("%w\nTry: bursar help --all", err)}
+		return cli.UsageError{Err: fmt.Errorf("%w\nTry: bursar help --all", err)}
 	}
 	if c.All {
 		return kong.DefaultHelpPrinter(helpOptions, traced)

@@ -9,7 +9,7 @@ import (
 
 func TestTheFirstPageOfHelpFitsAScreenAndAllHasEveryCommand(t *testing.T) {
 	var out strings.Builder
-	parser, err := newParser(t.Context(), &cli{}, kong.Writers(&out, &out))
+	parser, err := newParser(t.Context(), &commandTree{}, kong.Writers(&out, &out))
 	if err != nil {
 		t.Fatal(err)
 	}

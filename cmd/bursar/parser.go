@@ -9,12 +9,13 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 )
 
 // newParser returns the parser of all commands.
-func newParser(ctx context.Context, c *cli, more ...kong.Option) (*kong.Kong, error) {
-	return kong.New(c, append(more, ctl.Vars(), ctl.Durations(),
+func newParser(ctx context.Context, c *commandTree, more ...kong.Option) (*kong.Kong, error) {
+	return kong.New(c, append(more, ctl.Vars(), cli.Durations(),
 		kong.Name("bursar"),
 		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
 		kong.UsageOnError(),
@@ -26,7 +27,7 @@ func newParser(ctx context.Context, c *cli, more ...kong.Option) (*kong.Kong, er
 
 // parserFor returns a parser for one command line. To build all commands takes longer than most of them run,
 // so it has only the one that the line begins with, if that is enough.
-func parserFor(ctx context.Context, c *cli, args []string) (*kong.Kong, error) {
+func parserFor(ctx context.Context, c *commandTree, args []string) (*kong.Kong, error) {
 	if len(args) > 0 && !readsOtherCommands(args) {
 		if k, err := newParser(ctx, c, withoutCommandsBut(args[0])); err == nil && childCommand(k.Model.Node, args[0]) != nil {
 			return k, nil
@@ -44,7 +45,7 @@ func readsOtherCommands(args []string) bool {
 // withoutCommandsBut leaves out the commands at the top level that cannot have this name.
 func withoutCommandsBut(name string) kong.Option {
 	var others []string
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[cli]()) {
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[commandTree]()) {
 		_, isCommand := f.Tag.Lookup("cmd")
 		isNamed := strings.EqualFold(f.Name, strings.ReplaceAll(name, "-", "")) || f.Tag.Get("name") == name
 		if isCommand && !isNamed {

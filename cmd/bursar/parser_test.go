@@ -25,12 +25,12 @@ func grammar(n *kong.Node) string {
 }
 
 func TestACommandIsTheSameAloneAsAmongAll(t *testing.T) {
-	all, err := newParser(t.Context(), &cli{})
+	all, err := newParser(t.Context(), &commandTree{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, command := range all.Model.Children {
-		k, err := parserFor(t.Context(), &cli{}, []string{command.Name})
+		k, err := parserFor(t.Context(), &commandTree{}, []string{command.Name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +42,7 @@ func TestACommandIsTheSameAloneAsAmongAll(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{nil, {"--help"}, {"kye"}, {"Key"}, {"help", "key"}, {"serve", "--config=x"}, {"key", "--config", "x"}} {
-		if k, err := parserFor(t.Context(), &cli{}, args); err != nil || len(k.Model.Children) != len(all.Model.Children) {
+		if k, err := parserFor(t.Context(), &commandTree{}, args); err != nil || len(k.Model.Children) != len(all.Model.Children) {
 			t.Errorf("%q lacks commands that it may need (error %v)", args, err)
 		}
 	}

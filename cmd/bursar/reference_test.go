@@ -20,7 +20,7 @@ import (
 var writeReference = flag.Bool("write-reference", false, "write the pages of docs/reference")
 
 func referencePages(t *testing.T) map[string]string {
-	parser, err := newParser(t.Context(), &cli{})
+	parser, err := newParser(t.Context(), &commandTree{})
 	data, dataErr := reference.DataAPI(server.Document())
 	control, controlErr := reference.ControlAPI(admin.Document())
 	if err := errors.Join(err, dataErr, controlErr); err != nil {
@@ -56,7 +56,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 }
 
 func TestReferenceNamesEveryVariable(t *testing.T) {
-	parser, err := newParser(t.Context(), &cli{})
+	parser, err := newParser(t.Context(), &commandTree{})
 	if err != nil {
 		t.Fatal(err)
 	}

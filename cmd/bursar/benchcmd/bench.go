@@ -15,7 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/bench"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
@@ -40,7 +40,7 @@ type Cmd struct {
 type benchTarget struct {
 	Endpoint []string `help:"Data plane base URLs." default:"http://127.0.0.1:7070" sep:","`
 	Admin    []string `help:"Control plane base URLs of all nodes." default:"http://127.0.0.1:7080" sep:","`
-	ctl.TokenFlags
+	cli.TokenFlags
 	Account  string `help:"Account to create for this run and keep afterwards. Default: a temporary account, which is purged." placeholder:"ID"`
 	InFlight int    `help:"Maximum concurrent calls." default:"256"`
 
@@ -52,22 +52,22 @@ func (t *benchTarget) connect(adminToken string) (*client.Client, *client.Admin,
 	if t.Account == "" {
 		t.Account, t.temporary = "bench-"+strings.ToLower(ulid.Make().String()), true
 	}
-	t.Endpoint, t.Admin = ctl.WithScheme(t.Endpoint), ctl.WithScheme(t.Admin)
+	t.Endpoint, t.Admin = cli.WithScheme(t.Endpoint), cli.WithScheme(t.Admin)
 	token, err := t.Secret()
 	if err != nil {
-		return nil, nil, ctl.UsageError{Err: err}
+		return nil, nil, cli.UsageError{Err: err}
 	}
 	if adminToken == "" {
 		adminToken = token
 	}
 	data, err := client.New(client.Options{Endpoints: t.Endpoint, Token: token})
 	if err != nil {
-		return nil, nil, ctl.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
+		return nil, nil, cli.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
 	}
 	admin, err := client.NewAdmin(t.Admin, adminToken)
 	if err != nil {
 		data.Close()
-		return nil, nil, ctl.UsageError{Err: fmt.Errorf("--admin: %w", err)}
+		return nil, nil, cli.UsageError{Err: fmt.Errorf("--admin: %w", err)}
 	}
 	return data, admin, nil
 }
@@ -114,8 +114,8 @@ type textOutput struct {
 func (o *textOutput) write(w io.Writer, r textReport) error { return writeText(w, o.Output, r) }
 
 func writeText(w io.Writer, format string, r textReport) error {
-	if format == ctl.OutputJSON {
-		return ctl.WriteJSON(w, r)
+	if format == cli.OutputJSON {
+		return cli.WriteJSON(w, r)
 	}
 	return r.WriteText(w)
 }
@@ -133,7 +133,7 @@ type benchOutput struct {
 }
 
 // formats of files by their ending.
-var formats = map[string]string{".txt": outputText, ".json": ctl.OutputJSON, ".html": outputHTML}
+var formats = map[string]string{".txt": outputText, ".json": cli.OutputJSON, ".html": outputHTML}
 
 // Validate implements kong's hook.
 func (o *benchOutput) Validate() error {

@@ -12,7 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/bench"
 	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/bench/sandbox"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -60,7 +60,7 @@ func (c *benchCustomersCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	live := ctl.NewBenchProgress(k.Stderr)
+	live := cli.NewBenchProgress(k.Stderr)
 	defer live.Done()
 	report := &bench.CustomersReport{Nodes: c.Nodes}
 	for _, n := range c.Customers {

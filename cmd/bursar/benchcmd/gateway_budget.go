@@ -15,8 +15,8 @@ import (
 	"github.com/bursar-dev/bursar/bench"
 	"github.com/bursar-dev/bursar/bench/sandbox"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/cmdline"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -53,7 +53,7 @@ func (c *benchGatewayCmd) budgetCases() (cases, keys []string, err error) {
 func (c *benchGatewayCmd) runBudget(ctx context.Context, k *kong.Context) (*bench.BudgetReport, error) {
 	cases, keys, err := c.budgetCases()
 	if err != nil {
-		return nil, ctl.UsageError{Err: err}
+		return nil, cli.UsageError{Err: err}
 	}
 	test := &bench.Budget{Provider: new(bench.BudgetProvider), Model: bench.BudgetModel}
 	mock, err := serveMock(c.MockAddr, test.Provider)
@@ -61,7 +61,7 @@ func (c *benchGatewayCmd) runBudget(ctx context.Context, k *kong.Context) (*benc
 		return nil, err
 	}
 	defer mock.Close()
-	live := ctl.NewBenchProgress(k.Stderr)
+	live := cli.NewBenchProgress(k.Stderr)
 	defer live.Done()
 	run := func(i int) (bench.BudgetRow, error) { return test.Run(ctx, cases[i], keys[i]) }
 	if c.Other != "" {

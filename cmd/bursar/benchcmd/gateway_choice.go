@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/bench"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 // The groups of the flags of `bursar bench gateway`, one for each benchmark.
@@ -24,7 +24,7 @@ func (c *benchGatewayCmd) chosen(k *kong.Context) (agents, oneNode bool) {
 		isTyped := p.Flag != nil && !p.Resolved // a rate in a file or the environment may be meant for bench load
 		return isTyped && p.Flag.Group != nil && p.Flag.Group.Key == agentsGroup
 	})
-	oneNode = ctl.GivenInGroup(k, oneNodeGroup)
+	oneNode = cli.GivenInGroup(k, oneNodeGroup)
 	if agents || oneNode {
 		return agents, oneNode
 	}
@@ -44,7 +44,7 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 	var reports gatewayReports
 	if agents {
 		if err := c.Agents.validate(); err != nil {
-			return ctl.UsageError{Err: err}
+			return cli.UsageError{Err: err}
 		}
 		reports.AgentsReport, err = c.runAgents(ctx, k)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -26,24 +28,24 @@ type accountCmd struct {
 	Freeze   accountFreezeCmd   `cmd:"" help:"Freeze an account, so that all its calls are refused. Usage is still recorded."`
 	Unfreeze accountUnfreezeCmd `cmd:"" help:"Unfreeze an account."`
 
-	Export    accountExportCmd    `cmd:"" help:"Write an account's ledger, statements, audit trail and configuration into a directory."`
+	Export    apply.ExportCommand `cmd:"" help:"Write an account's ledger, statements, audit trail and configuration into a directory."`
 	Delete    accountDeleteCmd    `cmd:"" help:"Delete an account, which you must freeze first. Its data is permanently removed after a grace period."`
 	Undelete  accountUndeleteCmd  `cmd:"" help:"Cancel a deletion whose purge has not begun."`
 	Deletions accountDeletionsCmd `cmd:"" help:"List deleted accounts and the progress of their purge."`
 }
 
-var accountColumns = []column[client.Account]{
-	{title: "ACCOUNT", cell: func(a client.Account) string { return a.ID }},
-	{title: "NAME", cell: func(a client.Account) string { return a.Name }},
-	{title: "TIME ZONE", cell: func(a client.Account) string { return a.Timezone }},
-	{title: "SIGN-IN", cell: func(a client.Account) string {
+var accountColumns = []cli.Column[client.Account]{
+	{Title: "ACCOUNT", Cell: func(a client.Account) string { return a.ID }},
+	{Title: "NAME", Cell: func(a client.Account) string { return a.Name }},
+	{Title: "TIME ZONE", Cell: func(a client.Account) string { return a.Timezone }},
+	{Title: "SIGN-IN", Cell: func(a client.Account) string {
 		if a.SignIn == nil {
 			return "any"
 		}
 		return a.SignIn.Require
 	}},
-	{title: "FROZEN", cell: func(a client.Account) string { return yes(a.Frozen) }},
-	{title: "CREATED", cell: func(a client.Account) string { return at(a.CreatedAt) }},
+	{Title: "FROZEN", Cell: func(a client.Account) string { return cli.YesNo(a.Frozen) }},
+	{Title: "CREATED", Cell: func(a client.Account) string { return cli.FormatTime(a.CreatedAt) }},
 }
 
 type accountCreateCmd struct {
@@ -52,55 +54,57 @@ type accountCreateCmd struct {
 	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the account's ledger has its first entry." placeholder:"ZONE"`
 
 	Pseudonymize []string `env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names. Default: member,end_user." placeholder:"SUBJECT"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Run looks first, because the API would rename an existing account.
 func (c *accountCreateCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		switch _, err := s.Account(ctx, c.Account); {
 		case err == nil:
 			return message.New("The account %s already exists. To rename it, use bursar account rename.", c.Account)
 		case !errors.Is(err, client.ErrNotFound):
 			return err
 		}
-		return table(s, accountColumns).one(s.PutAccount(ctx, client.Account{ID: c.Account, Name: cmp.Or(c.Name, c.Account), Timezone: c.Timezone, Pseudonymize: pseudonymized(c.Pseudonymize)}))
+		return cli.Table(s, accountColumns).One(s.PutAccount(ctx, client.Account{
+			ID: c.Account, Name: cmp.Or(c.Name, c.Account), Timezone: c.Timezone, Pseudonymize: pseudonymized(c.Pseudonymize),
+		}))
 	})
 }
 
 type accountRenameCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Name    string `arg:"" help:"Display name."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Run looks first, because the API would create a missing account.
 func (c *accountRenameCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if _, err := s.Account(ctx, c.Account); err != nil {
 			return err
 		}
-		return table(s, accountColumns).one(s.PutAccount(ctx, client.Account{ID: c.Account, Name: c.Name}))
+		return cli.Table(s, accountColumns).One(s.PutAccount(ctx, client.Account{ID: c.Account, Name: c.Name}))
 	})
 }
 
-type accountListCmd struct{ AdminFlags }
+type accountListCmd struct{ cli.AdminFlags }
 
 func (c *accountListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, accountColumns).all(s.Accounts(ctx))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, accountColumns).All(s.Accounts(ctx))
 	})
 }
 
 // accountArg is a command about one account.
 type accountArg struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *accountArg) do(ctx context.Context, k *kong.Context, call func(*client.Admin, context.Context, string) (client.Account, error)) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, accountColumns).one(call(s.Admin, ctx, c.Account))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, accountColumns).One(call(s.Admin, ctx, c.Account))
 	})
 }
 
@@ -108,19 +112,19 @@ type accountSignInCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Require string `required:"" enum:"oidc,second-factor,nothing" help:"How members must sign in. 'oidc' requires SSO. 'second-factor' accepts any of 2FA, a passkey or SSO. 'nothing' removes the requirement." placeholder:"HOW"`
 	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation at a terminal, even if the requirement locks members out."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 	require := map[string]string{"oidc": "oidc", "second-factor": "second_factor", "nothing": ""}[c.Require]
-	return c.With(k, func(s *Conn) error {
-		if changes := s.changes; changes.terminal && !c.Yes && changes.asking == nil {
-			changes.confirm = func() error {
-				stopsNobody := len(changes.asking) == 0
-				return confirm(k, stopsNobody, "Save this requirement? Anyone whose sign-in does not meet it will be signed out.")
+	return c.With(k, func(s *cli.Conn) error {
+		if changes := s.Changes; changes.Terminal && !c.Yes && changes.Asking == nil {
+			changes.Confirm = func() error {
+				stopsNobody := len(changes.Asking) == 0
+				return cli.Confirm(k, stopsNobody, "Save this requirement? Anyone whose sign-in does not meet it will be signed out.")
 			}
 		}
-		return table(s, accountColumns).one(s.RequireSignIn(ctx, c.Account, require))
+		return cli.Table(s, accountColumns).One(s.RequireSignIn(ctx, c.Account, require))
 	})
 }
 
@@ -137,36 +141,38 @@ type accountSetCmd struct {
 	RefuseUnknownEntities *bool `negatable:"" env:"-" help:"Refuse a budget check if none of the teams, customers or other entities that it names exists, as with a misspelled ID. By default, such a check is allowed with a warning. Checks made with an API key are not affected."`
 
 	Pseudonymize []string `list:"adds" env:"-" help:"Whose names to replace with pseudonyms in the ledger and the audit trail from now on, as in --pseudonymize=member,end_user. Pseudonyms let you erase a person's name later. Use --pseudonymize=none to store real names." placeholder:"SUBJECT"`
-	AdminFlags
-	changeFlags[client.Account]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Account]
 }
 
 func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if !asksForChange(k) {
-		return UsageError{message.New("There is nothing to change. Give --detect-subjects, --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --refuse-unknown-entities or --pseudonymize.")}
+	if !cli.AsksForChange(k) {
+		return cli.UsageError{Err: message.New("There is nothing to change. Give --detect-subjects, --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --refuse-unknown-entities or --pseudonymize.")}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		stored, err := s.Account(ctx, c.Account)
 		if err != nil {
 			return err
 		}
-		columns := append(slices.Clone(accountColumns), column[client.Account]{title: "DETECT SUBJECTS", cell: func(a client.Account) string {
-			return yes(a.DetectSubjects == nil || *a.DetectSubjects)
+		columns := append(slices.Clone(accountColumns), cli.Column[client.Account]{Title: "DETECT SUBJECTS", Cell: func(a client.Account) string {
+			return cli.YesNo(a.DetectSubjects == nil || *a.DetectSubjects)
 		}}, pseudonymsColumn)
 		if c.EndUserHeader != nil || c.MemberHeader != nil {
 			columns = append(columns,
-				column[client.Account]{title: "END USER HEADER", cell: func(a client.Account) string { return orDash(a.EndUserHeader) }},
-				column[client.Account]{title: "MEMBER HEADER", cell: func(a client.Account) string { return orDash(a.MemberHeader) }})
+				cli.Column[client.Account]{Title: "END USER HEADER", Cell: func(a client.Account) string { return orDash(a.EndUserHeader) }},
+				cli.Column[client.Account]{Title: "MEMBER HEADER", Cell: func(a client.Account) string { return orDash(a.MemberHeader) }})
 		}
 		if c.HelpText != nil || c.HelpURL != nil {
 			columns = append(columns,
-				column[client.Account]{title: "HELP TEXT", cell: func(a client.Account) string { return orDash(a.HelpText) }},
-				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
+				cli.Column[client.Account]{Title: "HELP TEXT", Cell: func(a client.Account) string { return orDash(a.HelpText) }},
+				cli.Column[client.Account]{Title: "HELP URL", Cell: func(a client.Account) string { return orDash(a.HelpURL) }})
 		}
 		if c.RefuseUnknownEntities != nil {
-			columns = append(columns, column[client.Account]{title: "REFUSE UNKNOWN ENTITIES", cell: func(a client.Account) string { return yes(a.RefuseUnknownEntities != nil) }})
+			columns = append(columns, cli.Column[client.Account]{
+				Title: "REFUSE UNKNOWN ENTITIES", Cell: func(a client.Account) string { return cli.YesNo(a.RefuseUnknownEntities != nil) },
+			})
 		}
-		return table(s, columns).one(s.PutAccount(ctx, client.Account{
+		return cli.Table(s, columns).One(s.PutAccount(ctx, client.Account{
 			ID: c.Account, Name: stored.Name, DetectSubjects: c.DetectSubjects, Pseudonymize: pseudonymized(c.Pseudonymize), EndUserHeader: c.EndUserHeader, MemberHeader: c.MemberHeader,
 			HelpText: c.HelpText, HelpURL: c.HelpURL, RefuseUnknownEntities: c.RefuseUnknownEntities,
 		}))
@@ -195,7 +201,7 @@ type accountDeleteCmd struct {
 	Account  string `arg:"" help:"ID of the account, which must be frozen."`
 	PurgeNow bool   `env:"-" help:"Purge the account's data now, without a grace period. This works only for an account that is less than a day old."`
 	Yes      bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *accountDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -203,12 +209,14 @@ func (c *accountDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.PurgeNow {
 		when = "now"
 	}
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete account %s, and purge its ledger, statements, budgets and keys %s?", c.Account, when)); err != nil {
+	if err := cli.Confirm(k, c.Yes, fmt.Sprintf("Delete account %s, and purge its ledger, statements, budgets and keys %s?", c.Account, when)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
-		columns := append(slices.Clone(accountColumns), column[client.Account]{title: "PURGE AT", cell: func(a client.Account) string { return at(a.PurgeAt) }})
-		return table(s, columns).one(s.DeleteAccount(ctx, c.Account, c.PurgeNow))
+	return c.With(k, func(s *cli.Conn) error {
+		columns := append(slices.Clone(accountColumns), cli.Column[client.Account]{
+			Title: "PURGE AT", Cell: func(a client.Account) string { return cli.FormatTime(a.PurgeAt) },
+		})
+		return cli.Table(s, columns).One(s.DeleteAccount(ctx, c.Account, c.PurgeNow))
 	})
 }
 
@@ -218,12 +226,12 @@ func (c *accountUndeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.do(ctx, k, (*client.Admin).UndeleteAccount)
 }
 
-var deletionColumns = []column[client.Deletion]{
-	{title: "ACCOUNT", cell: func(d client.Deletion) string { return d.Account }},
-	{title: "STATUS", cell: func(d client.Deletion) string { return d.Status }},
-	{title: "DELETED", cell: func(d client.Deletion) string { return at(&d.DeletedAt) }},
-	{title: "PURGE AT", cell: func(d client.Deletion) string { return at(&d.PurgeAt) }},
-	{title: "WAITING FOR", cell: func(d client.Deletion) string {
+var deletionColumns = []cli.Column[client.Deletion]{
+	{Title: "ACCOUNT", Cell: func(d client.Deletion) string { return d.Account }},
+	{Title: "STATUS", Cell: func(d client.Deletion) string { return d.Status }},
+	{Title: "DELETED", Cell: func(d client.Deletion) string { return cli.FormatTime(&d.DeletedAt) }},
+	{Title: "PURGE AT", Cell: func(d client.Deletion) string { return cli.FormatTime(&d.PurgeAt) }},
+	{Title: "WAITING FOR", Cell: func(d client.Deletion) string {
 		waiting := slices.Clone(d.PendingNodes)
 		if d.PendingArchive {
 			waiting = append(waiting, "the archive")
@@ -234,40 +242,41 @@ var deletionColumns = []column[client.Deletion]{
 
 type accountDeletionsCmd struct {
 	Account string `arg:"" optional:"" help:"Only this account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *accountDeletionsCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if c.Account != "" {
-			return table(s, deletionColumns).one(s.Deletion(ctx, c.Account))
+			return cli.Table(s, deletionColumns).One(s.Deletion(ctx, c.Account))
 		}
-		return table(s, deletionColumns).all(s.Deletions(ctx))
+		return cli.Table(s, deletionColumns).All(s.Deletions(ctx))
 	})
 }
 
-var scrubColumns = []column[client.NodeScrub]{
-	{title: "NODE", cell: func(n client.NodeScrub) string { return n.ID }},
-	{title: "PENDING", cell: func(n client.NodeScrub) string { return yes(n.Pending) }},
-	{title: "THROUGH INDEX", number: true, cell: func(n client.NodeScrub) string { return strconv.FormatUint(n.ThroughIndex, 10) }},
-	{title: "FINISHED", cell: func(n client.NodeScrub) string { return at(n.FinishedAt) }},
+var scrubColumns = []cli.Column[client.NodeScrub]{
+	{Title: "NODE", Cell: func(n client.NodeScrub) string { return n.ID }},
+	{Title: "PENDING", Cell: func(n client.NodeScrub) string { return cli.YesNo(n.Pending) }},
+	{Title: "THROUGH INDEX", Number: true, Cell: func(n client.NodeScrub) string { return strconv.FormatUint(n.ThroughIndex, 10) }},
+	{Title: "FINISHED", Cell: func(n client.NodeScrub) string { return cli.FormatTime(n.FinishedAt) }},
 }
 
-type clusterScrubCmd struct{ AdminFlags }
+type clusterScrubCmd struct{ cli.AdminFlags }
 
 func (c *clusterScrubCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		scrub, err := s.Scrub(ctx)
 		switch {
 		case err != nil:
 			return err
-		case s.Format == OutputJSON:
-			return WriteJSON(s.Out, scrub)
+		case s.Format == cli.OutputJSON:
+			return cli.WriteJSON(s.Out, scrub)
 		case scrub.RequestedIndex == 0:
 			_, err = fmt.Fprintln(s.Out, "The nodes have nothing to wipe from their disks. Nobody has erased personal data or purged an account yet.")
 			return err
 		}
-		fmt.Fprintf(s.Out, "The most recent request to erase personal data or purge an account was at %s (Raft log index %d).\n\n", at(scrub.RequestedAt), scrub.RequestedIndex)
-		return table(s, scrubColumns).list(scrub.Nodes, nil)
+		fmt.Fprintf(s.Out, "The most recent request to erase personal data or purge an account was at %s (Raft log index %d).\n\n",
+			cli.FormatTime(scrub.RequestedAt), scrub.RequestedIndex)
+		return cli.Table(s, scrubColumns).List(scrub.Nodes, nil)
 	})
 }

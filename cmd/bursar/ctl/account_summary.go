@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -25,43 +26,45 @@ type summaryFlags struct {
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"Output format: table, json or csv. CSV output lists every row in order of ID, so it ignores --limit and --sort-by. It also includes plans and metadata." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
-	TokenFlags
+	cli.TokenFlags
 }
 
 // print lists summaries. title is that of the ids.
-func (f *summaryFlags) print(ctx context.Context, k *kong.Context, title string, list func(*Conn, client.SummaryFilter) iter.Seq2[client.Summary, error]) error {
+func (f *summaryFlags) print(
+	ctx context.Context, k *kong.Context, title string, list func(*cli.Conn, client.SummaryFilter) iter.Seq2[client.Summary, error],
+) error {
 	if f.Limit < 0 {
-		return UsageError{message.New("--limit cannot be negative.")}
+		return cli.UsageError{Err: message.New("--limit cannot be negative.")}
 	}
 	filter := client.SummaryFilter{Search: f.Search, Capability: f.Capability, SortBy: f.SortBy, Order: f.Order}
 	if highestFirst := f.SortBy == "spend" || f.SortBy == "utilization"; highestFirst && f.Order == "" {
 		filter.Order = "desc"
 	}
-	return withAdmin(f.Admin, &f.TokenFlags, f.Output, k, func(s *Conn) error {
-		if s.Format == outputCSV {
+	return cli.WithAdmin(f.Admin, &f.TokenFlags, f.Output, k, func(s *cli.Conn) error {
+		if s.Format == cli.OutputCSV {
 			filter.SortBy, filter.Order = "id", "asc" // a page then reads only its own rows, and no row moves between pages
-			return writeSummaries(s.Out, list(s, filter), s.decimals(ctx, f.Capability).Decimals)
+			return writeSummaries(s.Out, list(s, filter), s.Decimals(ctx, f.Capability).Decimals)
 		}
-		rows, cut, err := firstOf(s, list(s, filter), f.Limit)
+		rows, cut, err := cli.FirstOf(s, list(s, filter), f.Limit)
 		if err != nil {
 			return err
 		}
-		capability := s.decimals(ctx, f.Capability)
+		capability := s.Decimals(ctx, f.Capability)
 		amount := func(n *int64) string { return optionalAmount(n, capability.Decimals) }
-		spendTitle, periods := "THIS MONTH", []column[client.Summary]{}
+		spendTitle, periods := "THIS MONTH", []cli.Column[client.Summary]{}
 		if len(rows) > 0 && rows[0].Period != nil {
 			spendTitle = "IN PERIOD"
-			periods = append(periods, column[client.Summary]{title: "PERIOD", cell: func(r client.Summary) string { return usagePeriodText(r.Period) }})
+			periods = append(periods, cli.Column[client.Summary]{Title: "PERIOD", Cell: func(r client.Summary) string { return usagePeriodText(r.Period) }})
 		}
-		return table(s, append([]column[client.Summary]{
-			{title: title, cell: func(r client.Summary) string { return r.ID }},
-			{title: "NAME", cell: func(r client.Summary) string { return r.Name }},
-			{title: "POLICIES", cell: func(r client.Summary) string { return strings.Join(r.Policies, ",") }},
-			{title: spendTitle, number: true, cell: func(r client.Summary) string { return amount(r.Spend) }},
-			{title: "BALANCE", number: true, cell: func(r client.Summary) string { return amount(r.Balance) }},
-			{title: "UNIT", cell: func(client.Summary) string { return capability.Unit }},
-			{title: "USED %", number: true, cell: func(r client.Summary) string { return percent(r.Utilization) }},
-		}, periods...)).part(rows, cut, nil)
+		return cli.Table(s, append([]cli.Column[client.Summary]{
+			{Title: title, Cell: func(r client.Summary) string { return r.ID }},
+			{Title: "NAME", Cell: func(r client.Summary) string { return r.Name }},
+			{Title: "POLICIES", Cell: func(r client.Summary) string { return strings.Join(r.Policies, ",") }},
+			{Title: spendTitle, Number: true, Cell: func(r client.Summary) string { return amount(r.Spend) }},
+			{Title: "BALANCE", Number: true, Cell: func(r client.Summary) string { return amount(r.Balance) }},
+			{Title: "UNIT", Cell: func(client.Summary) string { return capability.Unit }},
+			{Title: "USED %", Number: true, Cell: func(r client.Summary) string { return percent(r.Utilization) }},
+		}, periods...)).Part(rows, cut, nil)
 	})
 }
 
@@ -76,7 +79,7 @@ func writeSummaries(w io.Writer, rows iter.Seq2[client.Summary, error], decimals
 		if len(r.Metadata) > 0 {
 			metadata, _ = json.Marshal(r.Metadata) // it has only strings
 		}
-		cells := mapped([]string{r.ID, r.Name, r.Plan, r.PlanStatus, strings.Join(r.Policies, " "), r.Capability}, statement.Inert)
+		cells := cli.Mapped([]string{r.ID, r.Name, r.Plan, r.PlanStatus, strings.Join(r.Policies, " "), r.Capability}, statement.Inert)
 		cells = append(cells, optionalAmount(r.Spend, decimals), optionalAmount(r.Balance, decimals), string(metadata))
 		if err := sheet.Write(cells); err != nil {
 			return err
@@ -90,13 +93,13 @@ func optionalAmount(n *int64, decimals int) string {
 	if n == nil {
 		return ""
 	}
-	return formatAmount(*n, decimals)
+	return cli.FormatAmount(*n, decimals)
 }
 
 type accountSummaryCmd struct{ summaryFlags }
 
 func (c *accountSummaryCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.print(ctx, k, "ACCOUNT", func(s *Conn, f client.SummaryFilter) iter.Seq2[client.Summary, error] {
+	return c.print(ctx, k, "ACCOUNT", func(s *cli.Conn, f client.SummaryFilter) iter.Seq2[client.Summary, error] {
 		return s.AccountSummaries(ctx, f)
 	})
 }
@@ -111,7 +114,7 @@ type entitySummaryCmd struct {
 }
 
 func (c *entitySummaryCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.print(ctx, k, "ENTITY", func(s *Conn, f client.SummaryFilter) iter.Seq2[client.Summary, error] {
+	return c.print(ctx, k, "ENTITY", func(s *cli.Conn, f client.SummaryFilter) iter.Seq2[client.Summary, error] {
 		f.EntityType, f.Subtree, f.Period, f.Plan = c.Type, c.Subtree, c.Period, c.Plan
 		return s.EntitySummaries(ctx, c.Account, f)
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -52,7 +53,7 @@ func (r alertRow) says() string {
 	if x := new(client.CapacityLimit); strings.HasPrefix(r.Event, "capacity.") && json.Unmarshal(r.Details, x) == nil {
 		return x.Summary
 	}
-	amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }
+	amount := func(n int64) string { return cli.FormatAmount(n, r.capability.Decimals) + " " + r.Capability }
 	if x := new(client.PlanPeriod); r.Event == schema.EventPeriodClosed && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s: %s used, %s of overage", x.Plan, amount(x.Used), amount(x.Overage))
 	}
@@ -62,7 +63,7 @@ func (r alertRow) says() string {
 		case x.Overage > 0:
 			words = amount(x.Overage) + " of overage, to be invoiced"
 		case r.ExhaustedAt != nil:
-			words += "; overage starts at " + at(r.ExhaustedAt) + " at this pace"
+			words += "; overage starts at " + cli.FormatTime(r.ExhaustedAt) + " at this pace"
 		}
 		if x.Grant != "" {
 			words = fmt.Sprintf("%s of %s expired; %s", amount(x.Expired), x.Grant, words)
@@ -75,11 +76,11 @@ func (r alertRow) says() string {
 		}
 		return r.Target
 	}
-	words := fmt.Sprintf("%s of %s %s", formatAmount(*r.Used, r.capability.Decimals), formatAmount(*r.Limit, r.capability.Decimals), r.Capability)
+	words := fmt.Sprintf("%s of %s %s", cli.FormatAmount(*r.Used, r.capability.Decimals), cli.FormatAmount(*r.Limit, r.capability.Decimals), r.Capability)
 	if r.Cadence != nil && r.Details == nil { // credits have a period of their own
 		words += ", " + describeCadence(*r.Cadence)
 		if r.ResetsAt != nil && !r.ResetsAt.After(r.At) {
-			words += " from " + at(r.PeriodStart)
+			words += " from " + cli.FormatTime(r.PeriodStart)
 		}
 	}
 	if r.Threshold != 0 {
@@ -89,17 +90,17 @@ func (r alertRow) says() string {
 		words = r.Subject + ": " + words
 	}
 	if r.ExhaustedAt != nil {
-		words += ", on pace to run out at " + at(r.ExhaustedAt)
+		words += ", on pace to run out at " + cli.FormatTime(r.ExhaustedAt)
 	}
 	return words
 }
 
-var alertColumns = []column[alertRow]{
-	{title: "SEQ", number: true, cell: func(r alertRow) string { return fmt.Sprint(r.Seq) }},
-	{title: "AT", cell: func(r alertRow) string { return r.At.UTC().Format(time.RFC3339) }},
-	{title: "EVENT", cell: func(r alertRow) string { return r.Event }},
-	{title: "ENTITY", cell: func(r alertRow) string { return r.Entity }},
-	{title: "DETAIL", cell: alertRow.says},
+var alertColumns = []cli.Column[alertRow]{
+	{Title: "SEQ", Number: true, Cell: func(r alertRow) string { return fmt.Sprint(r.Seq) }},
+	{Title: "AT", Cell: func(r alertRow) string { return r.At.UTC().Format(time.RFC3339) }},
+	{Title: "EVENT", Cell: func(r alertRow) string { return r.Event }},
+	{Title: "ENTITY", Cell: func(r alertRow) string { return r.Entity }},
+	{Title: "DETAIL", Cell: alertRow.says},
 }
 
 type alertListCmd struct {
@@ -107,18 +108,18 @@ type alertListCmd struct {
 	Entity  string `help:"Only for this entity and its descendants."`
 	Event   string `help:"Only alerts of this type, or of a group of types such as budget.*" placeholder:"EVENT"`
 	Limit   int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *alertListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		row := func(a client.Alert) alertRow {
 			r := alertRow{Alert: a}
 			if a.Capability != "" {
-				r.capability = s.decimals(ctx, a.Capability)
+				r.capability = s.Decimals(ctx, a.Capability)
 			}
 			return r
 		}
-		return tableOf(s, alertColumns, row).upTo(s.Alerts(ctx, c.Account, client.AlertFilter{Entity: c.Entity, Event: c.Event}), c.Limit)
+		return cli.TableOf(s, alertColumns, row).UpTo(s.Alerts(ctx, c.Account, client.AlertFilter{Entity: c.Entity, Event: c.Event}), c.Limit)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -25,18 +26,18 @@ type channelCmd struct {
 	Replay     channelReplayCmd     `cmd:"" help:"Resend an earlier alert to the channel."`
 }
 
-var channelColumns = []column[client.Channel]{
-	{title: "CHANNEL", cell: func(c client.Channel) string { return c.ID }},
-	{title: "TYPE", cell: func(c client.Channel) string { return c.Type }},
-	{title: "TO", cell: func(c client.Channel) string {
+var channelColumns = []cli.Column[client.Channel]{
+	{Title: "CHANNEL", Cell: func(c client.Channel) string { return c.ID }},
+	{Title: "TYPE", Cell: func(c client.Channel) string { return c.Type }},
+	{Title: "TO", Cell: func(c client.Channel) string {
 		if c.ToConcerned {
 			return strings.Join(append(c.To, "those concerned"), ",")
 		}
 		return cmp.Or(c.URL, strings.Join(c.To, ","))
 	}},
-	{title: "EVENTS", cell: func(c client.Channel) string { return strings.Join(c.Events, ",") }},
-	{title: "ENTITY", cell: func(c client.Channel) string { return text(c.Entity) }},
-	{title: "STATUS", cell: func(c client.Channel) string {
+	{Title: "EVENTS", Cell: func(c client.Channel) string { return strings.Join(c.Events, ",") }},
+	{Title: "ENTITY", Cell: func(c client.Channel) string { return cli.TextOf(c.Entity) }},
+	{Title: "STATUS", Cell: func(c client.Channel) string {
 		status := c.Status
 		if c.Failing != "" {
 			status = "failing: " + c.Failing
@@ -44,22 +45,22 @@ var channelColumns = []column[client.Channel]{
 			status += ": " + c.Reason
 		}
 		if c.Pending > notice.MaxDeliveries { // disabling it would drop some
-			status += "; " + Count(c.Pending, "alert") + " pending"
+			status += "; " + cli.Count(c.Pending, "alert") + " pending"
 		}
 		if c.Dropped > 0 {
-			status += "; " + Count(c.Dropped, "alert") + " dropped"
+			status += "; " + cli.Count(c.Dropped, "alert") + " dropped"
 		}
 		return status
 	}},
 }
 
 // withSecret adds the secret's column if there is one to show.
-func withSecret(s *Conn, c client.Channel, err error) error {
+func withSecret(s *cli.Conn, c client.Channel, err error) error {
 	columns := channelColumns
 	if c.Secret != "" {
-		columns = append([]column[client.Channel]{{title: "SECRET (shown once)", cell: func(c client.Channel) string { return c.Secret }}}, columns...)
+		columns = append([]cli.Column[client.Channel]{{Title: "SECRET (shown once)", Cell: func(c client.Channel) string { return c.Secret }}}, columns...)
 	}
-	return table(s, columns).one(c, err)
+	return cli.Table(s, columns).One(c, err)
 }
 
 // channelRef names a channel in a command.
@@ -80,8 +81,8 @@ type channelSetCmd struct {
 
 	EmailConcerned bool `names:"to_concerned" help:"Email each alert to the people it affects. Members and team leads get the alerts about their budgets and spending spikes. Approvers get requests for more budget, and requesters get the decision."`
 
-	AdminFlags
-	changeFlags[client.Channel]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Channel]
 }
 
 func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -100,13 +101,13 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Disable {
 		x.Status = "disabled"
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if x.Type == "" {
-			s.changes.edit.incomplete = message.New("A channel needs a destination. Give --webhook URL, --slack URL or --email ADDRESS.")
+			s.Changes.Edit.Incomplete = message.New("A channel needs a destination. Give --webhook URL, --slack URL or --email ADDRESS.")
 		}
 		made, err := s.PutChannel(ctx, c.Account, x)
 		if err == nil && made.Status == "disabled" && !c.Disable {
-			fmt.Fprintln(s.warnings, "warning: The channel is still disabled. To enable it, run:", input.Command("channel set %s %s --enable", c.Account, c.ID))
+			fmt.Fprintln(s.Warnings, "warning: The channel is still disabled. To enable it, run:", input.Command("channel set %s %s --enable", c.Account, c.ID))
 		}
 		return withSecret(s, made, err)
 	})
@@ -114,42 +115,42 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *channelListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, channelColumns).all(s.Channels(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, channelColumns).All(s.Channels(ctx, c.Account)) })
 }
 
 type channelDeleteCmd struct {
 	channelRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *channelDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteChannel(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteChannel(ctx, c.Account, c.ID) })
 }
 
 type channelRotateCmd struct {
 	channelRef
 	Overlap time.Duration `help:"How long to keep signing webhook requests with both the old and the new secret, such as 24h. Default: the old secret stops being used immediately." placeholder:"DURATION"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *channelRotateCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		made, err := s.RotateChannel(ctx, c.Account, c.ID, c.Overlap)
 		return withSecret(s, made, err)
 	})
 }
 
-var deliveryColumns = []column[client.Delivery]{
-	{title: "DELIVERY", cell: func(d client.Delivery) string { return d.ID }},
-	{title: "EVENT", cell: func(d client.Delivery) string { return d.Event }},
-	{title: "STATE", cell: func(d client.Delivery) string { return d.State }},
-	{title: "ATTEMPTS", number: true, cell: func(d client.Delivery) string { return fmt.Sprint(len(d.Attempts)) }},
-	{title: "NEXT", cell: func(d client.Delivery) string { return at(d.NextAt) }},
-	{title: "LAST RESPONSE", cell: func(d client.Delivery) string {
+var deliveryColumns = []cli.Column[client.Delivery]{
+	{Title: "DELIVERY", Cell: func(d client.Delivery) string { return d.ID }},
+	{Title: "EVENT", Cell: func(d client.Delivery) string { return d.Event }},
+	{Title: "STATE", Cell: func(d client.Delivery) string { return d.State }},
+	{Title: "ATTEMPTS", Number: true, Cell: func(d client.Delivery) string { return fmt.Sprint(len(d.Attempts)) }},
+	{Title: "NEXT", Cell: func(d client.Delivery) string { return cli.FormatTime(d.NextAt) }},
+	{Title: "LAST RESPONSE", Cell: func(d client.Delivery) string {
 		if len(d.Attempts) == 0 {
 			return ""
 		}
@@ -170,33 +171,33 @@ const shownAnswer = 60
 
 type channelTestCmd struct {
 	channelRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *channelTestCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, deliveryColumns).one(s.TestChannel(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, deliveryColumns).One(s.TestChannel(ctx, c.Account, c.ID)) })
 }
 
 type channelDeliveriesCmd struct {
 	channelRef
 	Limit int `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *channelDeliveriesCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, deliveryColumns).upTo(s.Deliveries(ctx, c.Account, c.ID), c.Limit)
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, deliveryColumns).UpTo(s.Deliveries(ctx, c.Account, c.ID), c.Limit)
 	})
 }
 
 type channelReplayCmd struct {
 	channelRef
 	Delivery string `arg:"" help:"ID of the delivery (dlv_…)."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *channelReplayCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, deliveryColumns).one(s.ReplayDelivery(ctx, c.Account, c.ID, c.Delivery))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, deliveryColumns).One(s.ReplayDelivery(ctx, c.Account, c.ID, c.Delivery))
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -22,15 +23,15 @@ type auditCmd struct {
 	Verify     auditVerifyCmd     `cmd:"" help:"Verify that no audit entry was changed or removed."`
 }
 
-var auditColumns = []column[client.AuditEntry]{
-	{title: "SEQ", number: true, cell: func(e client.AuditEntry) string { return strconv.FormatUint(e.Seq, 10) }},
-	{title: "AT", cell: func(e client.AuditEntry) string { return e.At.UTC().Format(time.RFC3339) }},
-	{title: "ACTOR", cell: actorName},
-	{title: "ACTION", cell: func(e client.AuditEntry) string { return e.Action }},
-	{title: "ACCOUNT", cell: func(e client.AuditEntry) string { return text(e.Account) }},
-	{title: "TARGET", cell: func(e client.AuditEntry) string { return e.Target }},
-	{title: "OUTCOME", cell: outcome},
-	{title: "IP", cell: func(e client.AuditEntry) string { return e.IP }},
+var auditColumns = []cli.Column[client.AuditEntry]{
+	{Title: "SEQ", Number: true, Cell: func(e client.AuditEntry) string { return strconv.FormatUint(e.Seq, 10) }},
+	{Title: "AT", Cell: func(e client.AuditEntry) string { return e.At.UTC().Format(time.RFC3339) }},
+	{Title: "ACTOR", Cell: actorName},
+	{Title: "ACTION", Cell: func(e client.AuditEntry) string { return e.Action }},
+	{Title: "ACCOUNT", Cell: func(e client.AuditEntry) string { return cli.TextOf(e.Account) }},
+	{Title: "TARGET", Cell: func(e client.AuditEntry) string { return e.Target }},
+	{Title: "OUTCOME", Cell: outcome},
+	{Title: "IP", Cell: func(e client.AuditEntry) string { return e.IP }},
 }
 
 // actorName returns who has made a change. An embedded view's own name is only the id of its token.
@@ -60,14 +61,14 @@ type auditListCmd struct {
 	Target  string `help:"Only actions on the object with this ID. With --account, a member's email also works." placeholder:"ID"`
 	Outcome string `help:"Only this outcome: ok or refused." enum:"ok,refused," default:""`
 	rangeFlags
-	AdminFlags
+	cli.AdminFlags
 }
 
 // rangeFlags choose a part of a long list.
 type rangeFlags struct {
-	From  moment `help:"Only at or after this time." placeholder:"TIME"`
-	To    moment `help:"Only before this time." placeholder:"TIME"`
-	Limit int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
+	From  cli.Moment `help:"Only at or after this time." placeholder:"TIME"`
+	To    cli.Moment `help:"Only before this time." placeholder:"TIME"`
+	Limit int        `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 }
 
 func (c *auditListCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -78,26 +79,26 @@ func (c *auditListCmd) Run(ctx context.Context, k *kong.Context) error {
 	if action != "" && !strings.Contains(action, ".") { // the API takes a prefix only with its dot
 		action += "."
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		for _, name := range []*string{&c.Actor, &c.Target} {
 			if err := c.findMember(ctx, s, name); err != nil {
 				return err
 			}
 		}
-		return table(s, auditColumns).upTo(s.Audit(ctx, client.AuditFilter{
+		return cli.Table(s, auditColumns).UpTo(s.Audit(ctx, client.AuditFilter{
 			Account: c.Account, Action: action, Actor: c.Actor, Target: c.Target, Outcome: c.Outcome, From: c.From.Time, To: c.To.Time,
 		}), c.Limit)
 	})
 }
 
 // findMember replaces a member's email with the id that the trail has.
-func (c *auditListCmd) findMember(ctx context.Context, s *Conn, name *string) error {
+func (c *auditListCmd) findMember(ctx context.Context, s *cli.Conn, name *string) error {
 	if !strings.Contains(*name, "@") {
 		return nil
 	}
 	if c.Account != "" {
 		members, err := client.Collect(s.Members(ctx, c.Account))
-		if err != nil && !isHidden(err) {
+		if err != nil && !cli.IsHidden(err) {
 			return err
 		}
 		for _, m := range members {
@@ -107,6 +108,6 @@ func (c *auditListCmd) findMember(ctx context.Context, s *Conn, name *string) er
 			}
 		}
 	}
-	fmt.Fprintf(s.warnings, "warning: %s was not found as a member, so the results may be incomplete. For a current member, give their account with --account. For a former member, use their ID instead of their email.\n", visible(*name))
+	fmt.Fprintf(s.Warnings, "warning: %s was not found as a member, so the results may be incomplete. For a current member, give their account with --account. For a former member, use their ID instead of their email.\n", cli.Visible(*name))
 	return nil
 }

@@ -14,28 +14,29 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type auditExportCmd struct {
-	File    string `arg:"" help:"File to write; - is standard output." placeholder:"FILE"`
-	Account string `help:"Only the trail of this account."`
-	Format  string `help:"File format: ndjson or ocsf. Use ndjson to check the file with bursar audit verify --trail. Use ocsf to import it into a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
-	From    moment `help:"Export only the entries at or after this time. If this leaves out the start of the audit trail, bursar audit verify cannot check the export." placeholder:"TIME"`
-	Force   bool   `help:"Overwrite the file if it exists." env:"-"`
-	AdminFlags
+	File    string     `arg:"" help:"File to write; - is standard output." placeholder:"FILE"`
+	Account string     `help:"Only the trail of this account."`
+	Format  string     `help:"File format: ndjson or ocsf. Use ndjson to check the file with bursar audit verify --trail. Use ocsf to import it into a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
+	From    cli.Moment `help:"Export only the entries at or after this time. If this leaves out the start of the audit trail, bursar audit verify cannot check the export." placeholder:"TIME"`
+	Force   bool       `help:"Overwrite the file if it exists." env:"-"`
+	cli.AdminFlags
 }
 
 func (c *auditExportCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		format := map[string]string{"ndjson": client.NDJSON, "ocsf": client.OCSF}[c.Format]
 		filter := client.AuditFilter{From: c.From.Time, OldestFirst: true}
-		if c.File == ToStdio {
+		if c.File == cli.ToStdio {
 			return s.ExportAudit(ctx, c.Account, filter, format, s.Out)
 		}
-		if err := NotThere(c.File, c.Force); err != nil {
+		if err := cli.NotThere(c.File, c.Force); err != nil {
 			return err
 		}
 		return durable.WriteWhole(c.File, func(f *os.File) error { return s.ExportAudit(ctx, c.Account, filter, format, f) })
@@ -45,7 +46,7 @@ func (c *auditExportCmd) Run(ctx context.Context, k *kong.Context) error {
 type auditCheckpointCmd struct{ accountArg }
 
 func (c *auditCheckpointCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		text, err := s.AuditCheckpoint(ctx, c.Account)
 		if err == nil {
 			_, err = s.Out.Write(text)
@@ -54,10 +55,10 @@ func (c *auditCheckpointCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-type auditKeyCmd struct{ AdminFlags }
+type auditKeyCmd struct{ cli.AdminFlags }
 
 func (c *auditKeyCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		key, err := s.AuditKey(ctx)
 		if err == nil {
 			_, err = fmt.Fprintln(s.Out, key)
@@ -71,7 +72,7 @@ type auditVerifyCmd struct {
 	Checkpoint string `help:"Also compare the account's audit trail with this checkpoint file from bursar audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
 	Trail      string `help:"Verify this exported audit trail (from bursar audit export --account) instead of the trail on the cluster." placeholder:"FILE" type:"existingfile" env:"-"`
 	Key        string `help:"Public key to verify the checkpoint with. Give the output of bursar audit key, or a file that contains that output. Default: the key is fetched from the cluster." placeholder:"KEY" env:"-"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Help implements kong's HelpProvider.
@@ -86,11 +87,11 @@ To verify an exported audit trail without connecting to the cluster:
 func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 	switch {
 	case c.Checkpoint == "" && c.Trail == "":
-		return c.With(k, func(s *Conn) error { return c.onNode(ctx, s) })
+		return c.With(k, func(s *cli.Conn) error { return c.onNode(ctx, s) })
 	case c.Trail != "" && (c.Checkpoint == "" || c.Key != ""): // nothing to ask for
 		return c.here(k.Stdout, c.Key, fileTrail(c.Trail))
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		key := c.Key
 		if key == "" {
 			var err error
@@ -109,11 +110,11 @@ func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // onNode lets the node verify.
-func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
+func (c *auditVerifyCmd) onNode(ctx context.Context, s *cli.Conn) error {
 	whose := "The audit trail"
 	verify := s.VerifyAudit
 	if c.Account != "" {
-		whose += " of " + visible(c.Account)
+		whose += " of " + cli.Visible(c.Account)
 		verify = func(ctx context.Context) (client.AuditVerification, error) {
 			return s.VerifyAccountAudit(ctx, c.Account)
 		}
@@ -122,8 +123,8 @@ func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
 	if err != nil {
 		return err
 	}
-	if s.Format == OutputJSON {
-		if err := WriteJSON(s.Out, v); err != nil {
+	if s.Format == cli.OutputJSON {
+		if err := cli.WriteJSON(s.Out, v); err != nil {
 			return err
 		}
 	}
@@ -132,8 +133,8 @@ func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
 		return message.New("The audit trail is broken at entry %d: an entry was changed or is missing.", *v.BrokenAt)
 	case !v.Valid:
 		return message.New("The audit trail is broken: an entry was changed or is missing.")
-	case s.Format == OutputTable:
-		_, err = fmt.Fprintf(s.Out, "%s is intact: %s.\n", whose, Count(v.Entries, "entry"))
+	case s.Format == cli.OutputTable:
+		_, err = fmt.Fprintf(s.Out, "%s is intact: %s.\n", whose, cli.Count(v.Entries, "entry"))
 	}
 	return err
 }
@@ -158,7 +159,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 			return fmt.Errorf("%s: %w", c.Checkpoint, err)
 		}
 		if account != "" && account != point.Account {
-			return UsageError{message.New("The checkpoint %[1]s belongs to account %[2]s, but you are verifying account %[3]s. Use a checkpoint of %[3]s, or give --account %[2]s.", c.Checkpoint, visible(point.Account), visible(account))}
+			return cli.UsageError{Err: message.New("The checkpoint %[1]s belongs to account %[2]s, but you are verifying account %[3]s. Use a checkpoint of %[3]s, or give --account %[2]s.", c.Checkpoint, cli.Visible(point.Account), cli.Visible(account))}
 		}
 		account, checkpoints = point.Account, append(checkpoints, point)
 	}
@@ -169,12 +170,12 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 	case last.AccountSeq == nil:
 		return message.New("The audit trail has no entries.")
 	case account != "" && *last.Account != account:
-		return UsageError{message.New("The file %[1]s holds the audit trail of account %[2]s, but you are verifying account %[3]s. Set --trail to an export of %[3]s.", c.Trail, visible(*last.Account), visible(account))}
-	case c.Output == OutputJSON:
-		return WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
+		return cli.UsageError{Err: message.New("The file %[1]s holds the audit trail of account %[2]s, but you are verifying account %[3]s. Set --trail to an export of %[3]s.", c.Trail, cli.Visible(*last.Account), cli.Visible(account))}
+	case c.Output == cli.OutputJSON:
+		return cli.WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "The audit trail of %s is intact: %s.", visible(*last.Account), Count(*last.AccountSeq, "entry"))
+	fmt.Fprintf(&text, "The audit trail of %s is intact: %s.", cli.Visible(*last.Account), cli.Count(*last.AccountSeq, "entry"))
 	for _, p := range checkpoints {
 		fmt.Fprintf(&text, " The first %d entries match the checkpoint taken at %s.", p.Seq, p.At.Format(time.RFC3339))
 	}
@@ -186,7 +187,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 func fileTrail(name string) func(string) iter.Seq2[client.AuditEntry, error] {
 	return func(string) iter.Seq2[client.AuditEntry, error] {
 		return func(yield func(client.AuditEntry, error) bool) {
-			f, err := OpenInput(name)
+			f, err := cli.OpenInput(name)
 			if err != nil {
 				yield(client.AuditEntry{}, err)
 				return

@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -16,12 +17,12 @@ type idpCmd struct {
 	Delete idpDeleteCmd `cmd:"" help:"Delete an identity provider, and the roles granted through its groups."`
 }
 
-var idpColumns = []column[client.IdentityProvider]{
-	{title: "PROVIDER", cell: func(p client.IdentityProvider) string { return p.ID }},
-	{title: "ISSUER", cell: func(p client.IdentityProvider) string { return p.Issuer }},
-	{title: "CLIENT", cell: func(p client.IdentityProvider) string { return p.ClientID }},
-	{title: "DOMAINS", cell: func(p client.IdentityProvider) string { return strings.Join(p.Domains, ",") }},
-	{title: "REDIRECT URI", cell: func(p client.IdentityProvider) string { return p.RedirectURI }},
+var idpColumns = []cli.Column[client.IdentityProvider]{
+	{Title: "PROVIDER", Cell: func(p client.IdentityProvider) string { return p.ID }},
+	{Title: "ISSUER", Cell: func(p client.IdentityProvider) string { return p.Issuer }},
+	{Title: "CLIENT", Cell: func(p client.IdentityProvider) string { return p.ClientID }},
+	{Title: "DOMAINS", Cell: func(p client.IdentityProvider) string { return strings.Join(p.Domains, ",") }},
+	{Title: "REDIRECT URI", Cell: func(p client.IdentityProvider) string { return p.RedirectURI }},
 }
 
 type idpSetCmd struct {
@@ -34,37 +35,37 @@ type idpSetCmd struct {
 	GroupsClaim string   `help:"Name of the ID token's claim that lists a person's groups." default:"groups"`
 	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
 	MoveKeys    bool     `names:"-" help:"When a member joins a group named in --group, move their personal keys and logins to that group's team or project."`
-	AdminFlags
-	changeFlags[client.IdentityProvider]
+	cli.AdminFlags
+	cli.ChangeFlags[client.IdentityProvider]
 }
 
 func (c *idpSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	p := client.IdentityProvider{ID: c.ID, Issuer: c.Issuer, ClientID: c.ClientID, Domains: c.Domain, GroupsClaim: c.GroupsClaim}
 	if c.MoveKeys && len(c.Group) == 0 && !c.Replace {
-		return UsageError{message.New("--move-keys needs --group. Add --group for each group whose members' keys should move.")}
+		return cli.UsageError{Err: message.New("--move-keys needs --group. Add --group for each group whose members' keys should move.")}
 	}
 	var err error
 	if p.Roles, err = parseGroupRoles(c.Group, c.Account, c.MoveKeys); err != nil {
 		return err
 	}
-	if p.ClientSecret, err = readSecret("--secret-file", c.SecretFile); err != nil {
+	if p.ClientSecret, err = cli.ReadSecret("--secret-file", c.SecretFile); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return table(s, idpColumns).one(s.PutIdentityProvider(ctx, c.Account, p)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, idpColumns).One(s.PutIdentityProvider(ctx, c.Account, p)) })
 }
 
 type idpListCmd struct{ accountArg }
 
 func (c *idpListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, idpColumns).all(s.IdentityProviders(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, idpColumns).All(s.IdentityProviders(ctx, c.Account)) })
 }
 
 type idpDeleteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	ID      string `arg:"" help:"ID of the provider."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *idpDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteIdentityProvider(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteIdentityProvider(ctx, c.Account, c.ID) })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -37,7 +38,7 @@ The context is named ACCOUNT@HOST, unless you give --context. Afterwards:
 }
 
 func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
-	store, name := login.DefaultStore(), lineOf(k).context()
+	store, name := login.DefaultStore(), cli.LineOf(k).Context()
 	all, err := store.Read()
 	if err != nil {
 		return err
@@ -48,7 +49,7 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	base, err := login.ParseURL(c.URL)
 	if err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
 	if base.Scheme == "http" && !login.IsLoopback(base) {
 		fmt.Fprintln(k.Stderr, "bursar: warning: this address is not https, so anybody on the network can read your tokens")
@@ -65,7 +66,7 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	if !c.NoBrowser && login.OpenBrowser(page) {
 		verb = "Your browser opens this page"
 	}
-	fmt.Fprintf(k.Stderr, "%s. Approve the login only if the page shows the code %s:\n\n  %s\n\n", verb, visible(flow.UserCode), visible(page))
+	fmt.Fprintf(k.Stderr, "%s. Approve the login only if the page shows the code %s:\n\n  %s\n\n", verb, cli.Visible(flow.UserCode), cli.Visible(page))
 	made, err := flow.Wait(ctx)
 	if err != nil {
 		return err
@@ -81,7 +82,8 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	if replaced != nil && replaced.Login != nil {
 		_ = replaced.Login.Revoke(ctx) // otherwise it expires
 	}
-	fmt.Fprintf(k.Stdout, "Logged in to %s as %s (context %s). %s\n", visible(made.Account), visible(made.Login.Email), visible(name), chargedText(made.Login))
+	fmt.Fprintf(k.Stdout, "Logged in to %s as %s (context %s). %s\n", cli.Visible(made.Account), cli.Visible(made.Login.Email), cli.Visible(name),
+		chargedText(made.Login))
 	return nil
 }
 
@@ -89,35 +91,33 @@ func chargedText(l *login.Login) string {
 	if l.Entity == "" {
 		return "None of your roles lets you make AI calls."
 	}
-	return "AI calls are charged to " + visible(l.Entity) + "."
+	return "AI calls are charged to " + cli.Visible(l.Entity) + "."
 }
-
-var errNoLogin = UsageError{message.New("You are not logged in. Run bursar login URL.")}
 
 type logoutCmd struct {
 	Force bool `env:"-" help:"Remove the local login even if the cluster is unreachable. The login then stays valid until it expires."`
 }
 
 func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
-	at, err := lineOf(k).chosen()
+	at, err := cli.LineOf(k).Chosen()
 	if err != nil {
 		return err
 	}
 	if at == nil || at.Login == nil {
-		return errNoLogin
+		return cli.ErrNoLogin
 	}
 	if err := at.Login.Revoke(ctx); err != nil && !c.Force {
 		return message.New("The cluster could not end your login: %w\nRetry, or add --force to log out on this machine only.", err)
 	}
 	if err := login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
-		if c := all.Contexts[at.name]; c != nil {
+		if c := all.Contexts[at.Name]; c != nil {
 			c.Login, c.LoggedOut = nil, true
 		}
 		return nil
 	}); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(k.Stdout, "Logged out of %s.\n", visible(at.name))
+	_, err = fmt.Fprintf(k.Stdout, "Logged out of %s.\n", cli.Visible(at.Name))
 	return err
 }
 
@@ -140,13 +140,13 @@ func (c *printTokenCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.OfRun {
 		return printKeyOfRun(k.Stdout)
 	}
-	at, err := lineOf(k).chosen()
+	at, err := cli.LineOf(k).Chosen()
 	if err != nil {
 		return err
 	}
-	token := at.gatewayToken
+	token := at.GatewayToken
 	if c.Control {
-		token = at.controlToken
+		token = at.ControlToken
 	}
 	secret, err := token(ctx)
 	if err == nil {
@@ -155,38 +155,38 @@ func (c *printTokenCmd) Run(ctx context.Context, k *kong.Context) error {
 	return err
 }
 
-type whoamiCmd struct{ AdminFlags }
+type whoamiCmd struct{ cli.AdminFlags }
 
 func (c *whoamiCmd) Run(ctx context.Context, k *kong.Context) error {
-	at, err := lineOf(k).contextFor(c.Admin, &c.TokenFlags)
+	at, err := cli.LineOf(k).ContextFor(c.Admin, &c.TokenFlags)
 	if err != nil {
 		return err
 	}
 	var rows [][2]string
 	if at != nil {
-		rows = append(rows, [2]string{"Context", at.name}, [2]string{"Gateway", at.Gateway})
+		rows = append(rows, [2]string{"Context", at.Name}, [2]string{"Gateway", at.Gateway})
 	}
 	if at != nil && at.Login != nil {
 		rows = append(rows, [2]string{"Charged to", at.Login.Entity})
-		if at.Login.ControlToken == "" && c.Output != OutputJSON {
+		if at.Login.ControlToken == "" && c.Output != cli.OutputJSON {
 			return whoamiAtGateway(ctx, k, at, rows)
 		}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		me, err := s.Me(ctx)
 		switch {
 		case err != nil:
 			return err
-		case s.Format == OutputJSON:
-			return WriteJSON(s.Out, me)
+		case s.Format == cli.OutputJSON:
+			return cli.WriteJSON(s.Out, me)
 		}
-		return writeFacts(k, slices.Concat(callerFacts(me), [][2]string{{"Control plane", s.node}}, rows))
+		return writeFacts(k, slices.Concat(callerFacts(me), [][2]string{{"Control plane", s.FirstEndpoint}}, rows))
 	})
 }
 
 // whoamiAtGateway describes a login that does not open the control plane, once the gateway has accepted it.
-func whoamiAtGateway(ctx context.Context, k *kong.Context, at *namedContext, rows [][2]string) error {
-	token, err := at.gatewayToken(ctx)
+func whoamiAtGateway(ctx context.Context, k *kong.Context, at *cli.NamedContext, rows [][2]string) error {
+	token, err := at.GatewayToken(ctx)
 	if err != nil {
 		return err
 	}
@@ -196,7 +196,7 @@ func whoamiAtGateway(ctx context.Context, k *kong.Context, at *namedContext, row
 	}
 	defer h.Close()
 	if _, err := h.Balance(ctx); err != nil {
-		return at.explain(err)
+		return at.Explain(err)
 	}
 	return writeFacts(k, append([][2]string{{"User", at.Login.Email}, {"Account", at.Account}}, rows...))
 }
@@ -212,7 +212,7 @@ func callerFacts(me client.Me) (rows [][2]string) {
 		}
 	}
 	for _, a := range me.Accounts {
-		roles := mapped(a.Roles, func(r client.HeldRole) string { return r.Role + " of " + r.Entity })
+		roles := cli.Mapped(a.Roles, func(r client.HeldRole) string { return r.Role + " of " + r.Entity })
 		rows = append(rows, [2]string{"Account", a.Account}, [2]string{"Roles", strings.Join(roles, ", ")})
 	}
 	return rows
@@ -220,7 +220,7 @@ func callerFacts(me client.Me) (rows [][2]string) {
 
 func writeFacts(k *kong.Context, rows [][2]string) (err error) {
 	for _, row := range rows {
-		_, err = fmt.Fprintf(k.Stdout, "%-15s%s\n", row[0]+":", visible(row[1]))
+		_, err = fmt.Fprintf(k.Stdout, "%-15s%s\n", row[0]+":", cli.Visible(row[1]))
 	}
 	return err
 }
@@ -230,30 +230,30 @@ type myLoginCmd struct {
 	End  myLoginEndCmd  `cmd:"" help:"Log out a program that is logged in as you. Any keys created through that login are revoked."`
 }
 
-var loginColumns = []column[client.Login]{
-	{title: "LOGIN", cell: func(l client.Login) string { return l.ID }},
-	{title: "CLIENT", cell: func(l client.Login) string { return l.Client }},
-	{title: "FROM", cell: func(l client.Login) string { return l.IP }},
-	{title: "CHARGED TO", cell: func(l client.Login) string { return l.Entity }},
-	{title: "CONTROL PLANE", cell: func(l client.Login) string { return yes(l.Control) }},
-	{title: "REFRESHED", cell: func(l client.Login) string { return at(&l.RefreshedAt) }},
-	{title: "EXPIRES", cell: func(l client.Login) string { return at(&l.ExpiresAt) }},
-	{title: "THIS ONE", cell: func(l client.Login) string { return yes(l.Current) }},
+var loginColumns = []cli.Column[client.Login]{
+	{Title: "LOGIN", Cell: func(l client.Login) string { return l.ID }},
+	{Title: "CLIENT", Cell: func(l client.Login) string { return l.Client }},
+	{Title: "FROM", Cell: func(l client.Login) string { return l.IP }},
+	{Title: "CHARGED TO", Cell: func(l client.Login) string { return l.Entity }},
+	{Title: "CONTROL PLANE", Cell: func(l client.Login) string { return cli.YesNo(l.Control) }},
+	{Title: "REFRESHED", Cell: func(l client.Login) string { return cli.FormatTime(&l.RefreshedAt) }},
+	{Title: "EXPIRES", Cell: func(l client.Login) string { return cli.FormatTime(&l.ExpiresAt) }},
+	{Title: "THIS ONE", Cell: func(l client.Login) string { return cli.YesNo(l.Current) }},
 }
 
-type myLoginListCmd struct{ AdminFlags }
+type myLoginListCmd struct{ cli.AdminFlags }
 
 func (c *myLoginListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, loginColumns).all(s.Logins(ctx)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, loginColumns).All(s.Logins(ctx)) })
 }
 
 type myLoginEndCmd struct {
 	ID string `arg:"" name:"login" help:"ID of the login (login_…)."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *myLoginEndCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteLogin(ctx, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteLogin(ctx, c.ID) })
 }
 
 type contextCmd struct {
@@ -274,12 +274,12 @@ type contextRow struct {
 	TokenFile string `json:"token_file,omitempty"`
 }
 
-var contextColumns = []column[contextRow]{
-	{title: "CONTEXT", cell: func(c contextRow) string { return c.Name }},
-	{title: "CURRENT", cell: func(c contextRow) string { return yes(c.Current) }},
-	{title: "ACCOUNT", cell: func(c contextRow) string { return c.Account }},
-	{title: "CONTROL PLANE", cell: func(c contextRow) string { return c.Admin }},
-	{title: "CREDENTIAL", cell: func(c contextRow) string { return cmp.Or(c.User, c.TokenFile) }},
+var contextColumns = []cli.Column[contextRow]{
+	{Title: "CONTEXT", Cell: func(c contextRow) string { return c.Name }},
+	{Title: "CURRENT", Cell: func(c contextRow) string { return cli.YesNo(c.Current) }},
+	{Title: "ACCOUNT", Cell: func(c contextRow) string { return c.Account }},
+	{Title: "CONTROL PLANE", Cell: func(c contextRow) string { return c.Admin }},
+	{Title: "CREDENTIAL", Cell: func(c contextRow) string { return cmp.Or(c.User, c.TokenFile) }},
 }
 
 type contextListCmd struct {
@@ -291,10 +291,11 @@ func (c *contextListCmd) Run(k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	return table(&Conn{Out: k.Stdout, Format: c.Output}, contextColumns).list(mapped(slices.Sorted(maps.Keys(all.Contexts)), func(name string) contextRow {
-		x := all.Contexts[name]
-		return contextRow{name, name == all.Current, x.Admin, x.Gateway, x.Account, cmp.Or(x.Login, &login.Login{}).Email, x.TokenFile}
-	}), nil)
+	return cli.Table(&cli.Conn{Out: k.Stdout, Format: c.Output}, contextColumns).List(cli.Mapped(slices.Sorted(maps.Keys(all.Contexts)),
+		func(name string) contextRow {
+			x := all.Contexts[name]
+			return contextRow{name, name == all.Current, x.Admin, x.Gateway, x.Account, cmp.Or(x.Login, &login.Login{}).Email, x.TokenFile}
+		}), nil)
 }
 
 type contextUseCmd struct {
@@ -304,7 +305,7 @@ type contextUseCmd struct {
 func (c *contextUseCmd) Run(ctx context.Context) error {
 	return login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
 		if all.Current = c.Name; all.Contexts[c.Name] == nil {
-			return noContext(c.Name)
+			return cli.NoContext(c.Name)
 		}
 		return nil
 	})
@@ -323,11 +324,11 @@ func (c *contextSetCmd) Run(ctx context.Context) error {
 		x := cmp.Or(all.Contexts[c.Name], &login.Context{})
 		switch {
 		case x.Login != nil && (c.Admin != "" || c.TokenFile != "" || c.Account != nil):
-			return UsageError{message.New("You cannot change the cluster, account or token of the context %s, because it was created by bursar login. To use other values, create a context with another name.", c.Name)}
+			return cli.UsageError{Err: message.New("You cannot change the cluster, account or token of the context %s, because it was created by bursar login. To use other values, create a context with another name.", c.Name)}
 		case c.Name == "" || x.Admin == "" && c.Admin == "":
-			return UsageError{message.New("A new context needs a name and the cluster's address (--admin URL).")}
+			return cli.UsageError{Err: message.New("A new context needs a name and the cluster's address (--admin URL).")}
 		case c.Admin != "":
-			x.Admin = WithScheme([]string{c.Admin})[0]
+			x.Admin = cli.WithScheme([]string{c.Admin})[0]
 		}
 		x.Gateway, x.TokenFile, x.Account = cmp.Or(c.GatewayURL, x.Gateway), cmp.Or(c.TokenFile, x.TokenFile), *cmp.Or(c.Account, &x.Account)
 		x.LoggedOut = x.LoggedOut && c.TokenFile == ""
@@ -344,7 +345,7 @@ func (c *contextDeleteCmd) Run(ctx context.Context) error {
 	return login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
 		x := all.Contexts[c.Name]
 		if x == nil {
-			return noContext(c.Name)
+			return cli.NoContext(c.Name)
 		}
 		if x.Login != nil {
 			if err := x.Login.Revoke(ctx); err != nil {

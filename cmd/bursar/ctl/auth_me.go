@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -41,28 +42,28 @@ type personFlags struct {
 }
 
 // as signs in, calls do, and signs out.
-func (f *personFlags) as(ctx context.Context, k *kong.Context, do func(s *Conn, password string) error) error {
+func (f *personFlags) as(ctx context.Context, k *kong.Context, do func(s *cli.Conn, password string) error) error {
 	password, err := askSecret(k, "Password: ")
 	if err != nil {
 		return err
 	}
 	in := client.SignIn{Email: f.Email, Password: password, Code: f.Code}
-	a, _, err := in.SignIn(ctx, WithScheme(f.Admin))
+	a, _, err := in.SignIn(ctx, cli.WithScheme(f.Admin))
 	if problem, ok := errors.AsType[*client.Problem](err); ok && problem.Code == "second_factor_required" && f.Code == "" {
 		if in.Code, err = askSecret(k, "Code: "); err != nil {
 			return err
 		}
-		a, _, err = in.SignIn(ctx, WithScheme(f.Admin))
+		a, _, err = in.SignIn(ctx, cli.WithScheme(f.Admin))
 	}
 	if err != nil {
-		return explain(err)
+		return cli.Explain(err)
 	}
 	defer a.Close()
-	err = do(&Conn{Admin: a, Out: k.Stdout, Format: f.Output, warnings: k.Stderr}, password)
+	err = do(&cli.Conn{Admin: a, Out: k.Stdout, Format: f.Output, Warnings: k.Stderr}, password)
 	if out := a.SignOut(ctx); err == nil && !errors.Is(out, client.ErrUnauthorized) { // a command may have ended the session
 		err = out
 	}
-	return explain(err)
+	return cli.Explain(err)
 }
 
 // answers is standard input for the questions of one command, which read a line each.
@@ -81,7 +82,8 @@ func askSecret(k *kong.Context, question string) (string, error) {
 		return line, nil
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		err = UsageError{message.New("Standard input ended before the prompt %q. Give one line for each prompt, or use a terminal.", strings.TrimSuffix(question, ": "))}
+		err = cli.UsageError{Err: message.New("Standard input ended before the prompt %q. Give one line for each prompt, or use a terminal.",
+			strings.TrimSuffix(question, ": "))}
 	}
 	return "", err
 }
@@ -92,22 +94,22 @@ type myTokenCmd struct {
 	Delete myTokenDeleteCmd `cmd:"" help:"Revoke a personal token."`
 }
 
-var myTokenColumns = []column[client.PersonalToken]{
-	{title: "TOKEN", cell: func(t client.PersonalToken) string { return t.ID }},
-	{title: "NAME", cell: func(t client.PersonalToken) string { return t.Name }},
-	{title: "ACCOUNT", cell: func(t client.PersonalToken) string { return t.Account }},
-	{title: "MAY", cell: func(t client.PersonalToken) string {
+var myTokenColumns = []cli.Column[client.PersonalToken]{
+	{Title: "TOKEN", Cell: func(t client.PersonalToken) string { return t.ID }},
+	{Title: "NAME", Cell: func(t client.PersonalToken) string { return t.Name }},
+	{Title: "ACCOUNT", Cell: func(t client.PersonalToken) string { return t.Account }},
+	{Title: "MAY", Cell: func(t client.PersonalToken) string {
 		const shown = 3
 		if more := len(t.Permissions) - shown; more > 0 {
 			return fmt.Sprintf("%s and %d more", strings.Join(t.Permissions[:shown], ","), more)
 		}
 		return strings.Join(t.Permissions, ",")
 	}},
-	{title: "EXPIRES", cell: func(t client.PersonalToken) string {
+	{Title: "EXPIRES", Cell: func(t client.PersonalToken) string {
 		if t.ExpiresAt == nil {
 			return "never"
 		}
-		return at(t.ExpiresAt)
+		return cli.FormatTime(t.ExpiresAt)
 	}},
 }
 
@@ -120,7 +122,7 @@ type myTokenCreateCmd struct {
 }
 
 func (c *myTokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error {
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error {
 		if len(c.May) == 0 {
 			var err error
 			if c.May, err = allIMay(ctx, s, c.Account); err != nil {
@@ -128,13 +130,15 @@ func (c *myTokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 		}
 		ends := time.Now().Add(c.ExpiresIn).UTC().Truncate(time.Second)
-		secret := column[client.PersonalToken]{title: "SECRET (shown once)", cell: func(t client.PersonalToken) string { return t.Token }}
-		return table(s, append([]column[client.PersonalToken]{secret}, myTokenColumns...)).one(s.CreatePersonalToken(ctx, client.PersonalToken{Name: c.Name, Account: c.Account, Permissions: c.May, ExpiresAt: &ends}))
+		secret := cli.Column[client.PersonalToken]{Title: "SECRET (shown once)", Cell: func(t client.PersonalToken) string { return t.Token }}
+		return cli.Table(s, append([]cli.Column[client.PersonalToken]{secret}, myTokenColumns...)).One(s.CreatePersonalToken(ctx, client.PersonalToken{
+			Name: c.Name, Account: c.Account, Permissions: c.May, ExpiresAt: &ends,
+		}))
 	})
 }
 
 // allIMay lists the permissions that the person has anywhere in an account.
-func allIMay(ctx context.Context, s *Conn, account string) (all []string, err error) {
+func allIMay(ctx context.Context, s *cli.Conn, account string) (all []string, err error) {
 	me, err := s.Me(ctx)
 	if err != nil {
 		return nil, err
@@ -154,7 +158,7 @@ func allIMay(ctx context.Context, s *Conn, account string) (all []string, err er
 type myTokenListCmd struct{ personFlags }
 
 func (c *myTokenListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error { return table(s, myTokenColumns).all(s.PersonalTokens(ctx)) })
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error { return cli.Table(s, myTokenColumns).All(s.PersonalTokens(ctx)) })
 }
 
 type myTokenDeleteCmd struct {
@@ -163,7 +167,7 @@ type myTokenDeleteCmd struct {
 }
 
 func (c *myTokenDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error { return s.DeletePersonalToken(ctx, c.ID) })
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error { return s.DeletePersonalToken(ctx, c.ID) })
 }
 
 type mySessionCmd struct {
@@ -171,19 +175,19 @@ type mySessionCmd struct {
 	End  mySessionEndCmd  `cmd:"" help:"Sign out in one browser, or everywhere."`
 }
 
-var mySessionColumns = []column[client.Session]{
-	{title: "SESSION", cell: func(x client.Session) string { return x.ID }},
-	{title: "SINCE", cell: func(x client.Session) string { return at(&x.CreatedAt) }},
-	{title: "UNTIL", cell: func(x client.Session) string { return at(&x.ExpiresAt) }},
-	{title: "BY", cell: func(x client.Session) string { return strings.Join(x.Factors, ",") }},
-	{title: "FROM", cell: func(x client.Session) string { return x.IP }},
-	{title: "BROWSER", cell: func(x client.Session) string { return x.Agent }},
+var mySessionColumns = []cli.Column[client.Session]{
+	{Title: "SESSION", Cell: func(x client.Session) string { return x.ID }},
+	{Title: "SINCE", Cell: func(x client.Session) string { return cli.FormatTime(&x.CreatedAt) }},
+	{Title: "UNTIL", Cell: func(x client.Session) string { return cli.FormatTime(&x.ExpiresAt) }},
+	{Title: "BY", Cell: func(x client.Session) string { return strings.Join(x.Factors, ",") }},
+	{Title: "FROM", Cell: func(x client.Session) string { return x.IP }},
+	{Title: "BROWSER", Cell: func(x client.Session) string { return x.Agent }},
 }
 
 type mySessionListCmd struct{ personFlags }
 
 func (c *mySessionListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error { return table(s, mySessionColumns).all(s.Sessions(ctx)) })
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error { return cli.Table(s, mySessionColumns).All(s.Sessions(ctx)) })
 }
 
 type mySessionEndCmd struct {
@@ -192,7 +196,7 @@ type mySessionEndCmd struct {
 }
 
 func (c *mySessionEndCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error { return s.EndSession(ctx, c.ID) })
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error { return s.EndSession(ctx, c.ID) })
 }
 
 type myEmailCmd struct {
@@ -202,13 +206,13 @@ type myEmailCmd struct {
 }
 
 func (c *myEmailCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error {
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error {
 		if c.Confirm != "" {
 			return s.ConfirmMyEmail(ctx, c.Confirm[strings.LastIndex(c.Confirm, "=")+1:])
 		}
 		err := s.ChangeMyEmail(ctx, c.To)
 		if err == nil {
-			fmt.Fprintf(k.Stderr, "A confirmation link was sent to %s. Open it within an hour, or pass it to --confirm.\n", visible(c.To))
+			fmt.Fprintf(k.Stderr, "A confirmation link was sent to %s. Open it within an hour, or pass it to --confirm.\n", cli.Visible(c.To))
 		}
 		return err
 	})
@@ -220,13 +224,13 @@ type myNameCmd struct {
 }
 
 func (c *myNameCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error { return s.ChangeMyName(ctx, c.Name) })
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error { return s.ChangeMyName(ctx, c.Name) })
 }
 
 type myPasswordCmd struct{ personFlags }
 
 func (c *myPasswordCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, old string) error {
+	return c.as(ctx, k, func(s *cli.Conn, old string) error {
 		next, err := askSecret(k, "New password: ")
 		if err != nil {
 			return err
@@ -246,7 +250,7 @@ type myCodesCmd struct {
 type myCodesOnCmd struct{ personFlags }
 
 func (c *myCodesOnCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, password string) error {
+	return c.as(ctx, k, func(s *cli.Conn, password string) error {
 		offer, err := s.OfferTOTP(ctx)
 		if err != nil {
 			return err
@@ -271,7 +275,7 @@ func (c *myCodesOnCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // confirmAfresh confirms the first code in a new session, for somebody who has taken some minutes to install an app.
 func (c *myCodesOnCmd) confirmAfresh(ctx context.Context, password, code string) (client.RecoveryCodes, error) {
-	a, _, err := client.SignIn{Email: c.Email, Password: password}.SignIn(ctx, WithScheme(c.Admin))
+	a, _, err := client.SignIn{Email: c.Email, Password: password}.SignIn(ctx, cli.WithScheme(c.Admin))
 	if err != nil {
 		return client.RecoveryCodes{}, err
 	}
@@ -284,7 +288,7 @@ func (c *myCodesOnCmd) confirmAfresh(ctx context.Context, password, code string)
 type myCodesOffCmd struct{ personFlags }
 
 func (c *myCodesOffCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.as(ctx, k, func(s *Conn, _ string) error {
+	return c.as(ctx, k, func(s *cli.Conn, _ string) error {
 		code, err := askSecret(k, "Wait for a new 2FA code in your app and enter it, or enter a recovery code: ")
 		if err != nil {
 			return err

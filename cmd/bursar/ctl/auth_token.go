@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -19,24 +20,24 @@ type tokenCmd struct {
 	Delete  tokenDeleteCmd  `cmd:"" help:"Revoke an access token."`
 }
 
-var tokenColumns = []column[client.Token]{
-	{title: "TOKEN", cell: func(t client.Token) string { return t.ID }},
-	{title: "NAME", cell: func(t client.Token) string { return t.Name }},
-	{title: "ROLE", cell: func(t client.Token) string { return t.Role }},
-	{title: "ACCOUNT", cell: func(t client.Token) string {
+var tokenColumns = []cli.Column[client.Token]{
+	{Title: "TOKEN", Cell: func(t client.Token) string { return t.ID }},
+	{Title: "NAME", Cell: func(t client.Token) string { return t.Name }},
+	{Title: "ROLE", Cell: func(t client.Token) string { return t.Role }},
+	{Title: "ACCOUNT", Cell: func(t client.Token) string {
 		if t.Account == nil {
 			return "all"
 		}
 		return *t.Account
 	}},
-	{title: "EXPIRES", cell: func(t client.Token) string {
+	{Title: "EXPIRES", Cell: func(t client.Token) string {
 		if t.ExpiresAt == nil {
 			return "never"
 		}
-		return at(t.ExpiresAt)
+		return cli.FormatTime(t.ExpiresAt)
 	}},
-	{title: "CREATED", cell: func(t client.Token) string { return at(t.CreatedAt) }},
-	{title: "CREATED BY", optional: true, cell: func(t client.Token) string {
+	{Title: "CREATED", Cell: func(t client.Token) string { return cli.FormatTime(t.CreatedAt) }},
+	{Title: "CREATED BY", Optional: true, Cell: func(t client.Token) string {
 		if t.CreatedBy == nil {
 			return ""
 		}
@@ -44,22 +45,22 @@ var tokenColumns = []column[client.Token]{
 	}},
 }
 
-var secretColumn = column[client.Token]{title: "SECRET (shown once)", cell: func(t client.Token) string { return t.Token }}
+var secretColumn = cli.Column[client.Token]{Title: "SECRET (shown once)", Cell: func(t client.Token) string { return t.Token }}
 
 type tokenCreateCmd struct {
 	Name        string        `arg:"" help:"Name that says what the token is for."`
 	Role        string        `required:"" enum:"root,admin,auditor,service,backup" help:"What the token may do: root (everything), admin (read and change settings), auditor (read-only), service (check budgets and report usage) or backup (backups only)." placeholder:"ROLE"`
 	Account     string        `xor:"scope" help:"Limit the token to this account."`
 	AllAccounts bool          `xor:"scope" env:"-" help:"Give the token access to all accounts. If you use bursar login or a saved context, you must give either this flag or --account. A backup token needs neither."`
-	ExpiresAt   moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
+	ExpiresAt   cli.Moment    `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
 	ExpiresIn   time.Duration `xor:"expiry" help:"How long the token lasts, such as 720h." placeholder:"DURATION"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *tokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
-	expires := c.ExpiresAt.orNil()
+	expires := c.ExpiresAt.OrNil()
 	if c.ExpiresIn < 0 {
-		return UsageError{message.New("--expires-in cannot be negative.")}
+		return cli.UsageError{Err: message.New("--expires-in cannot be negative.")}
 	}
 	if c.ExpiresIn > 0 {
 		t := time.Now().Add(c.ExpiresIn).UTC().Truncate(time.Second)
@@ -68,9 +69,9 @@ func (c *tokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := c.checkScope(k); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
-		columns := append([]column[client.Token]{secretColumn}, tokenColumns...)
-		return table(s, columns).one(s.CreateToken(ctx, client.Token{Name: c.Name, Role: c.Role, Account: nonEmpty(c.Account), ExpiresAt: expires}))
+	return c.With(k, func(s *cli.Conn) error {
+		columns := append([]cli.Column[client.Token]{secretColumn}, tokenColumns...)
+		return cli.Table(s, columns).One(s.CreateToken(ctx, client.Token{Name: c.Name, Role: c.Role, Account: cli.NonEmpty(c.Account), ExpiresAt: expires}))
 	})
 }
 
@@ -80,37 +81,37 @@ func (c *tokenCreateCmd) checkScope(k *kong.Context) error {
 	if c.Account != "" || c.AllAccounts || c.Role == "backup" {
 		return nil
 	}
-	applying, err := lineOf(k).contextFor(c.Admin, &c.TokenFlags)
+	applying, err := cli.LineOf(k).ContextFor(c.Admin, &c.TokenFlags)
 	if applying != nil {
-		return UsageError{message.New("Choose which accounts the token can access. Give --account ID or --all-accounts.")}
+		return cli.UsageError{Err: message.New("Choose which accounts the token can access. Give --account ID or --all-accounts.")}
 	}
 	return err
 }
 
-type tokenListCmd struct{ AdminFlags }
+type tokenListCmd struct{ cli.AdminFlags }
 
 func (c *tokenListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, tokenColumns).all(s.Tokens(ctx))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, tokenColumns).All(s.Tokens(ctx))
 	})
 }
 
 type tokenDeleteCmd struct {
 	ID  string `arg:"" name:"id" help:"ID of the token (tok_…), not its secret."`
 	Yes bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *tokenDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Revoke token %s?", c.ID)); err != nil {
+	if err := cli.Confirm(k, c.Yes, fmt.Sprintf("Revoke token %s?", c.ID)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return s.DeleteToken(ctx, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteToken(ctx, c.ID) })
 }
 
 // accessTokensOf returns a sentence that names the tokens which end with a member's access, or "". A caller who may not list
 // tokens can act only on members whose tokens do not work.
-func accessTokensOf(ctx context.Context, s *Conn, member string) string {
+func accessTokensOf(ctx context.Context, s *cli.Conn, member string) string {
 	var names []string
 	for t, err := range s.Tokens(ctx) {
 		if err == nil && t.CreatedBy != nil && t.CreatedBy.ID == member && t.Role != "service" {

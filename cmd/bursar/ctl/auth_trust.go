@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,11 +10,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/trust"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
-	"github.com/bursar-dev/bursar/internal/jwt"
-	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type trustCmd struct {
@@ -26,23 +22,23 @@ type trustCmd struct {
 	Delete trustDeleteCmd `cmd:"" help:"Delete a trusted issuer. Its tokens are refused immediately."`
 }
 
-var trustColumns = []column[client.Trust]{
-	{title: "TRUST", cell: func(t client.Trust) string { return t.ID }},
-	{title: "ISSUER", cell: func(t client.Trust) string { return t.Issuer }},
-	{title: "AUDIENCE", cell: func(t client.Trust) string { return t.Audience }},
-	{title: "CLAIMS", cell: func(t client.Trust) string { return pairsText(t.Claims) }},
-	{title: "ACTS AS", cell: func(t client.Trust) string {
+var trustColumns = []cli.Column[client.Trust]{
+	{Title: "TRUST", Cell: func(t client.Trust) string { return t.ID }},
+	{Title: "ISSUER", Cell: func(t client.Trust) string { return t.Issuer }},
+	{Title: "AUDIENCE", Cell: func(t client.Trust) string { return t.Audience }},
+	{Title: "CLAIMS", Cell: func(t client.Trust) string { return pairsText(t.Claims) }},
+	{Title: "ACTS AS", Cell: func(t client.Trust) string {
 		if t.Key != "" {
 			return t.Key
 		}
 		return "the member in " + t.MemberClaim
 	}},
-	{title: "SUBJECTS", cell: func(t client.Trust) string { return pairsText(t.Subjects) }},
-	{title: "SIGNING KEYS", number: true, cell: func(t client.Trust) string { return fmt.Sprint(len(t.SigningKeys)) }},
+	{Title: "SUBJECTS", Cell: func(t client.Trust) string { return pairsText(t.Subjects) }},
+	{Title: "SIGNING KEYS", Number: true, Cell: func(t client.Trust) string { return fmt.Sprint(len(t.SigningKeys)) }},
 }
 
 func pairsText(m map[string]string) string {
-	return strings.Join(mapped(slices.Sorted(maps.Keys(m)), func(name string) string { return name + "=" + m[name] }), ",")
+	return strings.Join(cli.Mapped(slices.Sorted(maps.Keys(m)), func(name string) string { return name + "=" + m[name] }), ",")
 }
 
 // trustRef names a trust in a command.
@@ -61,24 +57,24 @@ type trustSetCmd struct {
 	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the team or project in which the member has a role." placeholder:"ID"`
 	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"Tag calls with the value of a claim, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
 	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys. Use this if Bursar cannot fetch the keys from the issuer. Give - to read from standard input." placeholder:"FILE"`
-	AdminFlags
-	changeFlags[client.Trust]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Trust]
 }
 
 func (c *trustSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
-	t := copyFlags(k, client.Trust{ID: c.ID, Key: c.Key, MemberClaim: c.MemberClaim})
+	t := cli.CopyFlags(k, client.Trust{ID: c.ID, Key: c.Key, MemberClaim: c.MemberClaim})
 	if c.JWKSFile != "" {
 		if t.JWKS, err = readKeySet(c.JWKSFile); err != nil {
-			return inFile("--jwks-file "+c.JWKSFile, err)
+			return cli.InFile("--jwks-file "+c.JWKSFile, err)
 		}
 	}
-	return c.With(k, func(s *Conn) error { return table(s, trustColumns).one(putTrust(ctx, s, c.Account, t)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, trustColumns).One(apply.PutTrust(ctx, s, c.Account, t)) })
 }
 
 const maxKeySetFile = 1 << 20 // bytes
 
 func readKeySet(path string) (*client.KeySet, error) {
-	in, err := openBytes(path)
+	in, err := cli.OpenBytes(path)
 	if err != nil {
 		return nil, err
 	}
@@ -87,42 +83,25 @@ func readKeySet(path string) (*client.KeySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseKeySet(text)
-}
-
-// parseKeySet returns the public keys of a key set. A private key does not leave this machine.
-func parseKeySet(text []byte) (set *client.KeySet, err error) {
-	keys, err := jwt.ParseKeys(text)
-	if err != nil {
-		return nil, err
-	}
-	return set, json.Unmarshal(keys.JSON(), &set)
-}
-
-func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (client.Trust, error) {
-	t, err := s.PutTrust(ctx, account, t)
-	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
-		fmt.Fprintf(s.warnings, "bursar: warning: trusted issuer %s: the nodes could not fetch the issuer's keys. They retry whenever a token from this issuer arrives. If its tokens are refused, run bursar refusals to see why.\n", visible(t.ID))
-	}
-	return t, err
+	return apply.ParseKeySet(text)
 }
 
 // warnIfUnsafe prints why a stored trust accepts no tokens, if that is so, and returns the trust.
-func warnIfUnsafe(s *Conn, t client.Trust) client.Trust {
+func warnIfUnsafe(s *cli.Conn, t client.Trust) client.Trust {
 	if t.Unsafe != "" {
-		fmt.Fprintf(s.warnings, "bursar: warning: trusted issuer %s is unsafe, so all its tokens are refused: %s\n", visible(t.ID), visible(t.Unsafe))
+		fmt.Fprintf(s.Warnings, "bursar: warning: trusted issuer %s is unsafe, so all its tokens are refused: %s\n", cli.Visible(t.ID), cli.Visible(t.Unsafe))
 	}
 	return t
 }
 
 type trustListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *trustListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, trustColumns).all(func(yield func(client.Trust, error) bool) {
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, trustColumns).All(func(yield func(client.Trust, error) bool) {
 			for t, err := range s.Trusts(ctx, c.Account) {
 				if !yield(warnIfUnsafe(s, t), err) {
 					return
@@ -134,84 +113,21 @@ func (c *trustListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type trustGetCmd struct {
 	trustRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *trustGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		t, err := s.Trust(ctx, c.Account, c.ID)
-		return table(s, trustColumns).one(warnIfUnsafe(s, t), err)
+		return cli.Table(s, trustColumns).One(warnIfUnsafe(s, t), err)
 	})
 }
 
 type trustDeleteCmd struct {
 	trustRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *trustDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteTrust(ctx, c.Account, c.ID) })
-}
-
-// trustEntry is a trust in a file. Its key is an id, or ENTITY/NAME, since a file cannot know the id of a new key.
-type trustEntry struct {
-	client.Trust
-	JWKS map[string]any `json:"jwks"` // as its issuer has written it
-}
-
-func (t *trustEntry) wire() (x client.Trust, err error) {
-	x = t.Trust
-	if t.JWKS != nil {
-		text, _ := json.Marshal(t.JWKS) // what it cannot write is no key set
-		if x.JWKS, err = parseKeySet(text); err != nil {
-			return x, UsageError{fmt.Errorf("jwks: %w", err)}
-		}
-	}
-	return x, nil
-}
-
-// trust checks a trust of an account in a file.
-func (c *fileCheck) trust(ctx context.Context, where string, t *trustEntry) {
-	a := c.part.entry
-	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
-	c.fields(where, x.CheckForm)
-	c.fields(where, x.CheckOwner)
-	_, err := t.wire()
-	c.add(where, err)
-	if !slices.ContainsFunc(a.Keys, func(k client.Key) bool { return k.Entity+"/"+k.Name == t.Key }) {
-		_, err = keyNamed(ctx, c.Conn, a.ID, t.Key)
-		c.addUsage(where, err)
-	}
-}
-
-// keyNamed returns the id of the key ENTITY/NAME. An id, or nothing, is returned as it is.
-func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error) {
-	if name == "" || strings.HasPrefix(name, access.IDPrefix) {
-		return name, nil
-	}
-	keys, err := s.storedObjects(ctx, kindOf("keys"), account, 0)
-	if err != nil && !errors.Is(err, client.ErrNotFound) {
-		return "", err
-	}
-	for _, x := range keys {
-		if k := x.(*client.Key); k.Entity+"/"+k.Name == name && isLiveKey(k) {
-			return k.ID, nil
-		}
-	}
-	return "", UsageError{message.New("The API key named for this trusted issuer was not found in the file or in the cluster. Check the key's name, written as ENTITY/NAME, or use the key's ID (key_…).")}
-}
-
-func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {
-	s, account := w.s, w.account
-	x, err := t.wire()
-	if err == nil {
-		x.Key, err = keyNamed(ctx, s, account, t.Key)
-	}
-	if _, missing := errors.AsType[UsageError](err); missing && s.dryRun { // the file would have created it
-		x.Key, err = t.Key, nil
-	}
-	if err == nil && !s.skipsListed(ctx, &x) {
-		_, err = putTrust(ctx, s, account, x)
-	}
-	return err
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteTrust(ctx, c.Account, c.ID) })
 }

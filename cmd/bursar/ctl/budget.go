@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +11,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -31,15 +31,15 @@ type assignmentRow struct {
 	capability client.Capability
 }
 
-var assignmentColumns = []column[assignmentRow]{
-	{title: "BUDGET", cell: func(r assignmentRow) string { return r.ID }},
-	{title: "ENTITY", cell: func(r assignmentRow) string { return withSubject(r.Entity, r.Subject) }},
-	{title: "METRIC", cell: func(r assignmentRow) string { return withModels(r.Capability, r.Models) }},
-	{title: "LIMIT", number: true, cell: func(r assignmentRow) string { return formatLimit(r.Limit, r.capability.Decimals) }},
-	{title: "UNIT", cell: func(r assignmentRow) string { return r.capability.Unit }},
-	{title: "EVERY", cell: func(r assignmentRow) string { return describeCadence(r.Cadence) }},
-	{title: "ENFORCEMENT", cell: func(r assignmentRow) string { return r.Enforcement }},
-	{title: "MODE", cell: func(r assignmentRow) string {
+var assignmentColumns = []cli.Column[assignmentRow]{
+	{Title: "BUDGET", Cell: func(r assignmentRow) string { return r.ID }},
+	{Title: "ENTITY", Cell: func(r assignmentRow) string { return withSubject(r.Entity, r.Subject) }},
+	{Title: "METRIC", Cell: func(r assignmentRow) string { return apply.WithModels(r.Capability, r.Models) }},
+	{Title: "LIMIT", Number: true, Cell: func(r assignmentRow) string { return cli.FormatLimit(r.Limit, r.capability.Decimals) }},
+	{Title: "UNIT", Cell: func(r assignmentRow) string { return r.capability.Unit }},
+	{Title: "EVERY", Cell: func(r assignmentRow) string { return describeCadence(r.Cadence) }},
+	{Title: "ENFORCEMENT", Cell: func(r assignmentRow) string { return r.Enforcement }},
+	{Title: "MODE", Cell: func(r assignmentRow) string {
 		switch {
 		case r.GuaranteeAllocations == nil:
 			return r.Mode
@@ -48,16 +48,16 @@ var assignmentColumns = []column[assignmentRow]{
 		}
 		return r.Mode + ", no guarantee"
 	}},
-	{title: "SCOPE", cell: func(r assignmentRow) string { return strings.Join(r.Scope, ",") }},
-	{title: "ALERTS", cell: func(r assignmentRow) string { return describeThresholds(r.AlertThresholds) }},
-	{title: "LOW BALANCE", number: true, optional: true, cell: func(r assignmentRow) string {
+	{Title: "SCOPE", Cell: func(r assignmentRow) string { return strings.Join(r.Scope, ",") }},
+	{Title: "ALERTS", Cell: func(r assignmentRow) string { return describeThresholds(r.AlertThresholds) }},
+	{Title: "LOW BALANCE", Number: true, Optional: true, Cell: func(r assignmentRow) string {
 		if r.LowBalance == 0 {
 			return ""
 		}
-		return formatAmount(r.LowBalance, r.capability.Decimals)
+		return cli.FormatAmount(r.LowBalance, r.capability.Decimals)
 	}},
-	{title: "POLICY", cell: func(r assignmentRow) string { return r.Policy }},
-	{title: "DEFAULT", cell: func(r assignmentRow) string { return r.Default }},
+	{Title: "POLICY", Cell: func(r assignmentRow) string { return r.Policy }},
+	{Title: "DEFAULT", Cell: func(r assignmentRow) string { return r.Default }},
 }
 
 // describeCadence writes a cadence on one line.
@@ -72,11 +72,6 @@ func describeCadence(c client.Cadence) string {
 	return s
 }
 
-// storedCadence returns a cadence as a node would check it, without its anchor.
-func storedCadence(c client.Cadence) schema.Cadence {
-	return schema.Cadence{Every: schema.Every(c.Every), Count: int32(max(-1, min(c.Count, math.MaxInt32))), Timezone: c.Timezone}.Normal()
-}
-
 // periodFlag is a period such as month or 5h.
 type periodFlag string
 
@@ -86,7 +81,7 @@ func (p periodFlag) String() string { return client.ParseCadence(string(p)).Ever
 
 // checkCount says what is wrong with the period's count.
 func (p periodFlag) checkCount() (err error) {
-	storedCadence(client.ParseCadence(string(p))).Check(func(field, format string, args ...any) {
+	apply.StoredCadence(client.ParseCadence(string(p))).Check(func(field, format string, args ...any) {
 		err = message.New("%s: %s", string(p), message.New(format, args...))
 	})
 	return err
@@ -100,9 +95,9 @@ func describeThresholds(percent []int) string {
 	return strings.Join(parts, ",")
 }
 
-func assignmentTable(ctx context.Context, s *Conn) printer[client.Assignment, assignmentRow] {
-	return tableOf(s, assignmentColumns, func(a client.Assignment) assignmentRow {
-		return assignmentRow{Assignment: a, capability: s.decimals(ctx, a.Capability)}
+func assignmentTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Assignment, assignmentRow] {
+	return cli.TableOf(s, assignmentColumns, func(a client.Assignment) assignmentRow {
+		return assignmentRow{Assignment: a, capability: s.Decimals(ctx, a.Capability)}
 	})
 }
 
@@ -112,53 +107,53 @@ type assignmentSetCmd struct {
 	Capability string `arg:"" help:"Metric to limit: usd, tokens, requests, …"`
 	Limit      string `names:"limit" arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
 
-	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or a length such as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
-	Mode     string     `enum:"cap,allocated" default:"cap" help:"Kind of budget: cap or allocated. A cap is an independent limit. An allocated budget is a share of a parent entity's budget or credits."`
-	Scope    []string   `names:"-" help:"Count a call only if it is also charged to every entity listed here. For example, add --scope search to a user's budget to limit that user's spending in the project named search." placeholder:"ENTITY"`
-	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
-	Subject  subject    `names:"-" help:"Apply only to one member, end user, session or tag, such as member:ada@example.com." placeholder:"NAME:VALUE"`
-	Backfill bool       `negatable:"" help:"Make a new budget count the usage from earlier in the current period. Default: on, unless the budget never resets."`
+	Every    periodFlag  `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or a length such as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
+	Mode     string      `enum:"cap,allocated" default:"cap" help:"Kind of budget: cap or allocated. A cap is an independent limit. An allocated budget is a share of a parent entity's budget or credits."`
+	Scope    []string    `names:"-" help:"Count a call only if it is also charged to every entity listed here. For example, add --scope search to a user's budget to limit that user's spending in the project named search." placeholder:"ENTITY"`
+	Models   []string    `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
+	Subject  cli.Subject `names:"-" help:"Apply only to one member, end user, session or tag, such as member:ada@example.com." placeholder:"NAME:VALUE"`
+	Backfill bool        `negatable:"" help:"Make a new budget count the usage from earlier in the current period. Default: on, unless the budget never resets."`
 
 	GuaranteeAllocations *bool `negatable:"" help:"Keep each share of this budget (created with --mode allocated) for the entity that received it. Other calls can spend only what is not allocated. Default: turned on when you allocate the first share."`
 
-	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
-	AdminFlags
-	changeFlags[client.Assignment]
+	Options apply.BudgetOptions `embed:"" envprefix:"BURSAR_"`
+	cli.AdminFlags
+	cli.ChangeFlags[client.Assignment]
 }
 
 func (c *assignmentSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := c.Every.checkCount(); err != nil {
-		return UsageError{fmt.Errorf("--every %w", err)}
+		return cli.UsageError{Err: fmt.Errorf("--every %w", err)}
 	}
-	return c.With(k, func(s *Conn) error {
-		capability, err := s.capability(ctx, c.Capability)
+	return c.With(k, func(s *cli.Conn) error {
+		capability, err := s.CapabilityByID(ctx, c.Capability)
 		if err != nil {
 			return err
 		}
-		limit, err := parseLimit(c.Limit, capability.Decimals)
+		limit, err := cli.ParseLimit(c.Limit, capability.Decimals)
 		if err != nil {
-			return UsageError{fmt.Errorf("limit: %w", err)}
+			return cli.UsageError{Err: fmt.Errorf("limit: %w", err)}
 		}
-		s.warnOfThousands("limit", c.Limit, capability.Decimals)
+		s.WarnOfThousands("limit", c.Limit, capability.Decimals)
 		terms := []client.Budget{{Capability: c.Capability, Limit: limit, Cadence: client.ParseCadence(string(c.Every))}}
-		if err := c.Options.applyTo(ctx, s, terms); err != nil {
+		if err := c.Options.ApplyTo(ctx, s, terms); err != nil {
 			return err
 		}
 		one := []client.Assignment{c.assignment(k, terms[0])}
-		if err := s.resolveBudgets(ctx, c.Account, one); err != nil {
+		if err := apply.ResolveBudgets(ctx, s, c.Account, one); err != nil {
 			return err
 		}
 		put := one[0]
-		if strings.HasPrefix(put.Subject, "member:") && !isGiven(k, "alert-thresholds") {
-			put.AlertThresholds = s.thresholdsOfDefault(ctx, c.Account, put)
+		if strings.HasPrefix(put.Subject, "member:") && !cli.IsGiven(k, "alert-thresholds") {
+			put.AlertThresholds = thresholdsOfDefault(ctx, s, c.Account, put)
 		}
-		return assignmentTable(ctx, s).list(s.PutAssignments(ctx, c.Account, []client.Assignment{put}))
+		return assignmentTable(ctx, s).List(s.PutAssignments(ctx, c.Account, []client.Assignment{put}))
 	})
 }
 
 // thresholdsOfDefault returns the alert thresholds of the default budget that a member's own replaces, so that an
 // exception warns like the rule. A caller who may not read defaults gets none.
-func (s *Conn) thresholdsOfDefault(ctx context.Context, account string, own client.Assignment) []int {
+func thresholdsOfDefault(ctx context.Context, s *cli.Conn, account string, own client.Assignment) []int {
 	for d, err := range s.Defaults(ctx, account) {
 		if err != nil {
 			break
@@ -177,8 +172,8 @@ func (s *Conn) thresholdsOfDefault(ctx context.Context, account string, own clie
 }
 
 func (c *assignmentSetCmd) assignment(k *kong.Context, b client.Budget) client.Assignment {
-	return copyFlags(k, client.Assignment{
-		Entity: c.Entity, Subject: string(c.Subject), Scope: c.Scope, Models: c.Models, NoBackfill: isGiven(k, "backfill") && !c.Backfill,
+	return cli.CopyFlags(k, client.Assignment{
+		Entity: c.Entity, Subject: string(c.Subject), Scope: c.Scope, Models: c.Models, NoBackfill: cli.IsGiven(k, "backfill") && !c.Backfill,
 		Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, CarryOver: b.CarryOver, LowBalance: b.LowBalance,
 	})
 }
@@ -186,13 +181,13 @@ func (c *assignmentSetCmd) assignment(k *kong.Context, b client.Budget) client.A
 type assignmentListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	assignmentFilterFlags
-	AdminFlags
+	cli.AdminFlags
 }
 
 type assignmentFilterFlags struct {
-	Entity     string  `help:"Only for this entity."`
-	Capability string  `aliases:"metric" help:"Only for this metric."`
-	Subject    subject `help:"Only for this member, end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Entity     string      `help:"Only for this entity."`
+	Capability string      `aliases:"metric" help:"Only for this metric."`
+	Subject    cli.Subject `help:"Only for this member, end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 }
 
 func (f assignmentFilterFlags) filter() client.AssignmentFilter {
@@ -200,20 +195,20 @@ func (f assignmentFilterFlags) filter() client.AssignmentFilter {
 }
 
 func (c *assignmentListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return assignmentTable(ctx, s).all(s.Assignments(ctx, c.Account, c.filter()))
+	return c.With(k, func(s *cli.Conn) error {
+		return assignmentTable(ctx, s).All(s.Assignments(ctx, c.Account, c.filter()))
 	})
 }
 
 type assignmentGetCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Assignment string `arg:"" help:"ID of the budget."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *assignmentGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return assignmentTable(ctx, s).one(s.Assignment(ctx, c.Account, c.Assignment))
+	return c.With(k, func(s *cli.Conn) error {
+		return assignmentTable(ctx, s).One(s.Assignment(ctx, c.Account, c.Assignment))
 	})
 }
 
@@ -221,10 +216,10 @@ type assignmentDeleteCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Assignment string `arg:"" help:"ID of the budget."`
 	Yes        bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *assignmentDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Delete budget %s and its usage count?", c.Assignment)
-	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeleteAssignment(ctx, c.Account, c.Assignment) })
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error { return s.DeleteAssignment(ctx, c.Account, c.Assignment) })
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 type balanceCmd struct {
@@ -24,7 +26,7 @@ type balanceRow struct {
 	capability client.Capability
 }
 
-func (r balanceRow) amount(n int64) string { return formatAmount(n, r.capability.Decimals) }
+func (r balanceRow) amount(n int64) string { return cli.FormatAmount(n, r.capability.Decimals) }
 
 func (r balanceRow) leased() string {
 	parts := make([]string, 0, len(r.Leased))
@@ -34,40 +36,40 @@ func (r balanceRow) leased() string {
 	return strings.Join(parts, " ")
 }
 
-var balanceColumns = []column[balanceRow]{
-	{title: "ENTITY", cell: func(r balanceRow) string { return withSubject(r.Entity, r.Subject) }},
-	{title: "METRIC", cell: func(r balanceRow) string { return withModels(r.Capability, r.Models) }},
-	{title: "SCOPE", cell: func(r balanceRow) string { return strings.Join(r.Scope, ",") }},
-	{title: "EVERY", cell: func(r balanceRow) string { return describeCadence(r.Cadence) }},
-	{title: "ENFORCEMENT", cell: func(r balanceRow) string { return r.Enforcement }},
-	{title: "LIMIT", number: true, cell: func(r balanceRow) string { return formatLimit(r.Limit, r.capability.Decimals) }},
-	{title: "USED", number: true, cell: func(r balanceRow) string { return r.amount(r.Used) }},
-	{title: "RESERVED", number: true, cell: func(r balanceRow) string { return r.amount(r.Reserved) }},
-	{title: "IN DOUBT", number: true, cell: func(r balanceRow) string { return r.amount(r.InDoubt) }},
-	{title: "AVAILABLE", number: true, cell: func(r balanceRow) string { return formatLimit(r.Available, r.capability.Decimals) }},
-	{title: "UNIT", cell: func(r balanceRow) string { return r.capability.Unit }},
-	{title: "RESETS", cell: func(r balanceRow) string { return outlook(r.ResetsAt, r.CreditBalance, r.capability) }},
+var balanceColumns = []cli.Column[balanceRow]{
+	{Title: "ENTITY", Cell: func(r balanceRow) string { return withSubject(r.Entity, r.Subject) }},
+	{Title: "METRIC", Cell: func(r balanceRow) string { return apply.WithModels(r.Capability, r.Models) }},
+	{Title: "SCOPE", Cell: func(r balanceRow) string { return strings.Join(r.Scope, ",") }},
+	{Title: "EVERY", Cell: func(r balanceRow) string { return describeCadence(r.Cadence) }},
+	{Title: "ENFORCEMENT", Cell: func(r balanceRow) string { return r.Enforcement }},
+	{Title: "LIMIT", Number: true, Cell: func(r balanceRow) string { return cli.FormatLimit(r.Limit, r.capability.Decimals) }},
+	{Title: "USED", Number: true, Cell: func(r balanceRow) string { return r.amount(r.Used) }},
+	{Title: "RESERVED", Number: true, Cell: func(r balanceRow) string { return r.amount(r.Reserved) }},
+	{Title: "IN DOUBT", Number: true, Cell: func(r balanceRow) string { return r.amount(r.InDoubt) }},
+	{Title: "AVAILABLE", Number: true, Cell: func(r balanceRow) string { return cli.FormatLimit(r.Available, r.capability.Decimals) }},
+	{Title: "UNIT", Cell: func(r balanceRow) string { return r.capability.Unit }},
+	{Title: "RESETS", Cell: func(r balanceRow) string { return outlook(r.ResetsAt, r.CreditBalance, r.capability) }},
 }
 
-var leasedColumn = column[balanceRow]{title: "LEASED", cell: balanceRow.leased}
+var leasedColumn = cli.Column[balanceRow]{Title: "LEASED", Cell: balanceRow.leased}
 
 func resets(t *time.Time) string {
 	if t == nil {
 		return "never"
 	}
-	return at(t)
+	return cli.FormatTime(t)
 }
 
 type balanceListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Leases  bool   `help:"Also show how much of each budget is set aside for each node to spend."`
 	assignmentFilterFlags
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *balanceListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		if s.Format == OutputJSON {
+	return c.With(k, func(s *cli.Conn) error {
+		if s.Format == cli.OutputJSON {
 			return c.export(ctx, s)
 		}
 		columns := balanceColumns
@@ -75,14 +77,14 @@ func (c *balanceListCmd) Run(ctx context.Context, k *kong.Context) error {
 			columns = append(slices.Clip(columns), leasedColumn)
 		}
 		row := func(b client.Balance) balanceRow {
-			return balanceRow{Balance: b, capability: s.decimals(ctx, b.Capability)}
+			return balanceRow{Balance: b, capability: s.Decimals(ctx, b.Capability)}
 		}
-		return tableOf(s, columns, row).all(s.Balances(ctx, c.Account, c.filter()))
+		return cli.TableOf(s, columns, row).All(s.Balances(ctx, c.Account, c.filter()))
 	})
 }
 
 // export prints the balances with what resume-periods compares after a restore.
-func (c *balanceListCmd) export(ctx context.Context, s *Conn) error {
+func (c *balanceListCmd) export(ctx context.Context, s *cli.Conn) error {
 	items, err := client.Collect(s.Balances(ctx, c.Account, c.filter()))
 	if err != nil {
 		return err
@@ -90,7 +92,7 @@ func (c *balanceListCmd) export(ctx context.Context, s *Conn) error {
 	list := client.List[client.Balance]{Items: append([]client.Balance{}, items...)}
 	credits, err := client.Collect(s.CreditPositions(ctx, c.Account, c.filter()))
 	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) { // the caller may not read credits, as in an embedded view
-		return WriteJSON(s.Out, list)
+		return cli.WriteJSON(s.Out, list)
 	}
 	if err != nil {
 		return err
@@ -99,7 +101,7 @@ func (c *balanceListCmd) export(ctx context.Context, s *Conn) error {
 	if len(credits) > 0 {
 		file.AsOf = credits[0].At
 	}
-	return WriteJSON(s.Out, struct {
+	return cli.WriteJSON(s.Out, struct {
 		client.List[client.Balance]
 		balanceFile
 	}{list, file})
@@ -108,26 +110,26 @@ func (c *balanceListCmd) export(ctx context.Context, s *Conn) error {
 type overspendCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Assignment string `arg:"" help:"ID of the budget."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *overspendCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		o, err := s.Overspend(ctx, c.Account, c.Assignment)
 		if err != nil {
 			return err
 		}
-		capability, err := s.capability(ctx, o.Capability)
+		capability, err := s.CapabilityByID(ctx, o.Capability)
 		if err != nil {
 			return err
 		}
 		type row = client.OverspendCause
-		return table(s, []column[row]{
-			{title: "CAUSE", cell: func(r row) string { return r.Cause }},
-			{title: "CALLS", number: true, cell: func(r row) string { return strconv.FormatInt(r.Calls, 10) }},
-			{title: "OVER RESERVATIONS", number: true, cell: func(r row) string { return formatAmount(r.Overrun, capability.Decimals) }},
-			{title: "OVER LIMIT", number: true, cell: func(r row) string { return formatAmount(r.Passed, capability.Decimals) }},
-			{title: "UNIT", cell: func(row) string { return capability.Unit }},
-		}).list(o.Causes, nil)
+		return cli.Table(s, []cli.Column[row]{
+			{Title: "CAUSE", Cell: func(r row) string { return r.Cause }},
+			{Title: "CALLS", Number: true, Cell: func(r row) string { return strconv.FormatInt(r.Calls, 10) }},
+			{Title: "OVER RESERVATIONS", Number: true, Cell: func(r row) string { return cli.FormatAmount(r.Overrun, capability.Decimals) }},
+			{Title: "OVER LIMIT", Number: true, Cell: func(r row) string { return cli.FormatAmount(r.Passed, capability.Decimals) }},
+			{Title: "UNIT", Cell: func(row) string { return capability.Unit }},
+		}).List(o.Causes, nil)
 	})
 }

@@ -11,13 +11,15 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-var entityTypeColumns = []column[client.EntityType]{
-	{title: "TYPE", cell: func(t client.EntityType) string { return t.ID }},
-	{title: "NAME", cell: func(t client.EntityType) string { return t.Name }},
-	{title: "PARENTS", cell: func(t client.EntityType) string {
+var entityTypeColumns = []cli.Column[client.EntityType]{
+	{Title: "TYPE", Cell: func(t client.EntityType) string { return t.ID }},
+	{Title: "NAME", Cell: func(t client.EntityType) string { return t.Name }},
+	{Title: "PARENTS", Cell: func(t client.EntityType) string {
 		if len(t.Parents) == 0 {
 			return "any"
 		}
@@ -30,13 +32,13 @@ type capabilityCmd struct {
 	List capabilityListCmd `cmd:"" help:"List metrics."`
 }
 
-var capabilityColumns = []column[client.Capability]{
-	{title: "METRIC", cell: func(c client.Capability) string { return c.ID }},
-	{title: "UNIT", cell: func(c client.Capability) string { return c.Unit }},
-	{title: "DECIMALS", number: true, cell: func(c client.Capability) string { return strconv.Itoa(c.Decimals) }},
-	{title: "BUILT-IN", cell: func(c client.Capability) string { return yes(c.Builtin) }},
-	{title: "PER USD", cell: func(c client.Capability) string { return ratesText(c.FromCost) }},
-	{title: "FEATURES", optional: true, cell: func(c client.Capability) string { return featureRatesText(featureRatesOf(c)) }},
+var capabilityColumns = []cli.Column[client.Capability]{
+	{Title: "METRIC", Cell: func(c client.Capability) string { return c.ID }},
+	{Title: "UNIT", Cell: func(c client.Capability) string { return c.Unit }},
+	{Title: "DECIMALS", Number: true, Cell: func(c client.Capability) string { return strconv.Itoa(c.Decimals) }},
+	{Title: "BUILT-IN", Cell: func(c client.Capability) string { return cli.YesNo(c.Builtin) }},
+	{Title: "PER USD", Cell: func(c client.Capability) string { return ratesText(c.FromCost) }},
+	{Title: "FEATURES", Optional: true, Cell: func(c client.Capability) string { return featureRatesText(apply.FeatureRatesOf(c)) }},
 }
 
 type capabilitySetCmd struct {
@@ -45,8 +47,8 @@ type capabilitySetCmd struct {
 	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
 	FeatureRate []string `names:"feature_rates" sep:"none" placeholder:"FEATURE=RATE" help:"Price of a feature, in units of this metric. For example, images=10 charges 10 units for each image. Repeatable."`
-	AdminFlags
-	changeFlags[client.Capability]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Capability]
 }
 
 func (c *capabilitySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -59,25 +61,25 @@ func (c *capabilitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	metric := client.Capability{ID: c.Capability, Unit: c.Unit, Decimals: c.Decimals, FromCost: from, FeatureRates: features}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if c.PerUSD == "" && len(c.ModelRate) > 0 {
-			s.changes.edit.incomplete = errNoUsualRate
-			s.changes.edit.inspect = func(stored change.Object) error {
+			s.Changes.Edit.Incomplete = errNoUsualRate
+			s.Changes.Edit.Inspect = func(stored change.Object) error {
 				if change.At(stored, "from_cost.rate") == nil {
 					return errNoUsualRate
 				}
 				return nil
 			}
 		}
-		return table(s, capabilityColumns).list(s.PutCapabilities(ctx, []client.Capability{metric}))
+		return cli.Table(s, capabilityColumns).List(s.PutCapabilities(ctx, []client.Capability{metric}))
 	})
 }
 
-type capabilityListCmd struct{ AdminFlags }
+type capabilityListCmd struct{ cli.AdminFlags }
 
 func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, capabilityColumns).all(s.Capabilities(ctx))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, capabilityColumns).All(s.Capabilities(ctx))
 	})
 }
 
@@ -92,7 +94,7 @@ var errNoUsualRate = message.New("--model-rate sets a rate for only some models.
 
 func (f *rateFlags) fromCost() (*client.FromCost, error) {
 	if f.NotDerived && len(f.ModelRate) > 0 {
-		return nil, UsageError{errNoUsualRate}
+		return nil, cli.UsageError{Err: errNoUsualRate}
 	}
 	if f.PerUSD == "" && !f.NotDerived && len(f.ModelRate) == 0 {
 		return nil, nil
@@ -101,7 +103,7 @@ func (f *rateFlags) fromCost() (*client.FromCost, error) {
 	for _, text := range f.ModelRate {
 		models, rate, ok := strings.Cut(text, "=")
 		if !ok {
-			return nil, UsageError{message.New("--model-rate %q must give models and their rate, such as 'claude-opus-*=150'.", text)}
+			return nil, cli.UsageError{Err: message.New("--model-rate %q must give models and their rate, such as 'claude-opus-*=150'.", text)}
 		}
 		from.Exceptions = append(from.Exceptions, client.RateException{Models: strings.Split(models, ","), Rate: rate})
 	}
@@ -129,24 +131,17 @@ func parseFeatureRates(texts []string) (*map[string]string, error) {
 	for _, text := range texts {
 		at := strings.LastIndexByte(text, '=') // an id may have one
 		if at <= 0 {
-			return nil, UsageError{message.New("--feature-rate %q is not in the form FEATURE=RATE. Give the feature and its price, such as images=10.", text)}
+			return nil, cli.UsageError{Err: message.New("--feature-rate %q is not in the form FEATURE=RATE. Give the feature and its price, such as images=10.", text)}
 		}
 		feature := text[:at]
 		if _, isKnown := rates[feature]; isKnown {
-			return nil, UsageError{message.New("--feature-rate names %q twice. Give each feature one price.", feature)}
+			return nil, cli.UsageError{Err: message.New("--feature-rate names %q twice. Give each feature one price.", feature)}
 		}
 		rates[feature] = text[at+1:]
 	}
 	return &rates, nil
 }
 
-func featureRatesOf(c client.Capability) map[string]string {
-	if c.FeatureRates == nil {
-		return nil
-	}
-	return *c.FeatureRates
-}
-
 func featureRatesText(rates map[string]string) string {
-	return strings.Join(mapped(slices.Sorted(maps.Keys(rates)), func(id string) string { return id + "=" + rates[id] }), " ")
+	return strings.Join(cli.Mapped(slices.Sorted(maps.Keys(rates)), func(id string) string { return id + "=" + rates[id] }), " ")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -32,27 +33,27 @@ type creditRow struct {
 	capability client.Capability
 }
 
-func (r creditRow) amount(n int64) string { return formatAmount(n, r.capability.Decimals) }
+func (r creditRow) amount(n int64) string { return cli.FormatAmount(n, r.capability.Decimals) }
 
-var creditColumns = []column[creditRow]{
-	{title: "GRANT", cell: func(r creditRow) string { return r.ID }},
-	{title: "STATUS", cell: func(r creditRow) string { return r.Status }},
-	{title: "AMOUNT", number: true, cell: func(r creditRow) string { return r.amount(r.Amount) }},
-	{title: "USED", number: true, cell: func(r creditRow) string { return r.amount(r.Used) }},
-	{title: "EXPIRED", number: true, cell: func(r creditRow) string { return r.amount(r.Expired) }},
-	{title: "VOIDED", number: true, cell: func(r creditRow) string { return r.amount(r.Voided) }},
-	{title: "DEBITED", number: true, cell: func(r creditRow) string { return r.amount(r.Debited) }},
-	{title: "REMAINING", number: true, cell: func(r creditRow) string { return r.amount(r.Remaining) }},
-	{title: "UNIT", cell: func(r creditRow) string { return r.capability.Unit }},
-	{title: "PRIORITY", number: true, cell: func(r creditRow) string { return strconv.Itoa(*r.Priority) }},
-	{title: "EXPIRES", cell: func(r creditRow) string { return resets(cmp.Or(r.EndsAt, r.ExpiresAt)) }},
-	{title: "RENEWS", cell: func(r creditRow) string { return at(r.RenewsAt) }},
-	{title: "PRICE", number: true, optional: true, cell: func(r creditRow) string { return string(r.Price) }},
-	{title: "REASON", cell: func(r creditRow) string { return r.Reason }},
+var creditColumns = []cli.Column[creditRow]{
+	{Title: "GRANT", Cell: func(r creditRow) string { return r.ID }},
+	{Title: "STATUS", Cell: func(r creditRow) string { return r.Status }},
+	{Title: "AMOUNT", Number: true, Cell: func(r creditRow) string { return r.amount(r.Amount) }},
+	{Title: "USED", Number: true, Cell: func(r creditRow) string { return r.amount(r.Used) }},
+	{Title: "EXPIRED", Number: true, Cell: func(r creditRow) string { return r.amount(r.Expired) }},
+	{Title: "VOIDED", Number: true, Cell: func(r creditRow) string { return r.amount(r.Voided) }},
+	{Title: "DEBITED", Number: true, Cell: func(r creditRow) string { return r.amount(r.Debited) }},
+	{Title: "REMAINING", Number: true, Cell: func(r creditRow) string { return r.amount(r.Remaining) }},
+	{Title: "UNIT", Cell: func(r creditRow) string { return r.capability.Unit }},
+	{Title: "PRIORITY", Number: true, Cell: func(r creditRow) string { return strconv.Itoa(*r.Priority) }},
+	{Title: "EXPIRES", Cell: func(r creditRow) string { return resets(cmp.Or(r.EndsAt, r.ExpiresAt)) }},
+	{Title: "RENEWS", Cell: func(r creditRow) string { return cli.FormatTime(r.RenewsAt) }},
+	{Title: "PRICE", Number: true, Optional: true, Cell: func(r creditRow) string { return string(r.Price) }},
+	{Title: "REASON", Cell: func(r creditRow) string { return r.Reason }},
 }
 
-func creditTable(s *Conn, c client.Capability) printer[client.CreditGrant, creditRow] {
-	return tableOf(s, creditColumns, func(g client.CreditGrant) creditRow { return creditRow{g, c} })
+func creditTable(s *cli.Conn, c client.Capability) cli.Printer[client.CreditGrant, creditRow] {
+	return cli.TableOf(s, creditColumns, func(g client.CreditGrant) creditRow { return creditRow{g, c} })
 }
 
 type creditGrantCmd struct {
@@ -61,15 +62,15 @@ type creditGrantCmd struct {
 
 	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment ID. Repeating the grant with the same ID changes nothing." placeholder:"ID"`
 	Priority int           `default:"50" help:"Priority of the grant, from 0 to 100. Grants with a lower number are spent first. In a tie, the grant that expires soonest is spent first, then the oldest."`
-	Until    moment        `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
+	Until    cli.Moment    `xor:"until" help:"When the credits expire; if omitted, never." placeholder:"TIME"`
 	For      time.Duration `xor:"until" help:"How long until the credits expire, such as 8760h for a year. Counted from now, or from --as-of if you give it." placeholder:"DURATION"`
 	Renews   string        `help:"Renew the grant each period, such as month or 30d: unused credits expire, and the amount is granted again." placeholder:"PERIOD"`
-	Anchor   moment        `help:"With --renews: a date or time on which the grant renews. For example, 2027-01-15 renews a monthly grant on every 15th. Default: the start of each calendar period." placeholder:"TIME"`
+	Anchor   cli.Moment    `help:"With --renews: a date or time on which the grant renews. For example, 2027-01-15 renews a monthly grant on every 15th. Default: the start of each calendar period." placeholder:"TIME"`
 	Timezone string        `help:"With --renews: the IANA time zone of the renewals. Default: UTC." placeholder:"ZONE"`
-	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. Give 0 for free credits. Default: unknown." placeholder:"PRICE"`
-	AsOf     moment        `env:"-" help:"When the grant was originally made. Use this to re-enter a grant that is missing after you restore a backup." placeholder:"TIME"`
+	Price    cli.PriceFlag `help:"What the credits were sold for, in the account's invoice currency. Give 0 for free credits. Default: unknown." placeholder:"PRICE"`
+	AsOf     cli.Moment    `env:"-" help:"When the grant was originally made. Use this to re-enter a grant that is missing after you restore a backup." placeholder:"TIME"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -78,27 +79,27 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	if expires == nil {
-		expires = c.Until.orNil()
-	} else if madeAt := c.AsOf.orNil(); madeAt != nil {
+		expires = c.Until.OrNil()
+	} else if madeAt := c.AsOf.OrNil(); madeAt != nil {
 		expires = new(madeAt.Add(c.For))
 	}
 	g := client.CreditGrant{ID: c.ID, Priority: &c.Priority, ExpiresAt: expires, Reason: c.Reason, Price: json.Number(c.Price)}
-	g.AsOf = c.AsOf.orNil()
+	g.AsOf = c.AsOf.OrNil()
 	if c.Renews != "" {
 		g.Renews = new(client.ParseCadence(c.Renews))
-		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()
-	} else if c.Timezone != "" || c.Anchor.orNil() != nil {
-		return UsageError{message.New("--anchor and --timezone apply only to a grant that renews. Add --renews, or remove --anchor and --timezone.")}
+		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.OrNil()
+	} else if c.Timezone != "" || c.Anchor.OrNil() != nil {
+		return cli.UsageError{Err: message.New("--anchor and --timezone apply only to a grant that renews. Add --renews, or remove --anchor and --timezone.")}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true, adds: true})
 		if err != nil {
 			return err
 		}
-		if g.Amount, err = parseAmount(c.Amount, capability.Decimals); err != nil {
-			return UsageError{fmt.Errorf("amount: %w", err)}
+		if g.Amount, err = cli.ParseAmount(c.Amount, capability.Decimals); err != nil {
+			return cli.UsageError{Err: fmt.Errorf("amount: %w", err)}
 		}
-		c.Anchor.Time = s.readAnchor(ctx, c.Account, c.Anchor.Time, c.Timezone, nil)
+		c.Anchor.Time = s.ReadAnchor(ctx, c.Account, c.Anchor.Time, c.Timezone, nil)
 		made, err := s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
 		if errors.Is(err, client.ErrConflict) && c.For > 0 { // a repeat counts --for from when the grant was made
 			if known, unknown := s.CreditGrant(ctx, c.Account, c.Assignment, c.ID); unknown == nil && lasts(&known, c.For) {
@@ -106,17 +107,17 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 				made, err = s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
 			}
 		}
-		if errors.Is(err, client.ErrConflict) && (c.Until.isDate() || c.Anchor.isDate()) {
-			zone, _ := s.zoneOf(ctx, c.Account) // readDates has reported its error
-			ofUntil, ofAnchor := earlierReadings(zone), earlierReadings(zone.Rules.Zone(c.Timezone))
+		if errors.Is(err, client.ErrConflict) && (c.Until.IsDate() || c.Anchor.IsDate()) {
+			zone, _ := s.ZoneOf(ctx, c.Account) // readDates has reported its error
+			ofUntil, ofAnchor := cli.EarlierReadings(zone), cli.EarlierReadings(zone.Rules.Zone(c.Timezone))
 			for i := 0; i < len(ofUntil) && errors.Is(err, client.ErrConflict); i++ {
-				c.Until.readIn(ofUntil[i])
-				c.Anchor.readIn(ofAnchor[i])
+				c.Until.ReadIn(ofUntil[i])
+				c.Anchor.ReadIn(ofAnchor[i])
 				made, err = s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
 			}
 		}
-		s.printWarnings(made.Warning)
-		return creditTable(s, capability).one(made, err)
+		s.PrintWarnings(made.Warning)
+		return creditTable(s, capability).One(made, err)
 	})
 }
 
@@ -127,16 +128,16 @@ func lasts(g *client.CreditGrant, d time.Duration) bool {
 
 type creditListCmd struct {
 	budgetRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *creditListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
-		return creditTable(s, capability).all(s.CreditGrants(ctx, c.Account, c.Assignment))
+		return creditTable(s, capability).All(s.CreditGrants(ctx, c.Account, c.Assignment))
 	})
 }
 
@@ -144,12 +145,12 @@ type creditVoidCmd struct {
 	budgetRef
 	Grant string `arg:"" help:"ID of the grant."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *creditVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Void what remains of grant %s?", c.Grant)
-	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
@@ -157,7 +158,7 @@ func (c *creditVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := s.VoidCreditGrant(ctx, c.Account, c.Assignment, c.Grant); err != nil {
 			return err
 		}
-		return creditTable(s, capability).one(s.CreditGrant(ctx, c.Account, c.Assignment, c.Grant))
+		return creditTable(s, capability).One(s.CreditGrant(ctx, c.Account, c.Assignment, c.Grant))
 	})
 }
 
@@ -165,30 +166,30 @@ type creditEndCmd struct {
 	budgetRef
 	Grant string `arg:"" help:"ID of a grant that renews."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *creditEndCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("End the renewals of grant %s?", c.Grant)); err != nil {
+	if err := cli.Confirm(k, c.Yes, fmt.Sprintf("End the renewals of grant %s?", c.Grant)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
-		return creditTable(s, capability).one(s.EndCreditGrant(ctx, c.Account, c.Assignment, c.Grant))
+		return creditTable(s, capability).One(s.EndCreditGrant(ctx, c.Account, c.Assignment, c.Grant))
 	})
 }
 
-func debitTable(s *Conn, c client.Capability) printer[client.CreditDebit, client.CreditDebit] {
-	return table(s, []column[client.CreditDebit]{
-		{title: "DEBIT", cell: func(d client.CreditDebit) string { return d.ID }},
-		{title: "AMOUNT", number: true, cell: func(d client.CreditDebit) string { return formatAmount(d.Amount, c.Decimals) }},
-		{title: "UNIT", cell: func(client.CreditDebit) string { return c.Unit }},
-		{title: "GRANT", cell: func(d client.CreditDebit) string { return d.Grant }},
-		{title: "CREATED", cell: func(d client.CreditDebit) string { return at(d.CreatedAt) }},
-		{title: "REASON", cell: func(d client.CreditDebit) string { return d.Reason }},
+func debitTable(s *cli.Conn, c client.Capability) cli.Printer[client.CreditDebit, client.CreditDebit] {
+	return cli.Table(s, []cli.Column[client.CreditDebit]{
+		{Title: "DEBIT", Cell: func(d client.CreditDebit) string { return d.ID }},
+		{Title: "AMOUNT", Number: true, Cell: func(d client.CreditDebit) string { return cli.FormatAmount(d.Amount, c.Decimals) }},
+		{Title: "UNIT", Cell: func(client.CreditDebit) string { return c.Unit }},
+		{Title: "GRANT", Cell: func(d client.CreditDebit) string { return d.Grant }},
+		{Title: "CREATED", Cell: func(d client.CreditDebit) string { return cli.FormatTime(d.CreatedAt) }},
+		{Title: "REASON", Cell: func(d client.CreditDebit) string { return d.Reason }},
 	})
 }
 
@@ -199,35 +200,35 @@ type creditDebitCmd struct {
 	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute ID. Repeating the debit with the same ID changes nothing." placeholder:"ID"`
 	Grant  string `env:"-" help:"ID of the grant to take the credits from first. By default, they are taken from the grants that would be spent last." placeholder:"ID"`
 	Reason string `help:"Reason, which the customer sees." placeholder:"TEXT"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *creditDebitCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
 		d := client.CreditDebit{ID: c.ID, Grant: c.Grant, Reason: c.Reason}
-		if d.Amount, err = parseAmount(c.Amount, capability.Decimals); err != nil {
-			return UsageError{fmt.Errorf("amount: %w", err)}
+		if d.Amount, err = cli.ParseAmount(c.Amount, capability.Decimals); err != nil {
+			return cli.UsageError{Err: fmt.Errorf("amount: %w", err)}
 		}
-		return debitTable(s, capability).one(s.PutCreditDebit(ctx, c.Account, c.Assignment, d))
+		return debitTable(s, capability).One(s.PutCreditDebit(ctx, c.Account, c.Assignment, d))
 	})
 }
 
 type creditDebitsCmd struct {
 	budgetRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *creditDebitsCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
-		return debitTable(s, capability).all(s.CreditDebits(ctx, c.Account, c.Assignment))
+		return debitTable(s, capability).All(s.CreditDebits(ctx, c.Account, c.Assignment))
 	})
 }
 
@@ -236,20 +237,20 @@ type creditStatementRow struct {
 	capability client.Capability
 }
 
-func (r creditStatementRow) amount(n int64) string { return formatAmount(n, r.capability.Decimals) }
+func (r creditStatementRow) amount(n int64) string { return cli.FormatAmount(n, r.capability.Decimals) }
 
-var creditStatementColumns = []column[creditStatementRow]{
-	{title: "MONTH", cell: func(r creditStatementRow) string { return r.Month }},
-	{title: "ENTITY", cell: func(r creditStatementRow) string { return withSubject(r.Entity, r.Subject) }},
-	{title: "OPENING", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Opening) }},
-	{title: "GRANTED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Granted) }},
-	{title: "USED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Used) }},
-	{title: "EXPIRED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Expired) }},
-	{title: "VOIDED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Voided) }},
-	{title: "DEBITED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Debited) }},
-	{title: "CLOSING", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Closing) }},
-	{title: "UNIT", cell: func(r creditStatementRow) string { return r.capability.Unit }},
-	{title: "BUDGET", cell: func(r creditStatementRow) string { return r.Assignment }},
+var creditStatementColumns = []cli.Column[creditStatementRow]{
+	{Title: "MONTH", Cell: func(r creditStatementRow) string { return r.Month }},
+	{Title: "ENTITY", Cell: func(r creditStatementRow) string { return withSubject(r.Entity, r.Subject) }},
+	{Title: "OPENING", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Opening) }},
+	{Title: "GRANTED", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Granted) }},
+	{Title: "USED", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Used) }},
+	{Title: "EXPIRED", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Expired) }},
+	{Title: "VOIDED", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Voided) }},
+	{Title: "DEBITED", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Debited) }},
+	{Title: "CLOSING", Number: true, Cell: func(r creditStatementRow) string { return r.amount(r.Closing) }},
+	{Title: "UNIT", Cell: func(r creditStatementRow) string { return r.capability.Unit }},
+	{Title: "BUDGET", Cell: func(r creditStatementRow) string { return r.Assignment }},
 }
 
 type creditStatementCmd struct {
@@ -260,24 +261,24 @@ type creditStatementCmd struct {
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"Output format: table, json or csv. CSV includes every row, with amounts in both money and credits. It is grouped by customer unless --by is given." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
-	TokenFlags
+	cli.TokenFlags
 }
 
 func (c *creditStatementCmd) Run(ctx context.Context, k *kong.Context) error {
 	f := c.filter()
-	inMoney := c.By != "" || c.Output == outputCSV
+	inMoney := c.By != "" || c.Output == cli.OutputCSV
 	if inMoney && f.Subject != "" {
-		return UsageError{message.New("--subject cannot be combined with --by or -o csv. Remove --subject, then look for the end user's row in the full report.")}
+		return cli.UsageError{Err: message.New("--subject cannot be combined with --by or -o csv. Remove --subject, then look for the end user's row in the full report.")}
 	}
-	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
+	return cli.WithAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *cli.Conn) error {
 		if inMoney {
-			return s.writeRevenue(ctx, c.Account, client.RevenueQuery{Month: c.Month, By: c.By, Entity: f.Entity, Capability: f.Capability})
+			return writeRevenue(ctx, s, c.Account, client.RevenueQuery{Month: c.Month, By: c.By, Entity: f.Entity, Capability: f.Capability})
 		}
 		row := func(x client.CreditStatement) creditStatementRow {
-			return creditStatementRow{x, s.decimals(ctx, x.Capability)}
+			return creditStatementRow{x, s.Decimals(ctx, x.Capability)}
 		}
 		query := client.CreditQuery{Month: c.Month, Entity: f.Entity, Subject: f.Subject, Capability: f.Capability}
-		return tableOf(s, creditStatementColumns, row).all(s.CreditStatements(ctx, c.Account, query))
+		return cli.TableOf(s, creditStatementColumns, row).All(s.CreditStatements(ctx, c.Account, query))
 	})
 }
 
@@ -285,15 +286,15 @@ type defaultAdmitCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	ID      string `arg:"" help:"ID of the default budget."`
 	Value   string `arg:"" help:"The end user, session or tag value, such as u-17."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *defaultAdmitCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		value, err := s.PutSubjectValue(ctx, c.Account, c.ID, c.Value)
-		columns := append([]column[balanceRow]{{title: "BUDGET", cell: func(r balanceRow) string { return r.Assignment }}}, balanceColumns...)
-		row := func(b client.Balance) balanceRow { return balanceRow{b, s.decimals(ctx, b.Capability)} }
-		return tableOf(s, columns, row).list(value.Balances, err)
+		columns := append([]cli.Column[balanceRow]{{Title: "BUDGET", Cell: func(r balanceRow) string { return r.Assignment }}}, balanceColumns...)
+		row := func(b client.Balance) balanceRow { return balanceRow{b, s.Decimals(ctx, b.Capability)} }
+		return cli.TableOf(s, columns, row).List(value.Balances, err)
 	})
 }
 
@@ -302,7 +303,7 @@ func creditsChecked(checked client.VerifiedRows) string {
 	if checked.Credits == 0 {
 		return ""
 	}
-	return ", credits of " + Count(checked.Credits, "budget")
+	return ", credits of " + cli.Count(checked.Credits, "budget")
 }
 
 // outlook says when a budget resets. For one with credits, which never does, it says what happens to those.
@@ -310,7 +311,7 @@ func outlook(resetsAt *time.Time, b client.CreditBalance, c client.Capability) s
 	if b.CreditRemaining == nil {
 		return resets(resetsAt)
 	}
-	return "credits: " + describeCredits(b, func(n int64) string { return formatAmount(n, c.Decimals) })
+	return "credits: " + describeCredits(b, func(n int64) string { return cli.FormatAmount(n, c.Decimals) })
 }
 
 // describeCredits says what a budget's credits come to, and what happens to them next.
@@ -320,10 +321,10 @@ func describeCredits(b client.CreditBalance, amount func(int64) string) string {
 		text = amount(*b.Overdraft) + " overdrawn"
 	}
 	if e := b.NextExpiry; e != nil {
-		text += fmt.Sprintf("; %s expire at %s", amount(e.Amount), at(&e.At))
+		text += fmt.Sprintf("; %s expire at %s", amount(e.Amount), cli.FormatTime(&e.At))
 	}
 	if e := b.NextRenewal; e != nil {
-		text += fmt.Sprintf("; %s will be granted at %s", amount(e.Amount), at(&e.At))
+		text += fmt.Sprintf("; %s will be granted at %s", amount(e.Amount), cli.FormatTime(&e.At))
 	}
 	return text
 }

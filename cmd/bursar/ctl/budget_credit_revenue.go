@@ -10,12 +10,13 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/revenue"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 )
 
 // writeRevenue prints a month's credits in money.
-func (s *Conn) writeRevenue(ctx context.Context, account string, q client.RevenueQuery) error {
-	if s.Format == outputCSV {
+func writeRevenue(ctx context.Context, s *cli.Conn, account string, q client.RevenueQuery) error {
+	if s.Format == cli.OutputCSV {
 		return s.ExportCreditRevenue(ctx, account, q, s.Out)
 	}
 	q.Limit = ledger.MaxPage
@@ -23,24 +24,25 @@ func (s *Conn) writeRevenue(ctx context.Context, account string, q client.Revenu
 	if err != nil {
 		return err
 	}
-	s.printWarnings(report.Warnings...)
+	s.PrintWarnings(report.Warnings...)
 	if report.Next != nil {
-		s.printWarnings(fmt.Sprintf("only %d of %d rows are shown, but the total includes all rows; add -o csv to get every row", len(report.Items), report.Rows))
+		s.PrintWarnings(fmt.Sprintf("only %d of %d rows are shown, but the total includes all rows; add -o csv to get every row", len(report.Items),
+			report.Rows))
 	}
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, report)
+	if s.Format == cli.OutputJSON {
+		return cli.WriteJSON(s.Out, report)
 	}
-	err = writeTable(s.Out, revenueColumns(&report), append(report.Items, report.Total))
+	err = cli.WriteTable(s.Out, revenueColumns(&report), append(report.Items, report.Total))
 	for _, note := range report.Notes {
-		fmt.Fprintf(s.Out, "\n%s\n", visible(note))
+		fmt.Fprintf(s.Out, "\n%s\n", cli.Visible(note))
 	}
 	return err
 }
 
-func revenueColumns(report *client.CreditRevenue) []column[client.RevenueRow] {
+func revenueColumns(report *client.CreditRevenue) []cli.Column[client.RevenueRow] {
 	type row = client.RevenueRow
-	money := func(title string, of func(row) json.Number) column[row] {
-		return column[row]{title: title, number: true, cell: func(r row) string {
+	money := func(title string, of func(row) json.Number) cli.Column[row] {
+		return cli.Column[row]{Title: title, Number: true, Cell: func(r row) string {
 			exact, isKnown := new(big.Rat).SetString(string(of(r)))
 			if !isKnown {
 				return "unknown"
@@ -49,9 +51,9 @@ func revenueColumns(report *client.CreditRevenue) []column[client.RevenueRow] {
 		}}
 	}
 	earned := money("EARNED", func(r row) json.Number { return r.Earned })
-	columns := []column[row]{
-		{title: "CUSTOMER", optional: true, cell: func(r row) string { return r.Customer }},
-		{title: strings.ToUpper(report.By), cell: func(r row) string { return cmp.Or(r.ID, r.Name) }},
+	columns := []cli.Column[row]{
+		{Title: "CUSTOMER", Optional: true, Cell: func(r row) string { return r.Customer }},
+		{Title: strings.ToUpper(report.By), Cell: func(r row) string { return cmp.Or(r.ID, r.Name) }},
 	}
 	if revenue.OfGrants(report.By) {
 		columns = append(columns,
@@ -73,6 +75,6 @@ func revenueColumns(report *client.CreditRevenue) []column[client.RevenueRow] {
 			money("TOTAL MARGIN", func(r row) json.Number { return r.TotalMargin }))
 	}
 	return append(columns,
-		column[row]{title: "CURRENCY", cell: func(row) string { return report.Currency }},
-		column[row]{title: "PRICES", cell: func(r row) string { return strings.ReplaceAll(r.Prices, "_", " ") }})
+		cli.Column[row]{Title: "CURRENCY", Cell: func(row) string { return report.Currency }},
+		cli.Column[row]{Title: "PRICES", Cell: func(r row) string { return strings.ReplaceAll(r.Prices, "_", " ") }})
 }

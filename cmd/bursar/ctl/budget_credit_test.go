@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 func TestAKeysCreditsAreWrittenInWholeUnits(t *testing.T) {
 	var out strings.Builder
 	left := new(int64(477998))
 	own := client.Allowance{Capability: "credits", Decimals: 2, Remaining: left, CreditRemaining: left}
-	if err := allowanceTable(t.Context(), &Conn{Out: &out}).list([]client.Allowance{own}, nil); err != nil || !strings.Contains(out.String(), "4779.98  credits: 4779.98 left") {
+	if err := allowanceTable(t.Context(), &cli.Conn{Out: &out}).List([]client.Allowance{own}, nil); err != nil ||
+		!strings.Contains(out.String(), "4779.98  credits: 4779.98 left") {
 		t.Errorf("%s%v", &out, err)
 	}
 }

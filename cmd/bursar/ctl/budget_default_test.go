@@ -15,6 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 func TestFlagsAndAFileWriteTheSameDefault(t *testing.T) {
@@ -48,8 +50,8 @@ func TestFlagsAndAFileWriteTheSameDefault(t *testing.T) {
 	} {
 		var out strings.Builder
 		var commands struct {
-			Default defaultCmd `cmd:""`
-			Apply   applyCmd   `cmd:""`
+			Default defaultCmd    `cmd:""`
+			Apply   apply.Command `cmd:""`
 		}
 		k, err := kong.Must(&commands, kong.Writers(&out, &out), kong.BindTo(t.Context(), (*context.Context)(nil))).Parse(append(args, "--admin", node.URL))
 		if err == nil {
@@ -110,7 +112,7 @@ func TestWithoutATimeZoneADefaultAndItsExceptionsKeepTheDefaults(t *testing.T) {
 		if err != nil || len(puts) == 0 {
 			t.Fatalf("%s: %v, %d writes", args, err, len(puts))
 		}
-		if got := strings.Join(mapped(<-puts, func(b client.Budget) string { return describeCadence(b.Cadence) }), ", "); got != want {
+		if got := strings.Join(cli.Mapped(<-puts, func(b client.Budget) string { return describeCadence(b.Cadence) }), ", "); got != want {
 			t.Errorf("%s: every %s, want %s", args, got, want)
 		}
 	}

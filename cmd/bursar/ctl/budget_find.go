@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -28,9 +29,9 @@ type budgetUse struct {
 }
 
 // find replaces who has a budget by the budget's id, and returns its capability.
-func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.Capability, error) {
+func (ref *budgetRef) find(ctx context.Context, s *cli.Conn, use budgetUse) (client.Capability, error) {
 	if strings.HasPrefix(ref.Assignment, "asg_") {
-		return s.capabilityOf(ctx, ref.Account, ref.Assignment)
+		return capabilityOf(ctx, s, ref.Account, ref.Assignment)
 	}
 	all, err := ref.budgets(ctx, s, use)
 	if err != nil {
@@ -51,23 +52,25 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	case len(all) == 0 && use.credits:
 		return client.Capability{}, message.New("No budget that can hold credits was found for %[1]q. Put %[1]q on a plan, or give them a budget that never resets. To check the name and see the existing budgets, run: %[2]s", ref.Assignment, input.Command("budget list %s", ref.Account))
 	case len(all) == 0:
-		return client.Capability{}, message.New("No matching budget was found for %s. To see the budgets that you may read, run: %s", visible(ref.Assignment), input.Command("budget list %s", ref.Account))
+		return client.Capability{}, message.New("No matching budget was found for %s. To see the budgets that you may read, run: %s",
+			cli.Visible(ref.Assignment), input.Command("budget list %s", ref.Account))
 	case len(all) > 1:
-		names := mapped(all, func(b client.Assignment) string {
-			name := identityOf(&b).Name()
+		names := cli.Mapped(all, func(b client.Assignment) string {
+			name := cli.IdentityOf(&b).Name()
 			if b.Policy != "" {
 				name += " from policy " + b.Policy
 			}
-			return b.ID + "  " + visible(name)
+			return b.ID + "  " + cli.Visible(name)
 		})
-		return client.Capability{}, UsageError{message.New("%q has %d budgets. Choose one with --metric or --period, or give its ID:\n  %s", ref.Assignment, len(all), strings.Join(names, "\n  "))}
+		return client.Capability{}, cli.UsageError{Err: message.New("%q has %d budgets. Choose one with --metric or --period, or give its ID:\n  %s",
+			ref.Assignment, len(all), strings.Join(names, "\n  "))}
 	}
 	ref.Assignment = all[0].ID
-	return s.capability(ctx, all[0].Capability)
+	return s.CapabilityByID(ctx, all[0].Capability)
 }
 
 // budgets returns the budgets of whom the argument names. An entity's id may look like a subject's value, and comes first.
-func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]client.Assignment, error) {
+func (ref *budgetRef) budgets(ctx context.Context, s *cli.Conn, use budgetUse) ([]client.Assignment, error) {
 	who := ref.Assignment
 	own, err := client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Entity: who}))
 	own = slices.DeleteFunc(own, func(b client.Assignment) bool { return b.Subject != "" })
@@ -82,15 +85,15 @@ func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]cl
 		return all, err
 	}
 	if use.adds {
-		if err = s.admitToOnlyDefault(ctx, ref.Account, who); err == nil {
+		if err = admitToOnlyDefault(ctx, s, ref.Account, who); err == nil {
 			all, err = client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
 		}
 	}
 	email, isMember := strings.CutPrefix(who, schema.SubjectMember+":")
 	seesNone := err == nil && len(all) == 0
-	mayBeLead := seesNone || isHidden(err)
+	mayBeLead := seesNone || cli.IsHidden(err)
 	if isMember && mayBeLead && !use.credits {
-		if led := s.budgetsSeenByLead(ctx, ref.Account, email); len(led) > 0 {
+		if led := budgetsSeenByLead(ctx, s, ref.Account, email); len(led) > 0 {
 			return led, nil
 		}
 	}
@@ -99,7 +102,7 @@ func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]cl
 
 // budgetsSeenByLead returns a member's budgets as the member's page has them. They are usually set above the team,
 // where its lead cannot list budgets. It returns none if the caller has no such page.
-func (s *Conn) budgetsSeenByLead(ctx context.Context, account, email string) (all []client.Assignment) {
+func budgetsSeenByLead(ctx context.Context, s *cli.Conn, account, email string) (all []client.Assignment) {
 	id, err := (&memberRef{Account: account, Member: email}).id(ctx, s)
 	if err != nil {
 		return nil
@@ -117,10 +120,10 @@ func (s *Conn) budgetsSeenByLead(ctx context.Context, account, email string) (al
 }
 
 // admitToOnlyDefault gives a subject's value its budgets before its first call, if it is clear from where.
-func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) error {
+func admitToOnlyDefault(ctx context.Context, s *cli.Conn, account, subject string) error {
 	name, value, _ := strings.Cut(subject, ":")
 	defaults, err := client.Collect(s.Defaults(ctx, account))
-	if err != nil && !isHidden(err) {
+	if err != nil && !cli.IsHidden(err) {
 		return err
 	}
 	defaults = slices.DeleteFunc(defaults, func(d client.Default) bool { return d.Subject != name })
@@ -128,11 +131,11 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 		return nil
 	}
 	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
-		return message.New("%s has no budget yet, and several default budgets could apply. Run this command, replacing DEFAULT with the ID of the default budget that you want: %s", visible(value), input.Command("default admit %s DEFAULT %s", account, value))
+		return message.New("%s has no budget yet, and several default budgets could apply. Run this command, replacing DEFAULT with the ID of the default budget that you want: %s", cli.Visible(value), input.Command("default admit %s DEFAULT %s", account, value))
 	}
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.warnings, "warning: %s has never made a call, so check that the name is spelled correctly. A budget was created for this name from the default budget %s.\n", visible(value), visible(defaults[0].ID))
+	fmt.Fprintf(s.Warnings, "warning: %s has never made a call, so check that the name is spelled correctly. A budget was created for this name from the default budget %s.\n", cli.Visible(value), cli.Visible(defaults[0].ID))
 	return nil
 }

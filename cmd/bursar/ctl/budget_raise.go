@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -25,35 +26,35 @@ type raiseRow struct {
 	capability client.Capability
 }
 
-var raiseColumns = []column[raiseRow]{
-	{title: "RAISE", cell: func(r raiseRow) string { return r.ID }},
-	{title: "AMOUNT", number: true, cell: func(r raiseRow) string { return formatAmount(r.Amount, r.capability.Decimals) }},
-	{title: "UNIT", cell: func(r raiseRow) string { return r.capability.Unit }},
-	{title: "UNTIL", cell: func(r raiseRow) string { return at(r.Until) }},
-	{title: "REASON", cell: func(r raiseRow) string { return r.Reason }},
-	{title: "REQUEST", cell: func(r raiseRow) string { return r.Request }},
+var raiseColumns = []cli.Column[raiseRow]{
+	{Title: "RAISE", Cell: func(r raiseRow) string { return r.ID }},
+	{Title: "AMOUNT", Number: true, Cell: func(r raiseRow) string { return cli.FormatAmount(r.Amount, r.capability.Decimals) }},
+	{Title: "UNIT", Cell: func(r raiseRow) string { return r.capability.Unit }},
+	{Title: "UNTIL", Cell: func(r raiseRow) string { return cli.FormatTime(r.Until) }},
+	{Title: "REASON", Cell: func(r raiseRow) string { return r.Reason }},
+	{Title: "REQUEST", Cell: func(r raiseRow) string { return r.Request }},
 }
 
 // raiseTable prints raises of an assignment of a capability.
-func raiseTable(s *Conn, c client.Capability) printer[client.Raise, raiseRow] {
-	return tableOf(s, raiseColumns, func(r client.Raise) raiseRow { return raiseRow{r, c} })
+func raiseTable(s *cli.Conn, c client.Capability) cli.Printer[client.Raise, raiseRow] {
+	return cli.TableOf(s, raiseColumns, func(r client.Raise) raiseRow { return raiseRow{r, c} })
 }
 
 // endFlags say when a raise ends.
 type endFlags struct {
-	Until moment        `xor:"until" help:"When the raise ends. Default: when the budget next resets." placeholder:"TIME"`
+	Until cli.Moment    `xor:"until" help:"When the raise ends. Default: when the budget next resets." placeholder:"TIME"`
 	For   time.Duration `xor:"until" help:"How long the raise lasts, such as 72h." placeholder:"DURATION"`
 }
 
 func (f *endFlags) time() (*time.Time, error) {
 	if f.For < 0 {
-		return nil, UsageError{message.New("--for cannot be negative.")}
+		return nil, cli.UsageError{Err: message.New("--for cannot be negative.")}
 	}
 	if f.For > 0 {
 		t := time.Now().Add(f.For).UTC().Truncate(time.Second)
 		return &t, nil
 	}
-	return f.Until.orNil(), nil
+	return f.Until.OrNil(), nil
 }
 
 type raiseCreateCmd struct {
@@ -63,25 +64,25 @@ type raiseCreateCmd struct {
 	Reason  string `help:"Reason, shown with the budget." placeholder:"TEXT"`
 	ID      string `env:"-" help:"An ID of your choice, such as a ticket number. Repeating the command with the same ID raises the limit only once." placeholder:"ID"`
 	endFlags
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *raiseCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if strings.HasPrefix(c.ID, "rse_") {
-		return UsageError{message.New("--id cannot begin with rse_, which is reserved for generated IDs. Choose another ID.")}
+		return cli.UsageError{Err: message.New("--id cannot begin with rse_, which is reserved for generated IDs. Choose another ID.")}
 	}
 	until, err := c.time()
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{adds: true})
 		if err != nil {
 			return err
 		}
-		amount, err := parseAmount(c.Amount, capability.Decimals)
+		amount, err := cli.ParseAmount(c.Amount, capability.Decimals)
 		if err != nil {
-			return UsageError{fmt.Errorf("amount: %w", err)}
+			return cli.UsageError{Err: fmt.Errorf("amount: %w", err)}
 		}
 		if c.Tighten {
 			amount = -amount
@@ -92,40 +93,40 @@ func (c *raiseCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 			raise.Until = new(time.UnixMilli(taken.Numbers["until_ms"]).UTC())
 			made, err = s.Raise(ctx, c.Account, c.Assignment, raise)
 		}
-		if taken, ok := errors.AsType[*client.Problem](err); ok && c.Until.isDate() {
-			zone, _ := s.zoneOf(ctx, c.Account) // readDates has reported its error
-			for _, earlier := range earlierReadings(zone) {
-				if c.Until.readIn(earlier); c.Until.UnixMilli() == taken.Numbers["until_ms"] {
+		if taken, ok := errors.AsType[*client.Problem](err); ok && c.Until.IsDate() {
+			zone, _ := s.ZoneOf(ctx, c.Account) // readDates has reported its error
+			for _, earlier := range cli.EarlierReadings(zone) {
+				if c.Until.ReadIn(earlier); c.Until.UnixMilli() == taken.Numbers["until_ms"] {
 					made, err = s.Raise(ctx, c.Account, c.Assignment, raise)
 					break
 				}
 			}
 		}
-		return raiseTable(s, capability).one(made, err)
+		return raiseTable(s, capability).One(made, err)
 	})
 }
 
 // capabilityOf returns the capability that an assignment limits.
-func (s *Conn) capabilityOf(ctx context.Context, account, assignment string) (client.Capability, error) {
+func capabilityOf(ctx context.Context, s *cli.Conn, account, assignment string) (client.Capability, error) {
 	x, err := s.Assignment(ctx, account, assignment)
 	if err != nil {
 		return client.Capability{}, err
 	}
-	return s.capability(ctx, x.Capability)
+	return s.CapabilityByID(ctx, x.Capability)
 }
 
 type raiseListCmd struct {
 	budgetRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *raiseListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{})
 		if err != nil {
 			return err
 		}
-		return raiseTable(s, capability).all(s.Raises(ctx, c.Account, c.Assignment))
+		return raiseTable(s, capability).All(s.Raises(ctx, c.Account, c.Assignment))
 	})
 }
 
@@ -133,12 +134,12 @@ type raiseEndCmd struct {
 	budgetRef
 	Raise string `arg:"" help:"ID of the raise."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *raiseEndCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("End raise %s now?", c.Raise)
-	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error {
 		if !strings.HasPrefix(c.Assignment, "asg_") { // ending a raise needs no right to read its budget
 			if _, err := c.find(ctx, s, budgetUse{}); err != nil {
 				return err

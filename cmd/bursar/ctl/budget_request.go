@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -42,7 +43,7 @@ func (r requestRow) decides() string {
 	if r.Review == nil {
 		return cmp.Or(r.DecidedByName, r.DecidedBy)
 	}
-	return cmp.Or(strings.Join(mapped(r.Review.Approvers, func(o client.Owner) string { return o.Email }), ","), "an administrator")
+	return cmp.Or(strings.Join(cli.Mapped(r.Review.Approvers, func(o client.Owner) string { return o.Email }), ","), "an administrator")
 }
 
 // call describes the waiting call that has filed the request.
@@ -50,35 +51,35 @@ func (r requestRow) call() string {
 	if r.Call == nil {
 		return ""
 	}
-	return strings.TrimSpace(r.Call.Model + " " + formatAmount(r.Call.Amount, r.capability.Decimals))
+	return strings.TrimSpace(r.Call.Model + " " + cli.FormatAmount(r.Call.Amount, r.capability.Decimals))
 }
 
 func (r requestRow) remainingAfter() string {
 	if r.Review == nil || r.Review.RemainingAfter == nil {
 		return ""
 	}
-	return formatAmount(*r.Review.RemainingAfter, r.capability.Decimals)
+	return cli.FormatAmount(*r.Review.RemainingAfter, r.capability.Decimals)
 }
 
-var requestColumns = []column[requestRow]{
-	{title: "REQUEST", cell: func(r requestRow) string { return r.ID }},
-	{title: "STATE", cell: func(r requestRow) string { return r.State }},
-	{title: "ENTITY", cell: func(r requestRow) string { return r.Entity }},
-	{title: "MORE", number: true, cell: func(r requestRow) string { return formatAmount(r.Amount, r.capability.Decimals) }},
-	{title: "LIMIT", number: true, cell: func(r requestRow) string { return formatAmount(r.Limit, r.capability.Decimals) }},
-	{title: "UNIT", cell: func(r requestRow) string { return r.capability.Unit }},
-	{title: "UNTIL", cell: func(r requestRow) string { return at(r.Until) }},
-	{title: "BY", cell: requestRow.by},
-	{title: "REASON", cell: func(r requestRow) string { return r.Reason }},
-	{title: "ANSWER", cell: func(r requestRow) string { return r.Answer }},
-	{title: "BUDGET", cell: func(r requestRow) string { return r.BudgetName }},
-	{title: "REMAINING IF APPROVED", number: true, cell: requestRow.remainingAfter},
-	{title: "APPROVER", cell: requestRow.decides},
-	{title: "CALL", cell: requestRow.call},
+var requestColumns = []cli.Column[requestRow]{
+	{Title: "REQUEST", Cell: func(r requestRow) string { return r.ID }},
+	{Title: "STATE", Cell: func(r requestRow) string { return r.State }},
+	{Title: "ENTITY", Cell: func(r requestRow) string { return r.Entity }},
+	{Title: "MORE", Number: true, Cell: func(r requestRow) string { return cli.FormatAmount(r.Amount, r.capability.Decimals) }},
+	{Title: "LIMIT", Number: true, Cell: func(r requestRow) string { return cli.FormatAmount(r.Limit, r.capability.Decimals) }},
+	{Title: "UNIT", Cell: func(r requestRow) string { return r.capability.Unit }},
+	{Title: "UNTIL", Cell: func(r requestRow) string { return cli.FormatTime(r.Until) }},
+	{Title: "BY", Cell: requestRow.by},
+	{Title: "REASON", Cell: func(r requestRow) string { return r.Reason }},
+	{Title: "ANSWER", Cell: func(r requestRow) string { return r.Answer }},
+	{Title: "BUDGET", Cell: func(r requestRow) string { return r.BudgetName }},
+	{Title: "REMAINING IF APPROVED", Number: true, Cell: requestRow.remainingAfter},
+	{Title: "APPROVER", Cell: requestRow.decides},
+	{Title: "CALL", Cell: requestRow.call},
 }
 
-func requestTable(ctx context.Context, s *Conn) printer[client.Request, requestRow] {
-	return tableOf(s, requestColumns, func(r client.Request) requestRow { return requestRow{r, s.decimals(ctx, r.Capability)} })
+func requestTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Request, requestRow] {
+	return cli.TableOf(s, requestColumns, func(r client.Request) requestRow { return requestRow{r, s.Decimals(ctx, r.Capability)} })
 }
 
 type requestCreateCmd struct {
@@ -89,42 +90,42 @@ type requestCreateCmd struct {
 	Capability string `help:"Metric of the budget to raise, such as usd. Needed only if you have budgets in several metrics, or cannot view the budget." default:"usd" env:"-"`
 	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *requestCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if (c.Amount == "") == (c.More == "") {
-		return UsageError{message.New("Give the amount to request, either with --amount (such as --amount 5) or as an argument, but not both.")}
+		return cli.UsageError{Err: message.New("Give the amount to request, either with --amount (such as --amount 5) or as an argument, but not both.")}
 	}
 	until, err := c.time()
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		capability, err := c.budget(ctx, s)
 		if err != nil {
 			return err
 		}
-		amount, err := parseAmount(cmp.Or(c.Amount, c.More), capability.Decimals)
+		amount, err := cli.ParseAmount(cmp.Or(c.Amount, c.More), capability.Decimals)
 		if err != nil {
-			return UsageError{fmt.Errorf("amount: %w", err)}
+			return cli.UsageError{Err: fmt.Errorf("amount: %w", err)}
 		}
-		return requestTable(ctx, s).one(s.RequestMore(ctx, c.Account, client.Request{Assignment: c.Assignment, Amount: amount, Until: until, Reason: c.Reason}))
+		return requestTable(ctx, s).One(s.RequestMore(ctx, c.Account, client.Request{Assignment: c.Assignment, Amount: amount, Until: until, Reason: c.Reason}))
 	})
 }
 
 // budget chooses the budget if the command names none, and returns its capability.
-func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capability, error) {
+func (c *requestCreateCmd) budget(ctx context.Context, s *cli.Conn) (client.Capability, error) {
 	home, err := s.Home(ctx, c.Account)
 	if c.Assignment != "" {
 		for _, b := range allowancesOf(home) {
 			if b.Assignment == c.Assignment {
-				return s.capability(ctx, b.Capability)
+				return s.CapabilityByID(ctx, b.Capability)
 			}
 		}
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := capabilityOf(ctx, s, c.Account, c.Assignment)
 		if errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrUnauthorized) { // a member, or an API key
-			return s.capability(ctx, c.Capability)
+			return s.CapabilityByID(ctx, c.Capability)
 		}
 		return capability, err
 	}
@@ -138,15 +139,15 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 		}
 	}
 	if least == nil {
-		return client.Capability{}, UsageError{message.New("You have no %s budget of your own. Give the ID of the budget to raise. To see the budgets that apply to you, run: %s", c.Capability, input.Command("member home %s", c.Account))}
+		return client.Capability{}, cli.UsageError{Err: message.New("You have no %s budget of your own. Give the ID of the budget to raise. To see the budgets that apply to you, run: %s", c.Capability, input.Command("member home %s", c.Account))}
 	}
-	return s.capability(ctx, c.Capability)
+	return s.CapabilityByID(ctx, c.Capability)
 }
 
 type requestListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	State   string `enum:"pending,approved,denied,withdrawn,expired,all" default:"pending" help:"Only requests in this state: ${enum}."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *requestListCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -154,7 +155,7 @@ func (c *requestListCmd) Run(ctx context.Context, k *kong.Context) error {
 	if state == "all" {
 		state = ""
 	}
-	return c.With(k, func(s *Conn) error { return requestTable(ctx, s).all(s.Requests(ctx, c.Account, state)) })
+	return c.With(k, func(s *cli.Conn) error { return requestTable(ctx, s).All(s.Requests(ctx, c.Account, state)) })
 }
 
 // requestRef names a request in a command.
@@ -167,7 +168,7 @@ type requestApproveCmd struct {
 	requestRef
 	Amount string        `help:"Approve this amount instead of the requested one, such as 250.00." placeholder:"AMOUNT"`
 	For    time.Duration `help:"How long the raise lasts from now, such as 72h. Default: as requested." placeholder:"DURATION"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *requestApproveCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -176,29 +177,29 @@ func (c *requestApproveCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		as := client.Approval{Until: until}
 		if c.Amount != "" {
-			capability, err := s.requested(ctx, c.Account, c.ID)
+			capability, err := requested(ctx, s, c.Account, c.ID)
 			if err != nil {
 				return err
 			}
-			if as.Amount, err = parseAmount(c.Amount, capability.Decimals); err != nil {
-				return UsageError{fmt.Errorf("--amount: %w", err)}
+			if as.Amount, err = cli.ParseAmount(c.Amount, capability.Decimals); err != nil {
+				return cli.UsageError{Err: fmt.Errorf("--amount: %w", err)}
 			}
 		}
-		return requestTable(ctx, s).one(s.ApproveRequest(ctx, c.Account, c.ID, as))
+		return requestTable(ctx, s).One(s.ApproveRequest(ctx, c.Account, c.ID, as))
 	})
 }
 
 // requested returns the capability of which a pending request asks for more.
-func (s *Conn) requested(ctx context.Context, account, id string) (client.Capability, error) {
+func requested(ctx context.Context, s *cli.Conn, account, id string) (client.Capability, error) {
 	for r, err := range s.Requests(ctx, account, "pending") {
 		if err != nil {
 			return client.Capability{}, err
 		}
 		if r.ID == id {
-			return s.capability(ctx, r.Capability)
+			return s.CapabilityByID(ctx, r.Capability)
 		}
 	}
 	return client.Capability{}, message.New("The account %q has no pending request %q.", account, id)
@@ -207,20 +208,20 @@ func (s *Conn) requested(ctx context.Context, account, id string) (client.Capabi
 type requestDenyCmd struct {
 	requestRef
 	Reason string `help:"Reason, shown to the requester." placeholder:"TEXT"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *requestDenyCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return requestTable(ctx, s).one(s.DenyRequest(ctx, c.Account, c.ID, c.Reason))
+	return c.With(k, func(s *cli.Conn) error {
+		return requestTable(ctx, s).One(s.DenyRequest(ctx, c.Account, c.ID, c.Reason))
 	})
 }
 
 type requestWithdrawCmd struct {
 	requestRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *requestWithdrawCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return requestTable(ctx, s).one(s.WithdrawRequest(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return requestTable(ctx, s).One(s.WithdrawRequest(ctx, c.Account, c.ID)) })
 }

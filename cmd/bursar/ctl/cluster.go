@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -33,16 +34,16 @@ type nodeRow struct {
 	inDoubt string
 }
 
-var nodeColumns = []column[nodeRow]{
-	{title: "NODE", cell: func(m nodeRow) string { return m.ID }},
-	{title: "ADDRESS", cell: func(m nodeRow) string { return m.Address }},
-	{title: "STATUS", cell: statusText},
-	{title: "LEADER", cell: func(m nodeRow) string { return yes(m.Leader) }},
-	{title: "VOTER", cell: func(m nodeRow) string { return yes(m.Voter) }},
-	{title: "BOOT", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Boot, 10) }},
-	{title: "APPLIED", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Applied, 10) }},
-	{title: "LAST HEARD", cell: func(m nodeRow) string { return at(m.LastHeard) }},
-	{title: "IN DOUBT", cell: func(m nodeRow) string { return m.inDoubt }},
+var nodeColumns = []cli.Column[nodeRow]{
+	{Title: "NODE", Cell: func(m nodeRow) string { return m.ID }},
+	{Title: "ADDRESS", Cell: func(m nodeRow) string { return m.Address }},
+	{Title: "STATUS", Cell: statusText},
+	{Title: "LEADER", Cell: func(m nodeRow) string { return cli.YesNo(m.Leader) }},
+	{Title: "VOTER", Cell: func(m nodeRow) string { return cli.YesNo(m.Voter) }},
+	{Title: "BOOT", Number: true, Cell: func(m nodeRow) string { return strconv.FormatUint(m.Boot, 10) }},
+	{Title: "APPLIED", Number: true, Cell: func(m nodeRow) string { return strconv.FormatUint(m.Applied, 10) }},
+	{Title: "LAST HEARD", Cell: func(m nodeRow) string { return cli.FormatTime(m.LastHeard) }},
+	{Title: "IN DOUBT", Cell: func(m nodeRow) string { return m.inDoubt }},
 }
 
 func statusText(m nodeRow) string {
@@ -52,19 +53,19 @@ func statusText(m nodeRow) string {
 	return m.Status
 }
 
-type clusterStatusCmd struct{ AdminFlags }
+type clusterStatusCmd struct{ cli.AdminFlags }
 
 func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		cl, err := s.Cluster(ctx)
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, cl)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, cl)
 		}
 		fmt.Fprintf(s.Out, "Cluster %s: leader %s, Raft term %d, commit index %d. Reported by %s (%s).\n\n",
-			visible(cl.ID), cmp.Or(text(cl.Leader), "none"), cl.Term, cl.Commit, visible(cl.Node), visible(cl.State))
+			cli.Visible(cl.ID), cmp.Or(cli.TextOf(cl.Leader), "none"), cl.Term, cl.Commit, cli.Visible(cl.Node), cli.Visible(cl.State))
 		row := func(m client.ClusterNode) nodeRow {
 			inDoubt := usageText(ctx, s, m.InDoubt)
 			if m.Status == "live" && inDoubt != "" {
@@ -72,7 +73,7 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 			return nodeRow{ClusterNode: m, inDoubt: inDoubt}
 		}
-		if err := tableOf(s, nodeColumns, row).list(cl.Members, nil); err != nil || cl.Version == 0 {
+		if err := cli.TableOf(s, nodeColumns, row).List(cl.Members, nil); err != nil || cl.Version == 0 {
 			return err
 		}
 		fmt.Fprint(s.Out, troubleText(&cl), shortText(cl.Segments), restoreText(&cl))
@@ -100,11 +101,11 @@ func troubleText(c *client.Cluster) (s string) {
 			offset, side = -offset, "behind"
 		}
 		if offset >= notableOffset {
-			s += fmt.Sprintf("\nThe clock of %s is %v %s that of %s.\n", visible(n.ID), offset.Round(time.Second), side, visible(c.Node))
+			s += fmt.Sprintf("\nThe clock of %s is %v %s that of %s.\n", cli.Visible(n.ID), offset.Round(time.Second), side, cli.Visible(c.Node))
 		}
 	}
 	if c.Leader == nil && up <= voters/2 {
-		s += fmt.Sprintf("\nToo few nodes are reachable for a quorum: %s can reach %d of the %d voting nodes, but needs %d. Restart or reconnect the nodes that are down.\n", visible(c.Node), up, voters, voters/2+1)
+		s += fmt.Sprintf("\nToo few nodes are reachable for a quorum: %s can reach %d of the %d voting nodes, but needs %d. Restart or reconnect the nodes that are down.\n", cli.Visible(c.Node), up, voters, voters/2+1)
 	}
 	return s
 }
@@ -123,10 +124,11 @@ func restoreText(c *client.Cluster) (s string) {
 		s += "\nThis cluster is a DRILL (a test restore): it never writes to the archive, and sends no backups, alerts, email or logs.\n"
 	}
 	if len(c.DiscardedSecrets) > 0 {
-		s += "\nA restore has discarded these secrets. Enter them again:\n  " + strings.Join(mapped(c.DiscardedSecrets, visible), "\n  ") + "\n"
+		s += "\nA restore has discarded these secrets. Enter them again:\n  " + strings.Join(cli.Mapped(c.DiscardedSecrets, cli.Visible), "\n  ") + "\n"
 	}
 	if len(c.PausedRetentions) > 0 {
-		s += "\nA restore has paused the deletion of old ledger lines in these accounts: " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume it, run bursar retention set for each account.\n"
+		s += "\nA restore has paused the deletion of old ledger lines in these accounts: " + cli.Visible(strings.Join(c.PausedRetentions,
+			", ")) + ". To resume it, run bursar retention set for each account.\n"
 	}
 	if until := c.PeriodsHeldUntil; until != nil {
 		s += "\nBecause a backup was restored, customers' billing periods stay open until " + until.Format(time.RFC3339) + ". Resend the usage events that are newer than the backup, then run bursar cluster resume-periods.\n"
@@ -144,7 +146,7 @@ func upgradeText(version int, nodes []client.ClusterNode) string {
 		case n.Version != nil && *n.Version > version:
 			begun = true
 		default:
-			behind = append(behind, visible(n.ID))
+			behind = append(behind, cli.Visible(n.ID))
 		}
 	}
 	switch {
@@ -161,14 +163,14 @@ type clusterRemoveCmd struct {
 	Yes  bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 
 	AcceptLoss bool `env:"-" help:"Remove the node even if some older ledger records could be lost with it. The command first shows what is at risk."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *clusterRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Remove node %s from the cluster?", c.Node)); err != nil {
+	if err := cli.Confirm(k, c.Yes, fmt.Sprintf("Remove node %s from the cluster?", c.Node)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		before, err := s.Cluster(ctx)
 		if err == nil {
 			err = c.remove(ctx, k, s)
@@ -180,14 +182,14 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-func (c *clusterRemoveCmd) remove(ctx context.Context, k *kong.Context, s *Conn) error {
+func (c *clusterRemoveCmd) remove(ctx context.Context, k *kong.Context, s *cli.Conn) error {
 	err := s.RemoveNode(ctx, c.Node)
 	refusal, ok := errors.AsType[*client.Problem](err)
 	if !c.AcceptLoss || !ok || refusal.Numbers["segments_short"] == 0 {
 		return err
 	}
-	fmt.Fprintf(k.Stderr, "Warning: %s\n", visible(refusal.Detail))
-	if err := confirm(k, c.Yes, "Remove it anyway?"); err != nil {
+	fmt.Fprintf(k.Stderr, "Warning: %s\n", cli.Visible(refusal.Detail))
+	if err := cli.Confirm(k, c.Yes, "Remove it anyway?"); err != nil {
 		return err
 	}
 	return s.RemoveNodeAcceptingLoss(ctx, c.Node)
@@ -195,7 +197,7 @@ func (c *clusterRemoveCmd) remove(ctx context.Context, k *kong.Context, s *Conn)
 
 // awaitStop waits while the node lets its calls end, so that its machine can go when the command has returned. asked is the
 // node that has answered last.
-func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Conn, asked string) error {
+func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *cli.Conn, asked string) error {
 	isLeaving := func(m client.ClusterNode) bool { return m.ID == c.Node && m.Removing }
 	for first := true; ; first = false {
 		state, err := s.Cluster(ctx)
@@ -207,7 +209,7 @@ func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Co
 		case !slices.ContainsFunc(state.Members, isLeaving):
 			return nil
 		case first:
-			fmt.Fprintf(k.Stderr, "%s is leaving the cluster, and will stop once its calls have finished. If you do not want to wait, you can safely press Ctrl+C.\n", visible(c.Node))
+			fmt.Fprintf(k.Stderr, "%s is leaving the cluster, and will stop once its calls have finished. If you do not want to wait, you can safely press Ctrl+C.\n", cli.Visible(c.Node))
 		}
 		asked = state.Node
 		pause.For(ctx, time.Second)
@@ -219,11 +221,11 @@ type clusterForfeitCmd struct {
 	Charge bool   `xor:"what" required:"" help:"Count the budget that was set aside for the failed node as spent. Choose this if you do not know how much the node spent. No prepaid credits are deducted."`
 	Free   bool   `xor:"what" required:"" help:"Make the budget that was set aside for the node available again. Use this if you know that the node did not spend it."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		state, err := s.Cluster(ctx)
 		if err != nil {
 			return err
@@ -231,7 +233,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 		if i := slices.IndexFunc(state.Members, func(m client.ClusterNode) bool { return m.ID == c.Node }); i >= 0 {
 			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i]))
 		}
-		if err := confirm(k, c.Yes, fmt.Sprintf("Apply this change to the budget that was set aside for node %s?", c.Node)); err != nil {
+		if err := cli.Confirm(k, c.Yes, fmt.Sprintf("Apply this change to the budget that was set aside for node %s?", c.Node)); err != nil {
 			return err
 		}
 		return s.ForfeitNode(ctx, c.Node, c.Charge)
@@ -239,7 +241,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // amountsText says what the forfeit would do.
-func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *Conn, m client.ClusterNode) string {
+func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *cli.Conn, m client.ClusterNode) string {
 	text := func(amounts map[string]int64) string { return cmp.Or(usageText(ctx, s, amounts), "nothing") }
 	charged, released := map[string]int64{}, map[string]int64{}
 	if c.Charge {
@@ -270,21 +272,22 @@ Only dead and removed nodes of that name are affected. A node that comes back se
 
 type clusterTransferCmd struct {
 	To string `arg:"" optional:"" help:"ID of the node that becomes the leader. Default: the most suitable node."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *clusterTransferCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.TransferLeadership(ctx, c.To) })
+	return c.With(k, func(s *cli.Conn) error { return s.TransferLeadership(ctx, c.To) })
 }
 
 type clusterResetTimeCmd struct {
 	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *clusterResetTimeCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("The time on this machine is %s. Set the cluster's time back to the current time?", time.Now().UTC().Format(time.RFC3339))); err != nil {
+	if err := cli.Confirm(k, c.Yes, fmt.Sprintf("The time on this machine is %s. Set the cluster's time back to the current time?",
+		time.Now().UTC().Format(time.RFC3339))); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return s.ResetTime(ctx, time.Now()) })
+	return c.With(k, func(s *cli.Conn) error { return s.ResetTime(ctx, time.Now()) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -20,7 +21,7 @@ const positionsAtOnce = 100
 type clusterResumePeriodsCmd struct {
 	Balances []string `env:"-" sep:"none" help:"File with an account's balances from before the restore, as saved by bursar balance list ACCOUNT -o json. Customers get back any credits that the restore lost. Repeat the flag for each account." placeholder:"FILE"`
 	DryRun   bool     `env:"-" help:"Only compare balances: grant no credits and close no periods."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *clusterResumePeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -31,13 +32,13 @@ func (c *clusterResumePeriodsCmd) Run(ctx context.Context, k *kong.Context) erro
 			return err
 		}
 		if slices.ContainsFunc(files, func(o *balanceFile) bool { return o.Account == f.Account }) {
-			return UsageError{message.New("You gave more than one --balances file for account %[2]s, including %[1]s. Give only the most recent file for that account.", name, visible(f.Account))}
+			return cli.UsageError{Err: message.New("You gave more than one --balances file for account %[2]s, including %[1]s. Give only the most recent file for that account.", name, cli.Visible(f.Account))}
 		}
 		files = append(files, f)
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if len(files) == 0 {
-			s.printWarnings("customers may have lost credits in the restore; to check and give those credits back, run this command with --balances and a file of their earlier balances")
+			s.PrintWarnings("customers may have lost credits in the restore; to check and give those credits back, run this command with --balances and a file of their earlier balances")
 		} else if err := c.compare(ctx, s, files); err != nil {
 			return err
 		}
@@ -48,7 +49,7 @@ func (c *clusterResumePeriodsCmd) Run(ctx context.Context, k *kong.Context) erro
 	})
 }
 
-func (c *clusterResumePeriodsCmd) compare(ctx context.Context, s *Conn, files []*balanceFile) error {
+func (c *clusterResumePeriodsCmd) compare(ctx context.Context, s *cli.Conn, files []*balanceFile) error {
 	for _, f := range files { // so that a wrong file is refused before another has changed anything
 		if len(f.Credits) == 0 {
 			continue
@@ -68,33 +69,33 @@ func (c *clusterResumePeriodsCmd) compare(ctx context.Context, s *Conn, files []
 			all, compared = append(all, differences...), compared+len(part)
 		}
 	}
-	if len(all) > 0 || s.Format == OutputJSON {
-		if err := table(s, differenceColumns(ctx, s)).list(all, nil); err != nil {
+	if len(all) > 0 || s.Format == cli.OutputJSON {
+		if err := cli.Table(s, differenceColumns(ctx, s)).List(all, nil); err != nil {
 			return err
 		}
 	}
-	if s.Format != OutputJSON {
+	if s.Format != cli.OutputJSON {
 		fmt.Fprintln(s.Out, c.summary(compared, all))
 	}
 	return nil
 }
 
-func differenceColumns(ctx context.Context, s *Conn) []column[client.BalanceDifference] {
+func differenceColumns(ctx context.Context, s *cli.Conn) []cli.Column[client.BalanceDifference] {
 	type row = client.BalanceDifference
 	amount := func(r row, n int64) string {
 		if n == 0 {
 			return ""
 		}
-		return formatAmount(n, s.decimals(ctx, r.Capability).Decimals)
+		return cli.FormatAmount(n, s.Decimals(ctx, r.Capability).Decimals)
 	}
-	return []column[row]{
-		{title: "ACCOUNT", cell: func(r row) string { return r.Account }},
-		{title: "CUSTOMER", cell: func(r row) string { return withSubject(r.Entity, r.Subject) }},
-		{title: "METRIC", cell: func(r row) string { return r.Capability }},
-		{title: "GIVEN BACK", number: true, cell: func(r row) string { return amount(r, r.Returned) }},
-		{title: "GAINED", number: true, cell: func(r row) string { return amount(r, r.Gained) }},
-		{title: "MISSING", number: true, cell: func(r row) string { return amount(r, r.Missing) }},
-		{title: "TO DO", cell: func(r row) string { return r.Detail }},
+	return []cli.Column[row]{
+		{Title: "ACCOUNT", Cell: func(r row) string { return r.Account }},
+		{Title: "CUSTOMER", Cell: func(r row) string { return withSubject(r.Entity, r.Subject) }},
+		{Title: "METRIC", Cell: func(r row) string { return r.Capability }},
+		{Title: "GIVEN BACK", Number: true, Cell: func(r row) string { return amount(r, r.Returned) }},
+		{Title: "GAINED", Number: true, Cell: func(r row) string { return amount(r, r.Gained) }},
+		{Title: "MISSING", Number: true, Cell: func(r row) string { return amount(r, r.Missing) }},
+		{Title: "TO DO", Cell: func(r row) string { return r.Detail }},
 	}
 }
 
@@ -123,14 +124,14 @@ type balanceFile struct {
 }
 
 func readBalanceFile(name string) (*balanceFile, error) {
-	in, err := OpenInput(name)
+	in, err := cli.OpenInput(name)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
 	f, err := decodeBalanceFile(in)
 	if err != nil {
-		return nil, UsageError{message.New("--balances %s: %w\nUse a file with the complete output of `bursar balance list ACCOUNT -o json` for one account.", name, err)}
+		return nil, cli.UsageError{Err: message.New("--balances %s: %w\nUse a file with the complete output of `bursar balance list ACCOUNT -o json` for one account.", name, err)}
 	}
 	f.name = name
 	return f, nil

@@ -1,5 +1,10 @@
 package ctl
 
+import (
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+)
+
 // Commands are the commands that talk to a running cluster. The root command
 // line embeds it. Each Run takes a context.Context and a *kong.Context, whose
 // Stdout and Stderr it writes to; the root binds the former with
@@ -28,7 +33,7 @@ type Commands struct {
 	Channel    channelCmd    `cmd:"" group:"Configure:" help:"Alert channels: webhooks, Slack and email."`
 	Prices     pricesCmd     `cmd:"" group:"Configure:" help:"The price book: what models cost."`
 	Retention  retentionCmd  `cmd:"" group:"Configure:" help:"How long ledger lines are kept."`
-	Apply      applyCmd      `cmd:"" group:"Configure:" help:"Apply a configuration file."`
+	Apply      apply.Command `cmd:"" group:"Configure:" help:"Apply a configuration file."`
 	Import     importCmd     `cmd:"" group:"Configure:" help:"Import keys, teams and budgets from another gateway."`
 	IDP        idpCmd        `cmd:"" name:"identity-provider" group:"Configure:" help:"Identity providers for SSO."`
 	Me         meCmd         `cmd:"" group:"Configure:" help:"Your password, 2FA, sessions, logins and personal tokens."`
@@ -57,6 +62,6 @@ type Commands struct {
 	PrintToken printTokenCmd `cmd:"" group:"Sign in:" help:"Print a short-lived token that lets an agent or an SDK make AI calls as you."`
 	Contexts   contextCmd    `cmd:"" name:"context" group:"Sign in:" help:"Contexts: saved clusters, each with a login or token and a default account."`
 
-	Completion completionCmd `cmd:"" help:"Print a shell completion script."`
-	Complete   completeCmd   `cmd:"" name:"__complete" hidden:"" passthrough:""`
+	Completion cli.CompletionCmd `cmd:"" help:"Print a shell completion script."`
+	Complete   cli.CompleteCmd   `cmd:"" name:"__complete" hidden:"" passthrough:""`
 }

@@ -2,11 +2,10 @@
 // of the API and can do nothing that the API cannot.
 //
 //	ctl.go         the tree of commands
-//	cli_*.go       what all commands share: connecting, contexts, flags and their fields, dates, changes and edits, files, output, errors, completion
 //
 // The commands:
 //
-//	account*.go    accounts, their export, and summaries of customers
+//	account*.go    accounts, and summaries of customers
 //	entity*.go     entities, their types and their tree
 //	budget*.go     budgets (the API's assignments), capabilities, balances, credits, defaults, raises, requests
 //	key*.go        API keys, and what is done with a key alone, at a gateway
@@ -17,8 +16,6 @@
 //	provider*.go   providers and prices
 //	gateway_*.go   the MCP servers, guardrails and sinks that gateways use
 //	alert*.go      alerts and their channels
-//	apply*.go      configuration from a file; apply_kinds.go has the table of kinds, which exports use too,
-//	               apply_unchanged.go what is not written, and apply_assumed.go what a dry run's previews assume
 //	import*.go     configuration from a LiteLLM installation
 //	check.go       checks and reservations
 //	run*.go        a command that runs with a budget of its own
@@ -28,5 +25,6 @@
 //	audit*.go      the audit trail and its verification
 //	cluster*.go    nodes, and the end of a restore
 //
-// It is not for: running nodes, which package node does.
+// It is not for: running nodes, which package node does. Package cli has what all commands share, and package apply
+// has the commands that read and write configuration files.
 package ctl

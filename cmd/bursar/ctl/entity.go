@@ -8,6 +8,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -26,14 +28,14 @@ type entityCmd struct {
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
 
-var entityColumns = []column[client.Entity]{
-	{title: "ENTITY", cell: func(e client.Entity) string { return e.ID }},
-	{title: "TYPE", cell: func(e client.Entity) string { return e.Type }},
-	{title: "PARENT", cell: func(e client.Entity) string { return text(e.Parent) }},
-	{title: "NAME", cell: func(e client.Entity) string { return e.Name }},
-	{title: "ARCHIVED", cell: func(e client.Entity) string { return yes(e.Archived) }},
-	{title: "CREATED", cell: func(e client.Entity) string { return at(e.CreatedAt) }},
-	{title: "LIMITS", cell: switchOf, optional: true},
+var entityColumns = []cli.Column[client.Entity]{
+	{Title: "ENTITY", Cell: func(e client.Entity) string { return e.ID }},
+	{Title: "TYPE", Cell: func(e client.Entity) string { return e.Type }},
+	{Title: "PARENT", Cell: func(e client.Entity) string { return cli.TextOf(e.Parent) }},
+	{Title: "NAME", Cell: func(e client.Entity) string { return e.Name }},
+	{Title: "ARCHIVED", Cell: func(e client.Entity) string { return cli.YesNo(e.Archived) }},
+	{Title: "CREATED", Cell: func(e client.Entity) string { return cli.FormatTime(e.CreatedAt) }},
+	{Title: "LIMITS", Cell: switchOf, Optional: true},
 }
 
 type entitySetCmd struct {
@@ -45,27 +47,22 @@ type entitySetCmd struct {
 	Metadata map[string]string `help:"Custom key-value pairs to store with the entity." placeholder:"KEY=VALUE"`
 	Observe  bool              `names:"observe" xor:"observe" env:"-" help:"Allow calls that exceed the limits of this entity and its descendants, and record which calls would have been refused."`
 	Enforce  bool              `names:"observe" xor:"observe" env:"-" help:"Enforce the limits of this entity and its descendants. This overrides --observe on a parent entity."`
-	AdminFlags
-	changeFlags[client.Entity]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Entity]
 }
 
 func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		entity := client.Entity{ID: c.Entity, Type: c.Type, Parent: nonEmpty(c.Parent), Name: c.Name, Metadata: c.Metadata}
+	return c.With(k, func(s *cli.Conn) error {
+		entity := client.Entity{ID: c.Entity, Type: c.Type, Parent: cli.NonEmpty(c.Parent), Name: c.Name, Metadata: c.Metadata}
 		if c.Observe || c.Enforce {
 			entity.Observe = &c.Observe
 		}
 		if c.Type == "" {
-			s.changes.edit.incomplete = message.New("The entity's type is missing. Add a type, such as team or customer, after the entity's ID.")
+			s.Changes.Edit.Incomplete = message.New("The entity's type is missing. Add a type, such as team or customer, after the entity's ID.")
 		}
-		stored, err := s.PutEntities(ctx, c.Account, []client.Entity{entity})
-		return table(s, entityColumns).list(stored, err)
+		stored, err := apply.PutEntities(ctx, s, c.Account, []client.Entity{entity})
+		return cli.Table(s, entityColumns).List(stored, err)
 	})
-}
-
-// PutEntities leaves the switch of an entity that omits it, because to clear it may refuse customers' calls.
-func (s *Conn) PutEntities(ctx context.Context, account string, entities []client.Entity) ([]client.Entity, error) {
-	return s.KeepOmitted().PutEntities(ctx, account, entities)
 }
 
 // switchOf returns the position of an entity's own switch, or "".
@@ -81,12 +78,12 @@ func switchOf(e client.Entity) string {
 
 type entityListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *entityListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, entityColumns).all(s.Entities(ctx, c.Account))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, entityColumns).All(s.Entities(ctx, c.Account))
 	})
 }
 
@@ -94,12 +91,12 @@ func (c *entityListCmd) Run(ctx context.Context, k *kong.Context) error {
 type entityArg struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `arg:"" help:"ID of the entity."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *entityArg) do(ctx context.Context, k *kong.Context, call func(*client.Admin, context.Context, string, string) (client.Entity, error)) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, entityColumns).one(call(s.Admin, ctx, c.Account, c.Entity))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, entityColumns).One(call(s.Admin, ctx, c.Account, c.Entity))
 	})
 }
 
@@ -112,28 +109,28 @@ func (c *entityGetCmd) Run(ctx context.Context, k *kong.Context) error {
 type entityArchiveCmd struct{ entityArg }
 
 func (c *entityArchiveCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		archived, err := s.ArchiveEntity(ctx, c.Account, c.Entity)
 		if err == nil {
 			c.warnOfLivePlans(ctx, s, archived.Warnings)
-			s.warnOfReferences(ctx, c.Account, c.Entity)
+			warnOfReferences(ctx, s, c.Account, c.Entity)
 		}
-		return table(s, entityColumns).one(archived, err)
+		return cli.Table(s, entityColumns).One(archived, err)
 	})
 }
 
 // warnOfLivePlans prints an archiving's warnings, which are of plans that still renew, and the command that ends one.
-func (c *entityArchiveCmd) warnOfLivePlans(ctx context.Context, s *Conn, warnings []string) {
+func (c *entityArchiveCmd) warnOfLivePlans(ctx context.Context, s *cli.Conn, warnings []string) {
 	if len(warnings) == 0 {
 		return
 	}
-	s.printWarnings(warnings...)
+	s.PrintWarnings(warnings...)
 	customer := "ID" // of one below the entity
 	own, err := s.EntityPlan(ctx, c.Account, c.Entity)
 	if err == nil && slices.Contains([]string{"scheduled", "active", "paused"}, own.Status) {
 		customer = c.Entity
 	}
-	fmt.Fprintln(s.warnings, "note: To cancel a plan, run:", input.Command("entity plan %s %s --cancel", c.Account, customer))
+	fmt.Fprintln(s.Warnings, "note: To cancel a plan, run:", input.Command("entity plan %s %s --cancel", c.Account, customer))
 }
 
 type entityUnarchiveCmd struct{ entityArg }
@@ -146,17 +143,17 @@ type entityMoveCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `arg:"" help:"ID of the entity."`
 	Parent  string `arg:"" help:"New parent entity."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *entityMoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		moved, err := s.MoveEntity(ctx, c.Account, c.Entity, c.Parent)
 		if err == nil {
-			s.printWarnings(moved.Warnings...)
-			s.warnOfReferences(ctx, c.Account, c.Entity)
+			s.PrintWarnings(moved.Warnings...)
+			warnOfReferences(ctx, s, c.Account, c.Entity)
 		}
-		return table(s, entityColumns).one(moved, err)
+		return cli.Table(s, entityColumns).One(moved, err)
 	})
 }
 
@@ -169,21 +166,21 @@ type entityTypeSetCmd struct {
 	Type    string   `arg:"" help:"ID of the entity type."`
 	Name    string   `help:"Display name."`
 	Parents []string `list:"selects" help:"Allowed parent types. Default: any." placeholder:"TYPE"`
-	AdminFlags
-	changeFlags[client.EntityType]
+	cli.AdminFlags
+	cli.ChangeFlags[client.EntityType]
 }
 
 func (c *entityTypeSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		s.changes.edit.ensures = true // the setup makes the usual types, and a script need not know which
-		return table(s, entityTypeColumns).list(s.PutEntityTypes(ctx, []client.EntityType{{ID: c.Type, Name: c.Name, Parents: c.Parents}}))
+	return c.With(k, func(s *cli.Conn) error {
+		s.Changes.Edit.Ensures = true // the setup makes the usual types, and a script need not know which
+		return cli.Table(s, entityTypeColumns).List(s.PutEntityTypes(ctx, []client.EntityType{{ID: c.Type, Name: c.Name, Parents: c.Parents}}))
 	})
 }
 
-type entityTypeListCmd struct{ AdminFlags }
+type entityTypeListCmd struct{ cli.AdminFlags }
 
 func (c *entityTypeListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, entityTypeColumns).all(s.EntityTypes(ctx))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, entityTypeColumns).All(s.EntityTypes(ctx))
 	})
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -36,7 +38,7 @@ type treeCmd struct {
 	SortBy         string   `help:"Show a sorted list instead of a tree. Sort by utilization, used, limit, id or created_at." enum:"utilization,used,limit,id,created_at," default:"" placeholder:"FIELD"`
 	Order          string   `help:"Sort order: asc or desc." enum:"asc,desc," default:"" placeholder:"ORDER"`
 	Limit          int      `help:"Maximum rows; 0 for all." default:"0" placeholder:"N"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // treeRow is a row of the tree. It has no balance if it only leads to other entities.
@@ -60,31 +62,31 @@ func of(f func(balanceRow) string) func(treeRow) string {
 	}
 }
 
-var treeColumns = []column[treeRow]{
-	{title: "ENTITY", cell: func(r treeRow) string { return strings.Repeat("  ", r.indent) + r.id }},
-	{title: "TYPE", cell: func(r treeRow) string { return r.kind }},
-	{title: "NAME", cell: func(r treeRow) string { return r.name }},
-	{title: "METRIC", cell: of(func(b balanceRow) string { return withModels(b.Capability, b.Models) })},
-	{title: "SCOPE", cell: of(func(b balanceRow) string { return strings.Join(b.Scope, ",") })},
-	{title: "EVERY", cell: of(func(b balanceRow) string { return describeCadence(b.Cadence) })},
-	{title: "LIMIT", number: true, cell: of(treeLimit)},
-	{title: "USED", number: true, cell: of(treeUsed)},
-	{title: "UNIT", cell: of(func(b balanceRow) string { return b.capability.Unit })},
-	{title: "USED %", number: true, cell: func(r treeRow) string { return percent(r.utilization) }},
+var treeColumns = []cli.Column[treeRow]{
+	{Title: "ENTITY", Cell: func(r treeRow) string { return strings.Repeat("  ", r.indent) + r.id }},
+	{Title: "TYPE", Cell: func(r treeRow) string { return r.kind }},
+	{Title: "NAME", Cell: func(r treeRow) string { return r.name }},
+	{Title: "METRIC", Cell: of(func(b balanceRow) string { return apply.WithModels(b.Capability, b.Models) })},
+	{Title: "SCOPE", Cell: of(func(b balanceRow) string { return strings.Join(b.Scope, ",") })},
+	{Title: "EVERY", Cell: of(func(b balanceRow) string { return describeCadence(b.Cadence) })},
+	{Title: "LIMIT", Number: true, Cell: of(treeLimit)},
+	{Title: "USED", Number: true, Cell: of(treeUsed)},
+	{Title: "UNIT", Cell: of(func(b balanceRow) string { return b.capability.Unit })},
+	{Title: "USED %", Number: true, Cell: func(r treeRow) string { return percent(r.utilization) }},
 }
 
 // entityRowColumns are for the rows of entities, whose amounts are all of the running period.
-var entityRowColumns = []column[treeRow]{
+var entityRowColumns = []cli.Column[treeRow]{
 	treeColumns[0], treeColumns[1], treeColumns[2],
-	{title: "METRIC", cell: of(func(b balanceRow) string { return b.Capability })},
-	{title: "SCOPE", optional: true, cell: of(func(b balanceRow) string { return strings.Join(b.Scope, ",") })},
-	{title: "PERIOD", cell: of(func(b balanceRow) string { return b.Cadence.Period() })},
-	{title: "USED", number: true, cell: of(func(b balanceRow) string { return b.amount(b.Used) })},
-	{title: "LIMIT", number: true, cell: of(ownLimit)},
-	{title: "USED %", number: true, cell: func(r treeRow) string { return percent(r.utilization) }},
-	{title: "CAN SPEND", number: true, cell: describeSpendable},
-	{title: "LIMITED BY", cell: describeLimiting},
-	{title: "NOTE", optional: true, cell: describeNotes},
+	{Title: "METRIC", Cell: of(func(b balanceRow) string { return b.Capability })},
+	{Title: "SCOPE", Optional: true, Cell: of(func(b balanceRow) string { return strings.Join(b.Scope, ",") })},
+	{Title: "PERIOD", Cell: of(func(b balanceRow) string { return b.Cadence.Period() })},
+	{Title: "USED", Number: true, Cell: of(func(b balanceRow) string { return b.amount(b.Used) })},
+	{Title: "LIMIT", Number: true, Cell: of(ownLimit)},
+	{Title: "USED %", Number: true, Cell: func(r treeRow) string { return percent(r.utilization) }},
+	{Title: "CAN SPEND", Number: true, Cell: describeSpendable},
+	{Title: "LIMITED BY", Cell: describeLimiting},
+	{Title: "NOTE", Optional: true, Cell: describeNotes},
 }
 
 // describeNotes says why a row's usage may be more than its parent's, or less than the period's.
@@ -113,7 +115,7 @@ func describeSpendable(r treeRow) string {
 	if r.balance == nil {
 		return ""
 	}
-	return formatLimit(r.spending.Spendable, r.balance.capability.Decimals)
+	return cli.FormatLimit(r.spending.Spendable, r.balance.capability.Decimals)
 }
 
 // describeLimiting names the budget that decides what a row's entity can spend.
@@ -137,7 +139,7 @@ func treeLimit(b balanceRow) string {
 	if b.CreditRemaining != nil {
 		return "prepaid"
 	}
-	return formatLimit(b.Limit, b.capability.Decimals)
+	return cli.FormatLimit(b.Limit, b.capability.Decimals)
 }
 
 // treeUsed is a budget's usage, or the balance of its credits.
@@ -157,15 +159,15 @@ func percent(ratio *float64) string {
 
 func (c *treeCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Depth != nil && *c.Depth < 0 || c.Limit < 0 {
-		return UsageError{message.New("--depth and --limit cannot be negative.")}
+		return cli.UsageError{Err: message.New("--depth and --limit cannot be negative.")}
 	}
 	c.readUtilization(k.Stderr)
 	filter := client.TreeFilter{
 		EntityTypes: c.EntityTypes, Capabilities: c.Capabilities, Search: c.Search, Subtree: c.Subtree, Depth: c.Depth,
 		MinUtilization: c.MinUtilization, Scope: c.Scope, SortBy: c.SortBy, Order: c.Order,
 	}
-	return c.With(k, func(s *Conn) error {
-		isForPerson := c.Rows == "" && s.Format != OutputJSON && node.IsTerminal(s.Out) // scripts read the budgets
+	return c.With(k, func(s *cli.Conn) error {
+		isForPerson := c.Rows == "" && s.Format != cli.OutputJSON && node.IsTerminal(s.Out) // scripts read the budgets
 		if c.Rows == "entities" || isForPerson {
 			return printTree(ctx, c, s, s.EntityTree(ctx, c.Account, filter), entityRowColumns, func(r client.EntityRow) treeRow {
 				row := budgetRow(ctx, s, &r.TreeRow)
@@ -178,25 +180,25 @@ func (c *treeCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // printTree draws rows as a tree, or lists them if they are sorted or many.
-func printTree[T any](ctx context.Context, c *treeCmd, s *Conn, pages iter.Seq2[T, error], columns []column[treeRow], row func(T) treeRow) error {
-	all, cut, err := firstOf(s, pages, c.Limit)
+func printTree[T any](ctx context.Context, c *treeCmd, s *cli.Conn, pages iter.Seq2[T, error], columns []cli.Column[treeRow], row func(T) treeRow) error {
+	all, cut, err := cli.FirstOf(s, pages, c.Limit)
 	if err != nil {
 		return err
 	}
-	if s.Format == OutputJSON || c.SortBy != "" || c.Order != "" || len(all) > maxDrawnRows {
-		return tableOf(s, columns, row).part(all, cut, nil)
+	if s.Format == cli.OutputJSON || c.SortBy != "" || c.Order != "" || len(all) > maxDrawnRows {
+		return cli.TableOf(s, columns, row).Part(all, cut, nil)
 	}
 	t := &drawing{budgets: map[string][]treeRow{}, entities: map[string]client.Entity{}, children: map[string][]string{}}
-	if err := t.collect(ctx, s, c.Account, c.Subtree, mapped(all, row)); err != nil {
+	if err := t.collect(ctx, s, c.Account, c.Subtree, cli.Mapped(all, row)); err != nil {
 		return err
 	}
-	return table(s, columns).list(t.rows(), nil)
+	return cli.Table(s, columns).List(t.rows(), nil)
 }
 
-func budgetRow(ctx context.Context, s *Conn, r *client.TreeRow) treeRow {
+func budgetRow(ctx context.Context, s *cli.Conn, r *client.TreeRow) treeRow {
 	return treeRow{
 		id: r.ID, kind: r.Type, name: r.Name, parent: r.Parent, utilization: r.Utilization, movedAt: r.MovedAt,
-		balance: &balanceRow{Balance: r.Balance, capability: s.decimals(ctx, r.Capability)},
+		balance: &balanceRow{Balance: r.Balance, capability: s.Decimals(ctx, r.Capability)},
 	}
 }
 
@@ -209,7 +211,7 @@ type drawing struct {
 }
 
 // collect takes in the rows, and reads the entities without budgets above them, up to top.
-func (d *drawing) collect(ctx context.Context, s *Conn, account, top string, all []treeRow) error {
+func (d *drawing) collect(ctx context.Context, s *cli.Conn, account, top string, all []treeRow) error {
 	for _, r := range all {
 		d.budgets[r.id] = append(d.budgets[r.id], r)
 		d.entities[r.id] = client.Entity{ID: r.id, Type: r.kind, Parent: r.parent, Name: r.name}
@@ -267,11 +269,11 @@ func (d *drawing) rows() []treeRow {
 // readUtilization turns a percentage into the API's ratio, and warns of a ratio that looks like a percentage.
 func (c *treeCmd) readUtilization(stderr io.Writer) {
 	number, isPercent := strings.CutSuffix(c.MinUtilization, "%")
-	n, err := parseAmount(number, 2)
+	n, err := cli.ParseAmount(number, 2)
 	switch {
 	case err != nil: // the cluster says what is wrong
 	case isPercent:
-		c.MinUtilization = formatAmount(n, 4)
+		c.MinUtilization = cli.FormatAmount(n, 4)
 	case n >= 5_00:
 		fmt.Fprintf(stderr, "warning: --min-utilization %s means %[1]s times the limit; for a percentage, write %[1]s%%\n", number)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -22,18 +23,18 @@ type guardrailCmd struct {
 	Delete guardrailDeleteCmd `cmd:"" help:"Delete a guardrail that no policy uses."`
 }
 
-var guardrailColumns = []column[client.Guardrail]{
-	{title: "GUARDRAIL", cell: func(g client.Guardrail) string { return g.ID }},
-	{title: "TYPE", cell: func(g client.Guardrail) string { return g.Type }},
-	{title: "SERVICE", cell: func(g client.Guardrail) string { return cmp.Or(g.GuardrailID, g.URL) }},
-	{title: "SCANS", cell: func(g client.Guardrail) string {
+var guardrailColumns = []cli.Column[client.Guardrail]{
+	{Title: "GUARDRAIL", Cell: func(g client.Guardrail) string { return g.ID }},
+	{Title: "TYPE", Cell: func(g client.Guardrail) string { return g.Type }},
+	{Title: "SERVICE", Cell: func(g client.Guardrail) string { return cmp.Or(g.GuardrailID, g.URL) }},
+	{Title: "SCANS", Cell: func(g client.Guardrail) string {
 		if len(g.Providers) > 0 {
 			return g.Scan + " at " + strings.Join(g.Providers, ",")
 		}
 		return g.Scan
 	}},
-	{title: "MODE", cell: func(g client.Guardrail) string { return g.Mode }},
-	{title: "FAILS", cell: func(g client.Guardrail) string { return map[bool]string{true: "open", false: "closed"}[g.FailOpen] }},
+	{Title: "MODE", Cell: func(g client.Guardrail) string { return g.Mode }},
+	{Title: "FAILS", Cell: func(g client.Guardrail) string { return map[bool]string{true: "open", false: "closed"}[g.FailOpen] }},
 }
 
 // guardrailRef names a guardrail in a command.
@@ -57,53 +58,53 @@ type guardrailSetCmd struct {
 
 	Providers []string `sets:"providers" list:"selects" name:"provider" help:"Scan only the calls that can be routed to this provider. Repeatable. Default: all calls." placeholder:"ID"`
 	secretFlags
-	AdminFlags
-	changeFlags[client.Guardrail]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Guardrail]
 }
 
 func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
-	g := copyFlags(k, client.Guardrail{ID: c.ID, Type: c.Type})
+	g := cli.CopyFlags(k, client.Guardrail{ID: c.ID, Type: c.Type})
 	if c.Params != "" && json.Unmarshal([]byte(c.Params), &g.Params) != nil {
-		return UsageError{message.New("--params must be a JSON object, such as {\"language\":\"en\"}.")}
+		return cli.UsageError{Err: message.New("--params must be a JSON object, such as {\"language\":\"en\"}.")}
 	}
 	if g.Credential, g.Headers, err = c.secrets(); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
-		e := s.changes.edit
-		e.inspect = func(stored change.Object) error {
-			if isGiven(k, "type") && stored["type"] != c.Type { // these say where and how the old type is called
-				e.named = append(e.named, "url", "params", "region", "guardrail_id", "guardrail_version")
+	return c.With(k, func(s *cli.Conn) error {
+		e := s.Changes.Edit
+		e.Inspect = func(stored change.Object) error {
+			if cli.IsGiven(k, "type") && stored["type"] != c.Type { // these say where and how the old type is called
+				e.Named = append(e.Named, "url", "params", "region", "guardrail_id", "guardrail_version")
 			}
 			return nil
 		}
-		return table(s, guardrailColumns).one(s.PutGuardrail(ctx, c.Account, g))
+		return cli.Table(s, guardrailColumns).One(s.PutGuardrail(ctx, c.Account, g))
 	})
 }
 
 type guardrailListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *guardrailListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, guardrailColumns).all(s.Guardrails(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, guardrailColumns).All(s.Guardrails(ctx, c.Account)) })
 }
 
 type guardrailGetCmd struct {
 	guardrailRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *guardrailGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, guardrailColumns).one(s.Guardrail(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, guardrailColumns).One(s.Guardrail(ctx, c.Account, c.ID)) })
 }
 
 type guardrailDeleteCmd struct {
 	guardrailRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *guardrailDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteGuardrail(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteGuardrail(ctx, c.Account, c.ID) })
 }

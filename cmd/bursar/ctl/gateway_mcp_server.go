@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 )
 
@@ -22,14 +23,14 @@ type mcpServerCmd struct {
 	Delete mcpServerDeleteCmd `cmd:"" help:"Delete an MCP server."`
 }
 
-var mcpServerColumns = []column[client.MCPServer]{
-	{title: "SERVER", cell: func(m client.MCPServer) string { return m.ID }},
-	{title: "URL", cell: func(m client.MCPServer) string { return m.URL }},
-	{title: "CREDENTIAL", cell: func(m client.MCPServer) string { return yes(m.CredentialSet) }},
-	{title: "HEADERS", cell: func(m client.MCPServer) string { return strings.Join(m.HeaderNames, ",") }},
-	{title: "PRICES", cell: func(m client.MCPServer) string {
+var mcpServerColumns = []cli.Column[client.MCPServer]{
+	{Title: "SERVER", Cell: func(m client.MCPServer) string { return m.ID }},
+	{Title: "URL", Cell: func(m client.MCPServer) string { return m.URL }},
+	{Title: "CREDENTIAL", Cell: func(m client.MCPServer) string { return cli.YesNo(m.CredentialSet) }},
+	{Title: "HEADERS", Cell: func(m client.MCPServer) string { return strings.Join(m.HeaderNames, ",") }},
+	{Title: "PRICES", Cell: func(m client.MCPServer) string {
 		tools := slices.Sorted(maps.Keys(m.Prices))
-		return describeLists(mapped(tools, func(tool string) string { return tool + "=$" + client.Dollars(m.Prices[tool]) }), nil)
+		return describeLists(cli.Mapped(tools, func(tool string) string { return tool + "=$" + client.Dollars(m.Prices[tool]) }), nil)
 	}},
 }
 
@@ -42,7 +43,7 @@ type secretFlags struct {
 
 // secrets returns what the flags give. Nil headers keep the stored ones.
 func (f *secretFlags) secrets() (credential string, headers map[string]string, err error) {
-	if credential, err = readSecret("--credential-file", f.CredentialFile); err != nil {
+	if credential, err = cli.ReadSecret("--credential-file", f.CredentialFile); err != nil {
 		return "", nil, err
 	}
 	if len(f.Header) > 0 || f.NoHeaders {
@@ -50,7 +51,7 @@ func (f *secretFlags) secrets() (credential string, headers map[string]string, e
 		maps.Copy(headers, f.Header)
 	}
 	if err := gateway.HeadersFromEnvironment(headers); err != nil {
-		return "", nil, UsageError{fmt.Errorf("--header: %w", err)}
+		return "", nil, cli.UsageError{Err: fmt.Errorf("--header: %w", err)}
 	}
 	return credential, headers, nil
 }
@@ -68,46 +69,46 @@ type mcpServerSetCmd struct {
 	FreeErrors bool              `help:"Do not charge for tool calls that return an error (isError)."`
 	TimeoutMS  int64             `name:"timeout-ms" help:"How long to wait for data from the server during a request, in milliseconds. Default: 120000." placeholder:"MS"`
 	secretFlags
-	AdminFlags
-	changeFlags[client.MCPServer]
+	cli.AdminFlags
+	cli.ChangeFlags[client.MCPServer]
 }
 
 func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
-	m := copyFlags(k, client.MCPServer{ID: c.ID, Prices: map[string]int64{}})
+	m := cli.CopyFlags(k, client.MCPServer{ID: c.ID, Prices: map[string]int64{}})
 	for tool, text := range c.Price {
-		if m.Prices[tool], err = parseAmount(text, usdDecimals); err != nil {
-			return UsageError{fmt.Errorf("--price %s: %w", tool, err)}
+		if m.Prices[tool], err = cli.ParseAmount(text, usdDecimals); err != nil {
+			return cli.UsageError{Err: fmt.Errorf("--price %s: %w", tool, err)}
 		}
 	}
 	if m.Credential, m.Headers, err = c.secrets(); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return table(s, mcpServerColumns).one(s.PutMCPServer(ctx, c.Account, m)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, mcpServerColumns).One(s.PutMCPServer(ctx, c.Account, m)) })
 }
 
 type mcpServerListCmd struct {
 	Account string `help:"List this account's own servers. Default: the servers that all accounts share." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *mcpServerListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, mcpServerColumns).all(s.MCPServers(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, mcpServerColumns).All(s.MCPServers(ctx, c.Account)) })
 }
 
 type mcpServerGetCmd struct {
 	mcpServerRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *mcpServerGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, mcpServerColumns).one(s.MCPServer(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, mcpServerColumns).One(s.MCPServer(ctx, c.Account, c.ID)) })
 }
 
 type mcpServerDeleteCmd struct {
 	mcpServerRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *mcpServerDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteMCPServer(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteMCPServer(ctx, c.Account, c.ID) })
 }

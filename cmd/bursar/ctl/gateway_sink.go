@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 type sinkCmd struct {
@@ -19,14 +20,14 @@ type sinkCmd struct {
 	Delete sinkDeleteCmd `cmd:"" help:"Delete a log export."`
 }
 
-var sinkColumns = []column[client.Sink]{
-	{title: "SINK", cell: func(s client.Sink) string { return s.ID }},
-	{title: "TYPE", cell: func(s client.Sink) string { return strings.TrimSuffix(s.Type+"/"+s.Encoding, "/") }},
-	{title: "URL", cell: func(s client.Sink) string { return s.URL }},
-	{title: "HEADERS", cell: func(s client.Sink) string { return strings.Join(s.HeaderNames, ",") }},
-	{title: "ENTITY", cell: func(s client.Sink) string { return text(s.Entity) }},
-	{title: "CONTENT", cell: func(s client.Sink) string { return yes(s.Privacy != nil && !*s.Privacy) }},
-	{title: "SAMPLE", number: true, cell: func(s client.Sink) string { return fmt.Sprint(*cmp.Or(s.Sample, new(1.0))) }},
+var sinkColumns = []cli.Column[client.Sink]{
+	{Title: "SINK", Cell: func(s client.Sink) string { return s.ID }},
+	{Title: "TYPE", Cell: func(s client.Sink) string { return strings.TrimSuffix(s.Type+"/"+s.Encoding, "/") }},
+	{Title: "URL", Cell: func(s client.Sink) string { return s.URL }},
+	{Title: "HEADERS", Cell: func(s client.Sink) string { return strings.Join(s.HeaderNames, ",") }},
+	{Title: "ENTITY", Cell: func(s client.Sink) string { return cli.TextOf(s.Entity) }},
+	{Title: "CONTENT", Cell: func(s client.Sink) string { return cli.YesNo(s.Privacy != nil && !*s.Privacy) }},
+	{Title: "SAMPLE", Number: true, Cell: func(s client.Sink) string { return fmt.Sprint(*cmp.Or(s.Sample, new(1.0))) }},
 }
 
 type sinkSetCmd struct {
@@ -40,15 +41,16 @@ type sinkSetCmd struct {
 	Content bool              `names:"privacy" negatable:"" help:"Include prompts and responses in the logs. This also shows people's real names instead of pseudonyms."`
 
 	Encoding string `enum:"protobuf,json," default:"" help:"Encoding for --type otlp: protobuf or json. If omitted, an existing export keeps its encoding and a new one uses protobuf." placeholder:"NAME"`
-	AdminFlags
-	changeFlags[client.Sink]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Sink]
 }
 
 func (c *sinkSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	privacy := !c.Content
-	return c.With(k, func(s *Conn) error {
-		return table(s, sinkColumns).one(s.PutSink(ctx, c.Account, client.Sink{
-			ID: c.ID, Type: c.Type, URL: c.URL, Headers: c.Header, Entity: nonEmpty(c.Entity), Sample: ifGiven(k, "sample", &c.Sample), Privacy: ifGiven(k, "content", &privacy),
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, sinkColumns).One(s.PutSink(ctx, c.Account, client.Sink{
+			ID: c.ID, Type: c.Type, URL: c.URL, Headers: c.Header, Entity: cli.NonEmpty(c.Entity), Sample: cli.IfGiven(k, "sample", &c.Sample),
+			Privacy:  cli.IfGiven(k, "content", &privacy),
 			Encoding: c.Encoding,
 		}))
 	})
@@ -56,32 +58,32 @@ func (c *sinkSetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type sinkListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *sinkListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, sinkColumns).all(s.Sinks(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, sinkColumns).All(s.Sinks(ctx, c.Account)) })
 }
 
 type sinkHealthCmd struct {
 	Account string `arg:"" optional:"" help:"ID of the account. If omitted, shows the cluster-wide log exports that are defined in the nodes' --providers files."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *sinkHealthCmd) Run(ctx context.Context, k *kong.Context) error {
 	columns := serviceHealthColumns("SINK")
-	dropped := column[client.ServiceHealth]{title: "DROPPED", number: true}
-	dropped.cell = func(h client.ServiceHealth) string { return fmt.Sprint(h.Dropped) }
+	dropped := cli.Column[client.ServiceHealth]{Title: "DROPPED", Number: true}
+	dropped.Cell = func(h client.ServiceHealth) string { return fmt.Sprint(h.Dropped) }
 	columns = slices.Insert(columns, len(columns)-1, dropped)
-	return c.With(k, func(s *Conn) error { return table(s, columns).all(s.SinkHealth(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, columns).All(s.SinkHealth(ctx, c.Account)) })
 }
 
 type sinkDeleteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	ID      string `arg:"" help:"ID of the log export."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *sinkDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteSink(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteSink(ctx, c.Account, c.ID) })
 }

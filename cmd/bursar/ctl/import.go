@@ -11,14 +11,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
-)
-
-const (
-	maxExportFile    = 256 << 20 // bytes
-	maxProblemsShown = 50
 )
 
 type importCmd struct {
@@ -32,7 +29,7 @@ type importLiteLLMCmd struct {
 	NoProviders bool     `help:"Skip providers, guardrails and MCP servers. Use this if your calls will still go through LiteLLM."`
 
 	SharedProviders bool `help:"Also import LiteLLM deployments that sign in with the server's own cloud identity. Every account in the cluster will be able to use these deployments."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Help is shown below the flags' summary.
@@ -63,9 +60,9 @@ func (c *importLiteLLMCmd) Validate() error {
 func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 	var export litellm.Export
 	for _, name := range c.Files {
-		text, err := readInput(name, maxExportFile)
+		text, err := cli.ReadInput(name, apply.MaxExportFile)
 		if err != nil {
-			return inFile(name, err)
+			return cli.InFile(name, err)
 		}
 		export.Read(name, text)
 	}
@@ -74,7 +71,7 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 	if len(plan.Problems) > 0 {
 		return refuseImport(plan.Problems)
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if !c.SharedProviders && slices.ContainsFunc(plan.Providers, litellm.IsShared) {
 			var err error
 			options.NoSharedProviders, err = hasOtherAccount(ctx, s, c.Account)
@@ -83,7 +80,7 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 			plan = export.Plan(options)
 		}
-		m := &migration{Conn: s, account: c.Account, plan: plan, live: NewProgress(k.Stderr)}
+		m := &migration{Conn: s, account: c.Account, plan: plan, live: cli.NewProgress(k.Stderr)}
 		if err := m.compare(ctx); err != nil {
 			return err
 		}
@@ -100,7 +97,7 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-func hasOtherAccount(ctx context.Context, s *Conn, account string) (bool, error) {
+func hasOtherAccount(ctx context.Context, s *cli.Conn, account string) (bool, error) {
 	for a, err := range s.Accounts(ctx) {
 		if err != nil || a.ID != account {
 			return true, err
@@ -112,13 +109,13 @@ func hasOtherAccount(ctx context.Context, s *Conn, account string) (bool, error)
 func refuseImport(problems []litellm.Remark) error {
 	var text strings.Builder
 	text.WriteString("Nothing was imported. Fix this first:")
-	for _, p := range problems[:min(len(problems), maxProblemsShown)] {
+	for _, p := range problems[:min(len(problems), apply.MaxProblemsShown)] {
 		text.WriteString("\n  " + p.String())
 	}
-	if more := len(problems) - maxProblemsShown; more > 0 {
+	if more := len(problems) - apply.MaxProblemsShown; more > 0 {
 		fmt.Fprintf(&text, "\n  and %d more", more)
 	}
-	return UsageError{errors.New(text.String())}
+	return cli.UsageError{Err: errors.New(text.String())}
 }
 
 // importCount counts one kind of thing in an export.
@@ -128,10 +125,10 @@ type importCount struct {
 	Existing int    `json:"existing"`
 }
 
-var importColumns = []column[importCount]{
-	{title: "KIND", cell: func(c importCount) string { return c.What }},
-	{title: "NEW", number: true, cell: func(c importCount) string { return fmt.Sprint(c.New) }},
-	{title: "EXISTING", number: true, cell: func(c importCount) string { return fmt.Sprint(c.Existing) }},
+var importColumns = []cli.Column[importCount]{
+	{Title: "KIND", Cell: func(c importCount) string { return c.What }},
+	{Title: "NEW", Number: true, Cell: func(c importCount) string { return fmt.Sprint(c.New) }},
+	{Title: "EXISTING", Number: true, Cell: func(c importCount) string { return fmt.Sprint(c.Existing) }},
 }
 
 var consequenceTitles = map[litellm.Consequence]string{
@@ -141,8 +138,8 @@ var consequenceTitles = map[litellm.Consequence]string{
 // report begins with what follows for calls, the worst first.
 func (m *migration) report(dryRun bool) error {
 	notes := append([]litellm.Remark{}, m.plan.Notes...)
-	if litellm.SortNotes(notes); m.Format == OutputJSON {
-		return WriteJSON(m.Out, map[string]any{"dry_run": dryRun, "items": m.counts, "notes": notes})
+	if litellm.SortNotes(notes); m.Format == cli.OutputJSON {
+		return cli.WriteJSON(m.Out, map[string]any{"dry_run": dryRun, "items": m.counts, "notes": notes})
 	}
 	var text strings.Builder
 	for _, c := range litellm.Consequences {
@@ -156,7 +153,7 @@ func (m *migration) report(dryRun bool) error {
 			fmt.Fprintf(&text, "%s (%d):\n%s\n", consequenceTitles[c], len(lines), strings.Join(lines, ""))
 		}
 	}
-	if err := writeTable(&text, importColumns, m.counts); err != nil {
+	if err := cli.WriteTable(&text, importColumns, m.counts); err != nil {
 		return err
 	}
 	end := "Imported into " + m.account + "."

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
@@ -28,10 +30,10 @@ import (
 // Invariant: a key is created disabled, and is enabled only when all budgets, spend and policies are in place.
 // A key that is disabled and was never changed is one that a run has not finished.
 type migration struct {
-	*Conn
+	*cli.Conn
 	account string
 	plan    *litellm.Plan
-	live    *Progress
+	live    *cli.Progress
 	counts  []importCount
 
 	newAccount bool
@@ -115,8 +117,8 @@ func (m *migration) comparePrices(ctx context.Context) error {
 
 func (m *migration) compareKeys(ctx context.Context) error {
 	found := map[string]client.KeyMatch{}
-	for batch := range slices.Chunk(m.plan.Keys, maxBulk) {
-		matches, err := m.LookUpKeys(ctx, mapped(batch, func(k litellm.Key) string { return k.SHA256 }))
+	for batch := range slices.Chunk(m.plan.Keys, apply.MaxBulk) {
+		matches, err := m.LookUpKeys(ctx, cli.Mapped(batch, func(k litellm.Key) string { return k.SHA256 }))
 		if err != nil {
 			return message.New("Importing keys needs an admin token for all accounts: %w", err)
 		}

@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -68,7 +70,7 @@ func (m *migration) writeUserHeader(ctx context.Context) error {
 	if m.userHeader == "" {
 		return nil
 	}
-	return about("the end user's header", putAccount(ctx, m.Conn, client.Account{ID: m.account, EndUserHeader: &m.userHeader}))
+	return about("the end user's header", apply.PutAccount(ctx, m.Conn, client.Account{ID: m.account, EndUserHeader: &m.userHeader}))
 }
 
 func (m *migration) writePrices(ctx context.Context) error {
@@ -115,8 +117,8 @@ func (m *migration) writeTree(ctx context.Context) error {
 			return about("entity types", err)
 		}
 	}
-	for batch := range slices.Chunk(m.entities, maxBulk) {
-		if _, err := m.PutEntities(ctx, m.account, batch); err != nil {
+	for batch := range slices.Chunk(m.entities, apply.MaxBulk) {
+		if _, err := apply.PutEntities(ctx, m.Conn, m.account, batch); err != nil {
 			return about("entities", err)
 		}
 	}
@@ -125,8 +127,8 @@ func (m *migration) writeTree(ctx context.Context) error {
 			return about("the default budget of end users", err)
 		}
 	}
-	for batch := range slices.Chunk(m.budgets, maxBulk) {
-		if _, err := m.PutAssignments(ctx, m.account, mapped(batch, func(b litellm.Budget) client.Assignment { return b.Assignment })); err != nil {
+	for batch := range slices.Chunk(m.budgets, apply.MaxBulk) {
+		if _, err := m.PutAssignments(ctx, m.account, cli.Mapped(batch, func(b litellm.Budget) client.Assignment { return b.Assignment })); err != nil {
 			return about("budgets", err)
 		}
 	}

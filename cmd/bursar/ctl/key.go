@@ -12,6 +12,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -31,26 +33,26 @@ type keyCmd struct {
 	Child    keyChildCmd    `cmd:"" help:"Child keys: temporary keys created from the key in BURSAR_KEY."`
 }
 
-var keyColumns = []column[client.Key]{
-	{title: "KEY", cell: func(k client.Key) string { return k.ID }},
-	{title: "NAME", cell: func(k client.Key) string { return k.Name }},
-	{title: "ENTITY", cell: func(k client.Key) string { return k.Entity }},
-	{title: "STATUS", cell: func(k client.Key) string { return k.Status }},
-	{title: "POLICIES", cell: func(k client.Key) string { return strings.Join(k.Policies, ",") }},
-	{title: "HINT", cell: func(k client.Key) string { return k.Hint }},
-	{title: "EXPIRES", cell: func(k client.Key) string {
+var keyColumns = []cli.Column[client.Key]{
+	{Title: "KEY", Cell: func(k client.Key) string { return k.ID }},
+	{Title: "NAME", Cell: func(k client.Key) string { return k.Name }},
+	{Title: "ENTITY", Cell: func(k client.Key) string { return k.Entity }},
+	{Title: "STATUS", Cell: func(k client.Key) string { return k.Status }},
+	{Title: "POLICIES", Cell: func(k client.Key) string { return strings.Join(k.Policies, ",") }},
+	{Title: "HINT", Cell: func(k client.Key) string { return k.Hint }},
+	{Title: "EXPIRES", Cell: func(k client.Key) string {
 		if k.ExpiresAt == nil {
 			return "never"
 		}
-		return at(k.ExpiresAt)
+		return cli.FormatTime(k.ExpiresAt)
 	}},
-	{title: "LAST USED", cell: func(k client.Key) string {
+	{Title: "LAST USED", Cell: func(k client.Key) string {
 		if k.LastUsedAt == nil {
 			return "never"
 		}
-		return at(k.LastUsedAt)
+		return cli.FormatTime(k.LastUsedAt)
 	}},
-	{title: "OWNER", cell: func(k client.Key) string {
+	{Title: "OWNER", Cell: func(k client.Key) string {
 		if k.Owner == nil {
 			return ""
 		}
@@ -62,14 +64,14 @@ var keyColumns = []column[client.Key]{
 		}
 		return k.Owner.Email
 	}},
-	{title: "PARENT", cell: func(k client.Key) string { return k.Parent }},
-	{title: "OLD SECRET USED", optional: true, cell: func(k client.Key) string {
+	{Title: "PARENT", Cell: func(k client.Key) string { return k.Parent }},
+	{Title: "OLD SECRET USED", Optional: true, Cell: func(k client.Key) string {
 		if k.OldUntil != nil && k.OldUsedAt == nil {
 			return "not since the rotation"
 		}
-		return at(k.OldUsedAt)
+		return cli.FormatTime(k.OldUsedAt)
 	}},
-	{title: "LEADS", optional: true, cell: func(k client.Key) string {
+	{Title: "LEADS", Optional: true, Cell: func(k client.Key) string {
 		if k.LeadsMayRotate == nil {
 			return ""
 		}
@@ -77,7 +79,7 @@ var keyColumns = []column[client.Key]{
 	}},
 }
 
-var keySecretColumn = column[client.Key]{title: "SECRET (shown once)", cell: func(k client.Key) string { return k.Secret }}
+var keySecretColumn = cli.Column[client.Key]{Title: "SECRET (shown once)", Cell: func(k client.Key) string { return k.Secret }}
 
 // keyRef names a key in a command.
 type keyRef struct {
@@ -87,19 +89,19 @@ type keyRef struct {
 
 // expiryFlags say when something ends.
 type expiryFlags struct {
-	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
+	ExpiresAt cli.Moment    `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
 	ExpiresIn time.Duration `names:"expires_at" xor:"expiry" help:"How long the key lasts, such as 720h." placeholder:"DURATION"`
 }
 
 func (f *expiryFlags) time() (*time.Time, error) {
 	if f.ExpiresIn < 0 {
-		return nil, UsageError{message.New("--expires-in cannot be negative.")}
+		return nil, cli.UsageError{Err: message.New("--expires-in cannot be negative.")}
 	}
 	if f.ExpiresIn > 0 {
 		t := time.Now().Add(f.ExpiresIn).UTC().Truncate(time.Second)
 		return &t, nil
 	}
-	return f.ExpiresAt.orNil(), nil
+	return f.ExpiresAt.OrNil(), nil
 }
 
 type keyCreateCmd struct {
@@ -113,8 +115,8 @@ type keyCreateCmd struct {
 
 	expiryFlags
 	budgetFlags
-	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
-	AdminFlags
+	Options apply.BudgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
+	cli.AdminFlags
 }
 
 func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -122,13 +124,13 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
-		budgets, err := s.budgetsWith(ctx, c.Budget, &c.Options)
+	return c.With(k, func(s *cli.Conn) error {
+		budgets, err := budgetsWith(ctx, s, c.Budget, &c.Options)
 		if err != nil {
 			return err
 		}
 		if len(budgets) > 0 {
-			s.inheritCadences(ctx, c.Account, budgets, s.budgetsOfKeyDefaults(ctx, c.Account))
+			apply.InheritCadences(ctx, s, c.Account, budgets, apply.BudgetsOfKeyDefaults(ctx, s, c.Account))
 		}
 		key := client.Key{Name: c.Name, Entity: c.Entity, Policies: c.Policy, ExpiresAt: expires, Budgets: budgets, Own: c.Own}
 		if c.LeadsMayRotate {
@@ -136,9 +138,9 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		key, err = s.CreateKey(ctx, c.Account, key)
 		if key.RotationRenews && expires != nil {
-			fmt.Fprintf(s.warnings, "warning: this key expires at %s, earlier than you requested, because a policy limits key lifetimes. To keep using the key, rotate it before then.\n", at(key.ExpiresAt))
+			fmt.Fprintf(s.Warnings, "warning: this key expires at %s, earlier than you requested, because a policy limits key lifetimes. To keep using the key, rotate it before then.\n", cli.FormatTime(key.ExpiresAt))
 		}
-		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(key, err)
+		return cli.Table(s, append([]cli.Column[client.Key]{keySecretColumn}, keyColumns...)).One(key, err)
 	})
 }
 
@@ -148,7 +150,7 @@ type keyListCmd struct {
 
 	Outliving bool   `env:"-" help:"Only keys that stay valid for longer than their policies allow (see bursar policy set --max-key-days)."`
 	IdleDays  uint16 `env:"-" help:"Only active keys that have not been used for at least this many days." placeholder:"DAYS"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyListCmd) selects(k *client.Key) bool {
@@ -161,8 +163,8 @@ func (c *keyListCmd) selects(k *client.Key) bool {
 }
 
 func (c *keyListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, keyColumns).all(func(yield func(client.Key, error) bool) {
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, keyColumns).All(func(yield func(client.Key, error) bool) {
 			for key, err := range s.Keys(ctx, c.Account, c.Entity) {
 				isLeftOut := err == nil && !c.selects(&key)
 				if !isLeftOut && !yield(key, err) {
@@ -175,11 +177,11 @@ func (c *keyListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type keyGetCmd struct {
 	keyRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, keyColumns).one(s.Key(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, keyColumns).One(s.Key(ctx, c.Account, c.ID)) })
 }
 
 type keySetCmd struct {
@@ -193,9 +195,9 @@ type keySetCmd struct {
 
 	expiryFlags
 	budgetFlags
-	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
-	AdminFlags
-	changeFlags[client.Key]
+	Options apply.BudgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
+	cli.AdminFlags
+	cli.ChangeFlags[client.Key]
 }
 
 func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -203,51 +205,51 @@ func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		key, err := s.Key(ctx, c.Account, c.ID)
-		if err != nil || !asksForChange(k) {
-			return table(s, keyColumns).one(key, err)
+		if err != nil || !cli.AsksForChange(k) {
+			return cli.Table(s, keyColumns).One(key, err)
 		}
 		next := client.Key{ID: c.ID, Name: c.Name, ExpiresAt: expires, Policies: append([]string{}, c.Policy...)}
-		if isGiven(k, "leads-may-rotate") {
+		if cli.IsGiven(k, "leads-may-rotate") {
 			next.LeadsMayRotate = &c.LeadsMayRotate
 		}
-		if next.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
+		if next.Budgets, err = budgetsWith(ctx, s, c.Budget, &c.Options); err != nil {
 			return err
 		}
-		s.inheritCadences(ctx, c.Account, next.Budgets, key.Budgets)
+		apply.InheritCadences(ctx, s, c.Account, next.Budgets, key.Budgets)
 		removed, err := c.removedBudgets(ctx, s, key.ID, next.Budgets)
 		if err != nil {
 			return err
 		}
-		if e := s.changes.edit; len(e.named)+len(e.removals) > 0 || e.resets {
+		if e := s.Changes.Edit; len(e.Named)+len(e.Removals) > 0 || e.Resets {
 			if key, err = s.PutKey(ctx, c.Account, next); err != nil {
 				return err
 			}
 		}
 		if len(removed) == 0 {
-			return table(s, keyColumns).one(key, nil)
+			return cli.Table(s, keyColumns).One(key, nil)
 		}
-		s.changes.endEdit()
-		if err := s.deleteBudgets(ctx, c.Account, removed); err != nil {
+		s.Changes.EndEdit()
+		if err := deleteBudgets(ctx, s, c.Account, removed); err != nil {
 			return err
 		}
-		return table(s, keyColumns).one(s.Key(ctx, c.Account, c.ID))
+		return cli.Table(s, keyColumns).One(s.Key(ctx, c.Account, c.ID))
 	})
 }
 
 // removedBudgets returns the budgets that --remove names, or that --replace leaves out. A key's PUT removes none.
-func (c *keySetCmd) removedBudgets(ctx context.Context, s *Conn, key string, given []client.Budget) ([]client.Assignment, error) {
-	e, of := s.changes.edit, client.AssignmentFilter{Entity: key}
-	removed, err := s.budgetsToRemove(ctx, c.Account, of, e.takeRemovals("budget", "budgets"))
-	if e.resets {
-		e.nameAllOptions()
-		removed, err = s.ownBudgets(ctx, c.Account, of)
+func (c *keySetCmd) removedBudgets(ctx context.Context, s *cli.Conn, key string, given []client.Budget) ([]client.Assignment, error) {
+	e, of := s.Changes.Edit, client.AssignmentFilter{Entity: key}
+	removed, err := s.BudgetsToRemove(ctx, c.Account, of, e.TakeRemovals("budget", "budgets"))
+	if e.Resets {
+		e.NameAllOptions()
+		removed, err = s.OwnBudgets(ctx, c.Account, of)
 	}
 	return slices.DeleteFunc(removed, func(a client.Assignment) bool {
 		a.Entity = ""
 		stored := []change.Object{change.ObjectOf(a)}
-		isMeant := func(b client.Budget) bool { return e.setting.Field("budgets").Meant(stored, change.ObjectOf(b)) == 0 }
+		isMeant := func(b client.Budget) bool { return e.Setting.Field("budgets").Meant(stored, change.ObjectOf(b)) == 0 }
 		return slices.ContainsFunc(given, isMeant)
 	}), err
 }
@@ -255,58 +257,58 @@ func (c *keySetCmd) removedBudgets(ctx context.Context, s *Conn, key string, giv
 type keyRotateCmd struct {
 	keyRef
 	Overlap time.Duration `help:"How long the current secret stays valid, such as 24h. Default: no overlap." placeholder:"DURATION"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyRotateCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(s.RotateKey(ctx, c.Account, c.ID, c.Overlap))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, append([]cli.Column[client.Key]{keySecretColumn}, keyColumns...)).One(s.RotateKey(ctx, c.Account, c.ID, c.Overlap))
 	})
 }
 
 type keyDisableCmd struct {
 	keyRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyDisableCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, keyColumns).one(s.DisableKey(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, keyColumns).One(s.DisableKey(ctx, c.Account, c.ID)) })
 }
 
 type keyEnableCmd struct {
 	keyRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyEnableCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, keyColumns).one(s.EnableKey(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, keyColumns).One(s.EnableKey(ctx, c.Account, c.ID)) })
 }
 
 type keyHandOverCmd struct {
 	keyRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyHandOverCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, keyColumns).one(s.HandOverKey(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, keyColumns).One(s.HandOverKey(ctx, c.Account, c.ID)) })
 }
 
 type keyMoveCmd struct {
 	keyRef
 	Entity string `arg:"" help:"Entity that the key is charged to from now on."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyMoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, keyColumns).one(s.MoveKey(ctx, c.Account, c.ID, c.Entity))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, keyColumns).One(s.MoveKey(ctx, c.Account, c.ID, c.Entity))
 	})
 }
 
 type keySearchCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Hint    string `arg:"" optional:"" help:"Last four characters of the secret, or the shortened secret from bursar key list. To search by the whole secret, omit this argument and enter the secret at the prompt or on standard input."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keySearchCmd) Run(ctx context.Context, k *kong.Context) (err error) {
@@ -316,7 +318,7 @@ func (c *keySearchCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 			return err
 		}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		found, err := s.SearchKeys(ctx, c.Account, text)
 		if err != nil {
 			return err
@@ -324,7 +326,7 @@ func (c *keySearchCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 		if len(found) == 0 {
 			return message.New("No matching key was found in account %s. The search covers only keys that you have permission to see.", c.Account)
 		}
-		return table(s, keyColumns).all(func(yield func(client.Key, error) bool) {
+		return cli.Table(s, keyColumns).All(func(yield func(client.Key, error) bool) {
 			for _, key := range found {
 				if !yield(key, nil) {
 					return
@@ -337,10 +339,10 @@ func (c *keySearchCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 type keyRevokeCmd struct {
 	keyRef
 	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *keyRevokeCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Revoke key %s permanently?", c.ID)
-	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.RevokeKey(ctx, c.Account, c.ID) })
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error { return s.RevokeKey(ctx, c.Account, c.ID) })
 }

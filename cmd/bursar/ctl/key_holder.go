@@ -11,24 +11,16 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// envKey has the secret of an API key. No flag takes it, because other users can read a command line.
-const envKey = "BURSAR_KEY"
-
-// isOwnSecret reports whether a flag has the secret in BURSAR_KEY, from which every --key takes its default.
-func isOwnSecret(flag string) bool {
-	_, secret := access.KeyDigest([]byte(flag))
-	return secret && flag == os.Getenv(envKey)
-}
-
 // keyID returns the value of a --key that takes an id. The secret in BURSAR_KEY is not meant for it: as a
 // filter it would match nothing, and be sent in a URL.
 func keyID(flag string) string {
-	if isOwnSecret(flag) {
+	if cli.IsOwnSecret(flag) {
 		return ""
 	}
 	return flag
@@ -39,32 +31,32 @@ type holderFlags struct {
 	GatewayURL string `help:"Address of the gateway." env:"BURSAR_GATEWAY_URL" default:"http://127.0.0.1:7060" placeholder:"URL"`
 	KeyFile    string `help:"File that holds your API key. Default: the key in BURSAR_KEY, or else your login." env:"BURSAR_KEY_FILE" placeholder:"FILE"`
 
-	login *namedContext // that open has used; nil: a key
+	login *cli.NamedContext // that open has used; nil: a key
 }
 
 // gateway returns the gateway's address without /v1, which people paste along with it.
 func (f *holderFlags) gateway() string {
-	return strings.TrimSuffix(strings.TrimRight(WithScheme([]string{f.GatewayURL})[0], "/"), "/v1")
+	return strings.TrimSuffix(strings.TrimRight(cli.WithScheme([]string{f.GatewayURL})[0], "/"), "/v1")
 }
 
 // open returns a client of the gateway, and the key's secret.
 func (f *holderFlags) open(ctx context.Context, k *kong.Context) (h *client.Holder, secret string, err error) {
-	line := lineOf(k)
-	switch secret = strings.TrimSpace(os.Getenv(envKey)); {
-	case !line.has("key-file") && (line.has("context") || secret == "" && f.KeyFile == ""):
+	line := cli.LineOf(k)
+	switch secret = strings.TrimSpace(os.Getenv(cli.EnvKey)); {
+	case !line.Has("key-file") && (line.Has("context") || secret == "" && f.KeyFile == ""):
 		if secret, err = f.useLogin(ctx, line); err != nil {
 			return nil, "", err
 		}
 	case f.KeyFile != "":
-		if secret, err = readSecret("--key-file", f.KeyFile); err != nil {
-			return nil, "", UsageError{err}
+		if secret, err = cli.ReadSecret("--key-file", f.KeyFile); err != nil {
+			return nil, "", cli.UsageError{Err: err}
 		}
 	}
 	if _, ok := access.KeyDigest([]byte(secret)); !ok { // anything else may be another service's secret, and is not sent
-		return nil, "", UsageError{message.New("No valid API key was given. Set BURSAR_KEY to a whole key (bk_…), give --key-file, or run bursar login URL.")}
+		return nil, "", cli.UsageError{Err: message.New("No valid API key was given. Set BURSAR_KEY to a whole key (bk_…), give --key-file, or run bursar login URL.")}
 	}
 	if h, err = client.NewHolder([]string{f.gateway()}, secret); err != nil {
-		return nil, "", UsageError{fmt.Errorf("--gateway-url: %w", err)}
+		return nil, "", cli.UsageError{Err: fmt.Errorf("--gateway-url: %w", err)}
 	}
 	return h, secret, nil
 }
@@ -72,21 +64,22 @@ func (f *holderFlags) open(ctx context.Context, k *kong.Context) (h *client.Hold
 const defaultGateway = "http://127.0.0.1:7060"
 
 // useLogin returns the token of the context's login and takes its gateway. It returns "" if there is no login.
-func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, error) {
-	c, err := line.chosen()
+func (f *holderFlags) useLogin(ctx context.Context, line *cli.CommandLine) (string, error) {
+	c, err := line.Chosen()
 	if c == nil || c.Login == nil {
 		return "", err
 	}
 	known := (&holderFlags{GatewayURL: c.Gateway}).gateway()
-	given := line.has("gateway-url") || !line.has("context") && (f.GatewayURL != defaultGateway || os.Getenv("BURSAR_GATEWAY_URL") != "")
+	given := line.Has("gateway-url") || !line.Has("context") && (f.GatewayURL != defaultGateway || os.Getenv("BURSAR_GATEWAY_URL") != "")
 	switch {
 	case c.Gateway == "":
-		return "", UsageError{message.New("The gateway's address is unknown. To set it, run: %s", input.Command("context set %s --gateway-url URL", c.name))}
+		return "", cli.UsageError{Err: message.New("The gateway's address is unknown. To set it, run: %s",
+			input.Command("context set %s --gateway-url URL", c.Name))}
 	case given && f.gateway() != known:
-		return "", UsageError{message.New("You are logged in to the gateway %[1]s, but this command is set to use %[2]s. Log in to %[2]s, or remove --gateway-url and BURSAR_GATEWAY_URL to use your current login.", known, f.gateway())}
+		return "", cli.UsageError{Err: message.New("You are logged in to the gateway %[1]s, but this command is set to use %[2]s. Log in to %[2]s, or remove --gateway-url and BURSAR_GATEWAY_URL to use your current login.", known, f.gateway())}
 	}
 	f.GatewayURL, f.login = c.Gateway, c
-	return c.gatewayToken(ctx)
+	return c.GatewayToken(ctx)
 }
 
 // explain says which gateway did not respond.
@@ -94,7 +87,7 @@ func (f *holderFlags) explain(err error) error {
 	if errors.Is(err, client.ErrUnavailable) {
 		return message.New("The gateway at %s is unavailable: %w\nIf that is the wrong address, set --gateway-url or BURSAR_GATEWAY_URL.", f.gateway(), err)
 	}
-	return f.login.explain(err)
+	return f.login.Explain(err)
 }
 
 // keyHolderFlags are holderFlags of a command that prints.
@@ -103,13 +96,13 @@ type keyHolderFlags struct {
 	Output string `short:"o" help:"Output format: table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 }
 
-func (f *keyHolderFlags) with(k *kong.Context, do func(s *Conn, h *client.Holder) error) error {
+func (f *keyHolderFlags) with(k *kong.Context, do func(s *cli.Conn, h *client.Holder) error) error {
 	h, _, err := f.open(context.Background(), k)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
-	return f.explain(do(&Conn{Out: k.Stdout, Format: f.Output, warnings: k.Stderr}, h))
+	return f.explain(do(&cli.Conn{Out: k.Stdout, Format: f.Output, Warnings: k.Stderr}, h))
 }
 
 // allowanceRow is a budget, with the capability that says how to write its amounts.
@@ -123,27 +116,27 @@ func (r allowanceRow) shown(n *int64) string {
 	if r.Of == client.OfShared || r.CreditRemaining != nil { // those of credits are sums since the first grant
 		return ""
 	}
-	return formatLimit(n, r.capability.Decimals)
+	return cli.FormatLimit(n, r.capability.Decimals)
 }
 
-var allowanceColumns = []column[allowanceRow]{
-	{title: "BUDGET", cell: func(r allowanceRow) string { return r.Name }},
-	{title: "SCOPE", cell: func(r allowanceRow) string { return r.Of }},
-	{title: "METRIC", cell: func(r allowanceRow) string { return r.Capability }},
-	{title: "MODELS", cell: func(r allowanceRow) string { return strings.Join(r.Models, ",") }},
-	{title: "LIMIT", number: true, cell: func(r allowanceRow) string { return r.shown(r.Limit) }},
-	{title: "USED", number: true, cell: func(r allowanceRow) string { return r.shown(r.Used) }},
-	{title: "REMAINING", number: true, cell: func(r allowanceRow) string { return formatLimit(r.Remaining, r.capability.Decimals) }},
-	{title: "RESETS", cell: func(r allowanceRow) string { return outlook(r.ResetsAt, r.CreditBalance, r.capability) }},
-	{title: "ID", cell: func(r allowanceRow) string { return r.Assignment }},
+var allowanceColumns = []cli.Column[allowanceRow]{
+	{Title: "BUDGET", Cell: func(r allowanceRow) string { return r.Name }},
+	{Title: "SCOPE", Cell: func(r allowanceRow) string { return r.Of }},
+	{Title: "METRIC", Cell: func(r allowanceRow) string { return r.Capability }},
+	{Title: "MODELS", Cell: func(r allowanceRow) string { return strings.Join(r.Models, ",") }},
+	{Title: "LIMIT", Number: true, Cell: func(r allowanceRow) string { return r.shown(r.Limit) }},
+	{Title: "USED", Number: true, Cell: func(r allowanceRow) string { return r.shown(r.Used) }},
+	{Title: "REMAINING", Number: true, Cell: func(r allowanceRow) string { return cli.FormatLimit(r.Remaining, r.capability.Decimals) }},
+	{Title: "RESETS", Cell: func(r allowanceRow) string { return outlook(r.ResetsAt, r.CreditBalance, r.capability) }},
+	{Title: "ID", Cell: func(r allowanceRow) string { return r.Assignment }},
 }
 
-func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allowanceRow] {
-	return tableOf(s, allowanceColumns, func(x client.Allowance) allowanceRow {
+func allowanceTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Allowance, allowanceRow] {
+	return cli.TableOf(s, allowanceColumns, func(x client.Allowance) allowanceRow {
 		if x.Decimals > 0 { // a key cannot read capabilities
 			return allowanceRow{x, client.Capability{ID: x.Capability, Decimals: x.Decimals}}
 		}
-		return allowanceRow{x, s.decimals(ctx, x.Capability)}
+		return allowanceRow{x, s.Decimals(ctx, x.Capability)}
 	})
 }
 
@@ -156,14 +149,14 @@ type keyBalanceCmd struct {
 
 func (c *keyBalanceCmd) Run(ctx context.Context, k *kong.Context) error {
 	switch {
-	case c.Line && lineOf(k).has("output"):
-		return UsageError{message.New("Give --line or --output, not both.")}
+	case c.Line && cli.LineOf(k).Has("output"):
+		return cli.UsageError{Err: message.New("Give --line or --output, not both.")}
 	case c.Line:
 		return c.printLine(ctx, k)
 	case c.Model != "":
-		return UsageError{message.New("--model works only with --line.")}
+		return cli.UsageError{Err: message.New("--model works only with --line.")}
 	}
-	return c.with(k, func(s *Conn, h *client.Holder) error { return allowanceTable(ctx, s).list(h.Balance(ctx)) })
+	return c.with(k, func(s *cli.Conn, h *client.Holder) error { return allowanceTable(ctx, s).List(h.Balance(ctx)) })
 }
 
 type keyChildCmd struct {
@@ -172,11 +165,11 @@ type keyChildCmd struct {
 	Revoke childRevokeCmd `cmd:"" help:"Revoke a child key and its own children."`
 }
 
-var childColumns = []column[client.ChildKey]{
-	{title: "KEY", cell: func(k client.ChildKey) string { return k.ID }},
-	{title: "NAME", cell: func(k client.ChildKey) string { return k.Name }},
-	{title: "PARENT", cell: func(k client.ChildKey) string { return k.Parent }},
-	{title: "EXPIRES", cell: func(k client.ChildKey) string { return at(k.ExpiresAt) }},
+var childColumns = []cli.Column[client.ChildKey]{
+	{Title: "KEY", Cell: func(k client.ChildKey) string { return k.ID }},
+	{Title: "NAME", Cell: func(k client.ChildKey) string { return k.Name }},
+	{Title: "PARENT", Cell: func(k client.ChildKey) string { return k.Parent }},
+	{Title: "EXPIRES", Cell: func(k client.ChildKey) string { return cli.FormatTime(k.ExpiresAt) }},
 }
 
 type childCreateCmd struct {
@@ -190,20 +183,20 @@ func (c *childCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := checkChildTTL(c.TTL); err != nil {
 		return err
 	}
-	return c.with(k, func(s *Conn, h *client.Holder) error {
-		budgets, err := s.parseBudgets(ctx, c.Budget)
+	return c.with(k, func(s *cli.Conn, h *client.Holder) error {
+		budgets, err := s.ParseBudgets(ctx, c.Budget)
 		if err != nil {
 			return err
 		}
-		secret := column[client.ChildKey]{title: keySecretColumn.title, cell: func(k client.ChildKey) string { return k.Secret }}
-		return table(s, append([]column[client.ChildKey]{secret}, childColumns...)).one(
+		secret := cli.Column[client.ChildKey]{Title: keySecretColumn.Title, Cell: func(k client.ChildKey) string { return k.Secret }}
+		return cli.Table(s, append([]cli.Column[client.ChildKey]{secret}, childColumns...)).One(
 			h.CreateChild(ctx, client.ChildKey{Name: c.Name, Budgets: budgets, TTL: c.TTL.Milliseconds()}))
 	})
 }
 
 func checkChildTTL(ttl time.Duration) error {
 	if ttl < access.MinChildTTL || ttl > access.MaxChildTTL {
-		return UsageError{message.New("--ttl must be between 1s and 720h, not %v.", ttl)}
+		return cli.UsageError{Err: message.New("--ttl must be between 1s and 720h, not %v.", ttl)}
 	}
 	return nil
 }
@@ -211,7 +204,7 @@ func checkChildTTL(ttl time.Duration) error {
 type childListCmd struct{ keyHolderFlags }
 
 func (c *childListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.with(k, func(s *Conn, h *client.Holder) error { return table(s, childColumns).list(h.Children(ctx)) })
+	return c.with(k, func(s *cli.Conn, h *client.Holder) error { return cli.Table(s, childColumns).List(h.Children(ctx)) })
 }
 
 type childRevokeCmd struct {
@@ -220,25 +213,26 @@ type childRevokeCmd struct {
 }
 
 func (c *childRevokeCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.with(k, func(_ *Conn, h *client.Holder) error { return h.RevokeChild(ctx, c.ID) })
+	return c.with(k, func(_ *cli.Conn, h *client.Holder) error { return h.RevokeChild(ctx, c.ID) })
 }
 
 type memberHomeCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberHomeCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		home, err := s.Home(ctx, c.Account)
 		switch {
 		case err != nil:
 			return err
-		case s.Format == OutputJSON:
-			return WriteJSON(s.Out, home)
+		case s.Format == cli.OutputJSON:
+			return cli.WriteJSON(s.Out, home)
 		}
-		fmt.Fprintf(s.Out, "%s has spent %s today and %s this month.\n\n", visible(home.Member.Email), dollars(home.Spend.Today["usd"]), dollars(home.Spend.Month["usd"]))
-		return allowanceTable(ctx, s).list(allowancesOf(home), nil)
+		fmt.Fprintf(s.Out, "%s has spent %s today and %s this month.\n\n", cli.Visible(home.Member.Email), dollars(home.Spend.Today["usd"]),
+			dollars(home.Spend.Month["usd"]))
+		return allowanceTable(ctx, s).List(allowancesOf(home), nil)
 	})
 }
 

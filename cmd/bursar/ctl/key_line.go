@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer/gateway/headroom"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -134,7 +135,7 @@ func whatIsLeft(b, run *client.Allowance) string {
 		text += " in a shared budget"
 	}
 	if len(b.Models) > 0 {
-		text += " for " + visible(strings.Join(b.Models, ", "))
+		text += " for " + cli.Visible(strings.Join(b.Models, ", "))
 	}
 	return text
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -34,26 +36,26 @@ type ledgerCmd struct {
 
 // ledgerListCmd shows lines. Its --output has the formats that the server streams, too.
 type ledgerListCmd struct {
-	Account      string  `arg:"" help:"ID of the account."`
-	Entity       string  `help:"Only for this entity and its descendants."`
-	Key          string  `help:"Only for this key." placeholder:"ID"`
-	Model        string  `help:"Only events that used this model."`
-	Member       string  `help:"Only for this member."`
-	Subject      subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	Capability   string  `help:"Only lines that used this metric."`
-	EventID      string  `aliases:"request-id" help:"Only this event. For a gateway call, the event ID is its Bursar-Request-Id header." placeholder:"ID"`
-	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
-	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
-	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
-	Basis        string  `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
-	OldestFirst  bool    `help:"Oldest first."`
-	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
-	Parts        bool    `help:"For a call that used several models, show each model's usage below the call's total. Only for table output."`
+	Account      string      `arg:"" help:"ID of the account."`
+	Entity       string      `help:"Only for this entity and its descendants."`
+	Key          string      `help:"Only for this key." placeholder:"ID"`
+	Model        string      `help:"Only events that used this model."`
+	Member       string      `help:"Only for this member."`
+	Subject      cli.Subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Capability   string      `help:"Only lines that used this metric."`
+	EventID      string      `aliases:"request-id" help:"Only this event. For a gateway call, the event ID is its Bursar-Request-Id header." placeholder:"ID"`
+	Unattributed bool        `help:"Only events that could not be attributed to any existing team, customer or other entity."`
+	Unpriced     bool        `help:"Only events that had no price for their model or for part of their usage."`
+	Uncertain    bool        `help:"Only events whose cost may differ from the provider's bill."`
+	Basis        string      `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	OldestFirst  bool        `help:"Oldest first."`
+	ExactText    bool        `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
+	Parts        bool        `help:"For a call that used several models, show each model's usage below the call's total. Only for table output."`
 	rangeFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"Output format: table or json (up to --limit lines), or csv or ndjson (all lines, streamed)." env:"BURSAR_OUTPUT" enum:"table,json,csv,ndjson" default:"table"`
-	TokenFlags
+	cli.TokenFlags
 }
 
 type ledgerRow struct {
@@ -61,15 +63,15 @@ type ledgerRow struct {
 	usage string
 }
 
-var ledgerColumns = []column[ledgerRow]{
-	{title: "SEQ", number: true, cell: func(r ledgerRow) string { return strconv.FormatUint(r.Seq, 10) }},
-	{title: "AT", cell: func(r ledgerRow) string { return r.At.UTC().Format(time.RFC3339) }},
-	{title: "EVENT", cell: func(r ledgerRow) string { return r.EventID }},
-	{title: "ENTITIES", cell: func(r ledgerRow) string { return strings.Join(callers(r.LedgerLine), ",") }},
-	{title: "MODEL", cell: func(r ledgerRow) string { return strings.Join(models(r.LedgerLine), ",") }},
-	{title: "USAGE", cell: func(r ledgerRow) string { return r.usage }},
-	{title: "NODE", cell: func(r ledgerRow) string { return r.Node }},
-	{title: "FLAGS", cell: func(r ledgerRow) string { return marks(r.LedgerLine) }},
+var ledgerColumns = []cli.Column[ledgerRow]{
+	{Title: "SEQ", Number: true, Cell: func(r ledgerRow) string { return strconv.FormatUint(r.Seq, 10) }},
+	{Title: "AT", Cell: func(r ledgerRow) string { return r.At.UTC().Format(time.RFC3339) }},
+	{Title: "EVENT", Cell: func(r ledgerRow) string { return r.EventID }},
+	{Title: "ENTITIES", Cell: func(r ledgerRow) string { return strings.Join(callers(r.LedgerLine), ",") }},
+	{Title: "MODEL", Cell: func(r ledgerRow) string { return strings.Join(models(r.LedgerLine), ",") }},
+	{Title: "USAGE", Cell: func(r ledgerRow) string { return r.usage }},
+	{Title: "NODE", Cell: func(r ledgerRow) string { return r.Node }},
+	{Title: "FLAGS", Cell: func(r ledgerRow) string { return marks(r.LedgerLine) }},
 }
 
 // callers returns the entities that a call named, or else the one that its key is for.
@@ -82,7 +84,7 @@ func callers(l client.LedgerLine) []string {
 
 // models returns the model of a line, and then the other ones of its parts.
 func models(l client.LedgerLine) []string {
-	all := []string{text(l.Model)}
+	all := []string{cli.TextOf(l.Model)}
 	for _, p := range l.Parts {
 		if !slices.Contains(all, p.Model) {
 			all = append(all, p.Model)
@@ -124,26 +126,26 @@ func marks(l client.LedgerLine) string {
 }
 
 // usageText writes amounts by capability, as a person writes them.
-func usageText(ctx context.Context, s *Conn, usage map[string]int64) string {
+func usageText(ctx context.Context, s *cli.Conn, usage map[string]int64) string {
 	parts := make([]string, 0, len(usage))
 	for _, id := range slices.Sorted(maps.Keys(usage)) {
-		parts = append(parts, id+"="+formatAmount(usage[id], s.decimals(ctx, id).Decimals))
+		parts = append(parts, id+"="+cli.FormatAmount(usage[id], s.Decimals(ctx, id).Decimals))
 	}
 	return strings.Join(parts, " ")
 }
 
 func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
+	return cli.WithAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *cli.Conn) error {
 		f := client.LedgerFilter{
 			Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Capability: c.Capability, EventID: c.EventID,
 			Member: c.Member, Subject: string(c.Subject), From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
 			ExactText: c.ExactText,
 		}
-		noteWriteOffs(ctx, s, k.Stderr, c.Account, f)
+		apply.NoteWriteOffs(ctx, s, k.Stderr, c.Account, f)
 		switch c.Output {
-		case outputCSV:
+		case cli.OutputCSV:
 			return s.ExportLedger(ctx, c.Account, f, client.CSV, s.Out)
-		case outputNDJSON:
+		case cli.OutputNDJSON:
 			return s.ExportLedger(ctx, c.Account, f, client.NDJSON, s.Out)
 		}
 		row := func(l client.LedgerLine) ledgerRow {
@@ -156,7 +158,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 			return ledgerRow{LedgerLine: l, usage: usage.String()}
 		}
-		return tableOf(s, ledgerColumns, row).upTo(s.Ledger(ctx, c.Account, f), c.Limit)
+		return cli.TableOf(s, ledgerColumns, row).UpTo(s.Ledger(ctx, c.Account, f), c.Limit)
 	})
 }
 
@@ -165,37 +167,37 @@ type ledgerRejectedCmd struct {
 	Account string `arg:"" optional:"" help:"ID of the account. If omitted, lists events that named an unknown account."`
 	Code    string `help:"Only events rejected with this code." placeholder:"CODE"`
 	Limit   int    `help:"Maximum rows." default:"100" placeholder:"N"`
-	AdminFlags
+	cli.AdminFlags
 }
 
-var rejectedColumns = []column[client.RejectedEvent]{
-	{title: "AT", cell: func(r client.RejectedEvent) string { return r.At.UTC().Format(time.RFC3339) }},
-	{title: "NODE", cell: func(r client.RejectedEvent) string { return r.Node }},
-	{title: "ACCOUNT", cell: func(r client.RejectedEvent) string { return r.Account }},
-	{title: "EVENT", cell: func(r client.RejectedEvent) string { return r.EventID }},
-	{title: "CODE", cell: func(r client.RejectedEvent) string { return r.Code }},
-	{title: "DETAIL", cell: func(r client.RejectedEvent) string { return r.Detail }},
-	{title: "TOKEN", cell: func(r client.RejectedEvent) string { return r.Token }},
+var rejectedColumns = []cli.Column[client.RejectedEvent]{
+	{Title: "AT", Cell: func(r client.RejectedEvent) string { return r.At.UTC().Format(time.RFC3339) }},
+	{Title: "NODE", Cell: func(r client.RejectedEvent) string { return r.Node }},
+	{Title: "ACCOUNT", Cell: func(r client.RejectedEvent) string { return r.Account }},
+	{Title: "EVENT", Cell: func(r client.RejectedEvent) string { return r.EventID }},
+	{Title: "CODE", Cell: func(r client.RejectedEvent) string { return r.Code }},
+	{Title: "DETAIL", Cell: func(r client.RejectedEvent) string { return r.Detail }},
+	{Title: "TOKEN", Cell: func(r client.RejectedEvent) string { return r.Token }},
 }
 
 // Run implements kong's command.
 func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		var all struct {
 			client.RejectedEvents
 			Truncated bool `json:"truncated,omitempty"`
 		}
-		items, cut, err := recentOf(s, c.Limit, func(limit int) (_ []client.RejectedEvent, err error) {
+		items, cut, err := cli.RecentOf(s, c.Limit, func(limit int) (_ []client.RejectedEvent, err error) {
 			all.RejectedEvents, err = s.Rejected(ctx, c.Account, client.RejectedFilter{Code: c.Code, Limit: limit})
 			return all.Items, err
 		})
 		if err != nil {
 			return err
 		}
-		if all.Items, all.Truncated = items, cut; s.Format == OutputJSON {
-			return WriteJSON(s.Out, all)
+		if all.Items, all.Truncated = items, cut; s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, all)
 		}
-		if err := writeTable(s.Out, inZone(s, rejectedColumns), all.Items); err != nil {
+		if err := cli.WriteTable(s.Out, cli.InZone(s, rejectedColumns), all.Items); err != nil {
 			return err
 		}
 		fmt.Fprintln(s.Out)
@@ -207,7 +209,7 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 				fmt.Fprintf(s.Out, "%s did not respond, so the events that it rejected are not listed.\n", n.Node)
 				continue
 			}
-			fmt.Fprintf(s.Out, "The counts for node %s cover events rejected since %s.\n", n.Node, at(n.Since))
+			fmt.Fprintf(s.Out, "The counts for node %s cover events rejected since %s.\n", n.Node, cli.FormatTime(n.Since))
 		}
 		return nil
 	})
@@ -215,31 +217,31 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // ledgerUnattributedCmd adds up the events of unknown entities.
 type ledgerUnattributedCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	From    moment `help:"Only events at or after this time." placeholder:"TIME"`
-	To      moment `help:"Only events before this time." placeholder:"TIME"`
-	AdminFlags
+	Account string     `arg:"" help:"ID of the account."`
+	From    cli.Moment `help:"Only events at or after this time." placeholder:"TIME"`
+	To      cli.Moment `help:"Only events before this time." placeholder:"TIME"`
+	cli.AdminFlags
 }
 
 // Run implements kong's command.
 func (c *ledgerUnattributedCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		all, err := s.Unattributed(ctx, c.Account, client.UnattributedFilter{From: c.From.Time, To: c.To.Time})
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, all)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, all)
 		}
-		columns := []column[client.UnattributedSum]{
-			{title: "ENTITY", cell: func(x client.UnattributedSum) string { return text(x.Entity) }},
-			{title: "EVENTS", number: true, cell: func(x client.UnattributedSum) string { return strconv.FormatInt(x.Events, 10) }},
-			{title: "USAGE", cell: func(x client.UnattributedSum) string { return usageText(ctx, s, x.Usage) }},
+		columns := []cli.Column[client.UnattributedSum]{
+			{Title: "ENTITY", Cell: func(x client.UnattributedSum) string { return cli.TextOf(x.Entity) }},
+			{Title: "EVENTS", Number: true, Cell: func(x client.UnattributedSum) string { return strconv.FormatInt(x.Events, 10) }},
+			{Title: "USAGE", Cell: func(x client.UnattributedSum) string { return usageText(ctx, s, x.Usage) }},
 		}
-		if err := writeTable(s.Out, columns, all.Items); err != nil {
+		if err := cli.WriteTable(s.Out, columns, all.Items); err != nil {
 			return err
 		}
-		fmt.Fprintf(s.Out, "\n%s: %s\n", Count(all.Events, "event"), usageText(ctx, s, all.Usage))
+		fmt.Fprintf(s.Out, "\n%s: %s\n", cli.Count(all.Events, "event"), usageText(ctx, s, all.Usage))
 		return nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -17,15 +18,15 @@ import (
 type correctionFlags struct {
 	Reason string `help:"Reason, recorded on the new ledger line." placeholder:"TEXT"`
 	DryRun bool   `help:"Show the result without changing anything."`
-	AdminFlags
+	cli.AdminFlags
 }
 
-var adjustmentColumns = []column[adjustmentRow]{
-	{title: "EVENT", cell: func(r adjustmentRow) string { return r.EventID }},
-	{title: "KIND", cell: func(r adjustmentRow) string { return r.Kind }},
-	{title: "LINE", cell: func(r adjustmentRow) string { return number(r.Seq) }},
-	{title: "COUNTS AS", cell: func(r adjustmentRow) string { return r.usage }},
-	{title: "REASON", cell: func(r adjustmentRow) string { return r.Reason }},
+var adjustmentColumns = []cli.Column[adjustmentRow]{
+	{Title: "EVENT", Cell: func(r adjustmentRow) string { return r.EventID }},
+	{Title: "KIND", Cell: func(r adjustmentRow) string { return r.Kind }},
+	{Title: "LINE", Cell: func(r adjustmentRow) string { return number(r.Seq) }},
+	{Title: "COUNTS AS", Cell: func(r adjustmentRow) string { return r.usage }},
+	{Title: "REASON", Cell: func(r adjustmentRow) string { return r.Reason }},
 }
 
 type adjustmentRow struct {
@@ -41,10 +42,10 @@ func number(n *uint64) string {
 }
 
 // adjust sends one correction and shows what the event counts as.
-func (c *correctionFlags) adjust(ctx context.Context, s *Conn, account string, x client.Adjustment) error {
+func (c *correctionFlags) adjust(ctx context.Context, s *cli.Conn, account string, x client.Adjustment) error {
 	x.Reason, x.DryRun = c.Reason, c.DryRun
 	row := func(x client.Adjustment) adjustmentRow { return adjustmentRow{x, usageText(ctx, s, x.CountsAs)} }
-	return tableOf(s, adjustmentColumns, row).one(s.Adjust(ctx, account, x))
+	return cli.TableOf(s, adjustmentColumns, row).One(s.Adjust(ctx, account, x))
 }
 
 type ledgerVoidCmd struct {
@@ -57,7 +58,7 @@ type ledgerVoidCmd struct {
 
 // Run implements kong's command.
 func (c *ledgerVoidCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		return c.adjust(ctx, s, c.Account, client.Adjustment{ID: c.ID, EventID: c.Event, EventSeq: c.Seq, Kind: "void"})
 	})
 }
@@ -73,16 +74,16 @@ type ledgerAdjustCmd struct {
 
 // Run implements kong's command.
 func (c *ledgerAdjustCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		x := client.Adjustment{ID: c.ID, EventID: c.Event, EventSeq: c.Seq, Kind: "adjust", Usage: map[string]int64{}}
 		for _, id := range slices.Sorted(maps.Keys(c.Usage)) {
-			capability, err := s.capability(ctx, id)
+			capability, err := s.CapabilityByID(ctx, id)
 			if err != nil {
 				return err
 			}
-			n, err := parseAmount(c.Usage[id], capability.Decimals)
+			n, err := cli.ParseAmount(c.Usage[id], capability.Decimals)
 			if err != nil {
-				return UsageError{fmt.Errorf("--usage %s: %w", id, err)}
+				return cli.UsageError{Err: fmt.Errorf("--usage %s: %w", id, err)}
 			}
 			x.Usage[id] = n
 		}
@@ -92,19 +93,19 @@ func (c *ledgerAdjustCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // ledgerRepriceCmd computes the price of one event again, or of all events of a model.
 type ledgerRepriceCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	Event   string `help:"Only this event." xor:"which" required:"" placeholder:"ID"`
-	Model   string `help:"Reprice all events of this model." xor:"which" required:""`
-	From    moment `help:"Only events at or after this time." placeholder:"TIME"`
-	To      moment `help:"Only events before this time." placeholder:"TIME"`
-	Version uint64 `help:"Price book version. Default: the one in effect at each event's time." placeholder:"N"`
+	Account string     `arg:"" help:"ID of the account."`
+	Event   string     `help:"Only this event." xor:"which" required:"" placeholder:"ID"`
+	Model   string     `help:"Reprice all events of this model." xor:"which" required:""`
+	From    cli.Moment `help:"Only events at or after this time." placeholder:"TIME"`
+	To      cli.Moment `help:"Only events before this time." placeholder:"TIME"`
+	Version uint64     `help:"Price book version. Default: the one in effect at each event's time." placeholder:"N"`
 	correctionFlags
 }
 
-var repricedColumns = []column[client.RepricedEvent]{
-	{title: "EVENT", cell: func(r client.RepricedEvent) string { return r.EventID }},
-	{title: "FROM USD", number: true, cell: func(r client.RepricedEvent) string { return formatAmount(r.From, usdDecimals) }},
-	{title: "TO USD", number: true, cell: func(r client.RepricedEvent) string { return formatAmount(r.To, usdDecimals) }},
+var repricedColumns = []cli.Column[client.RepricedEvent]{
+	{Title: "EVENT", Cell: func(r client.RepricedEvent) string { return r.EventID }},
+	{Title: "FROM USD", Number: true, Cell: func(r client.RepricedEvent) string { return cli.FormatAmount(r.From, usdDecimals) }},
+	{Title: "TO USD", Number: true, Cell: func(r client.RepricedEvent) string { return cli.FormatAmount(r.To, usdDecimals) }},
 }
 
 // usdDecimals are those of the built-in capability usd.
@@ -112,11 +113,11 @@ const usdDecimals = 9
 
 // Run implements kong's command.
 func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if c.Event != "" {
 			return c.adjust(ctx, s, c.Account, client.Adjustment{EventID: c.Event, Kind: "reprice", PriceVersion: c.Version})
 		}
-		shown := NewProgress(k.Stderr)
+		shown := cli.NewProgress(k.Stderr)
 		defer shown.Done()
 		q := client.Repricing{Model: c.Model, PriceVersion: c.Version, Reason: c.Reason, DryRun: c.DryRun, From: orUnset(c.From.Time), To: orUnset(c.To.Time)}
 		events := []client.RepricedEvent{}
@@ -124,7 +125,7 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 		for {
 			page, err := s.Reprice(ctx, c.Account, q)
 			if err != nil {
-				return message.New("Repricing stopped after %s: %w", Count(looked, "event"), err)
+				return message.New("Repricing stopped after %s: %w", cli.Count(looked, "event"), err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
 			shown.Step("checked %d events so far, found %d to reprice", looked, len(events))
@@ -138,11 +139,11 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-func (c *ledgerRepriceCmd) report(s *Conn, events []client.RepricedEvent, looked int) error {
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, map[string]any{"items": events, "looked": looked, "dry_run": c.DryRun})
+func (c *ledgerRepriceCmd) report(s *cli.Conn, events []client.RepricedEvent, looked int) error {
+	if s.Format == cli.OutputJSON {
+		return cli.WriteJSON(s.Out, map[string]any{"items": events, "looked": looked, "dry_run": c.DryRun})
 	}
-	if err := writeTable(s.Out, repricedColumns, events); err != nil {
+	if err := cli.WriteTable(s.Out, repricedColumns, events); err != nil {
 		return err
 	}
 	var from, to int64
@@ -153,8 +154,8 @@ func (c *ledgerRepriceCmd) report(s *Conn, events []client.RepricedEvent, looked
 	if c.DryRun {
 		done = "would be repriced"
 	}
-	oldCost, newCost := formatAmount(from, usdDecimals), formatAmount(to, usdDecimals)
-	_, err := fmt.Fprintf(s.Out, "%d of %s %s. Their new cost is $%s, instead of $%s.\n", len(events), Count(looked, "event"), done, newCost, oldCost)
+	oldCost, newCost := cli.FormatAmount(from, usdDecimals), cli.FormatAmount(to, usdDecimals)
+	_, err := fmt.Fprintf(s.Out, "%d of %s %s. Their new cost is $%s, instead of $%s.\n", len(events), cli.Count(looked, "event"), done, newCost, oldCost)
 	return err
 }
 
@@ -170,23 +171,23 @@ type creditRefundCmd struct {
 	Event   string `arg:"" help:"ID of the event."`
 	Seq     uint64 `help:"Sequence number of the event's ledger line. Needed only if two events have the same ID." env:"-" placeholder:"N"`
 	Reason  string `help:"Reason, recorded on the new ledger line." placeholder:"TEXT"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Run implements kong's command.
 func (c *creditRefundCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		refund, err := s.Refund(ctx, c.Account, client.Refund{EventID: c.Event, EventSeq: c.Seq, Reason: c.Reason})
 		if len(refund.Lapsed) > 0 {
 			const lapsed = "warning: The refund of %s cannot be spent, because the credit grant that paid for the call has ended. To give new credits, use bursar credit grant.\n"
-			fmt.Fprintf(s.warnings, lapsed, usageText(ctx, s, refund.Lapsed))
+			fmt.Fprintf(s.Warnings, lapsed, usageText(ctx, s, refund.Lapsed))
 		}
 		if refund.Repeated {
-			fmt.Fprintln(s.warnings, "warning: this event had been refunded before, so nothing has changed")
+			fmt.Fprintln(s.Warnings, "warning: this event had been refunded before, so nothing has changed")
 		}
-		return table(s, []column[client.Refund]{
-			{title: "EVENT", cell: func(r client.Refund) string { return r.EventID }},
-			{title: "REFUNDED", cell: func(r client.Refund) string { return usageText(ctx, s, r.Refunded) }},
-		}).one(refund, err)
+		return cli.Table(s, []cli.Column[client.Refund]{
+			{Title: "EVENT", Cell: func(r client.Refund) string { return r.EventID }},
+			{Title: "REFUNDED", Cell: func(r client.Refund) string { return usageText(ctx, s, r.Refunded) }},
+		}).One(refund, err)
 	})
 }

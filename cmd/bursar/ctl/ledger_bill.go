@@ -18,6 +18,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -30,12 +31,12 @@ const (
 
 // billRange is the flags that say what an import replaces.
 type billRange struct {
-	Account string `required:"" help:"ID of the account." placeholder:"ID"`
-	From    moment `help:"First day to import or clear. Imports default to the first day in the file." env:"-" placeholder:"DATE"`
-	To      moment `help:"Day after the last day to import or clear. Imports default to the day after the last day in the file." env:"-" placeholder:"DATE"`
-	Report  string `help:"Name for this recurring bill. Use the same name each time you import it. If you have several workspaces with one vendor, use a different name for each. Default: the vendor's name." env:"-" placeholder:"ID"`
-	DryRun  bool   `help:"Preview the result without changing anything. The preview includes the total cost and any budgets that would be exceeded."`
-	AdminFlags
+	Account string     `required:"" help:"ID of the account." placeholder:"ID"`
+	From    cli.Moment `help:"First day to import or clear. Imports default to the first day in the file." env:"-" placeholder:"DATE"`
+	To      cli.Moment `help:"Day after the last day to import or clear. Imports default to the day after the last day in the file." env:"-" placeholder:"DATE"`
+	Report  string     `help:"Name for this recurring bill. Use the same name each time you import it. If you have several workspaces with one vendor, use a different name for each. Default: the vendor's name." env:"-" placeholder:"ID"`
+	DryRun  bool       `help:"Preview the result without changing anything. The preview includes the total cost and any budgets that would be exceeded."`
+	cli.AdminFlags
 }
 
 type billImportCmd struct {
@@ -66,22 +67,22 @@ func (c *billImportCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 		c.Vendor = ""
 	}
 	x := client.BillImport{
-		Vendor: c.Vendor, Map: c.Map, Where: c.Where, CreditPrice: c.CreditPrice, Exempt: ifGiven(k, "exempt", &c.Exempt),
+		Vendor: c.Vendor, Map: c.Map, Where: c.Where, CreditPrice: c.CreditPrice, Exempt: cli.IfGiven(k, "exempt", &c.Exempt),
 		DateFormat: c.DateFormat, Decimal: c.Decimal, ExchangeRates: c.ExchangeRate, CostUnit: c.CostUnit,
 	}
 	if first, _ := bill.DaysInName(filepath.Base(c.File)); first != "" { // nothing else of it is needed
 		x.FileName = filepath.Base(c.File)
 	}
 	if x.File, err = encodeVendorFile(c.File); err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
 	if x.Logins, err = readLogins(c.Logins); err != nil {
-		return UsageError{fmt.Errorf("--logins: %w", err)}
+		return cli.UsageError{Err: fmt.Errorf("--logins: %w", err)}
 	}
 	maps.Copy(x.Logins, c.Login)
 	err = c.book(ctx, k, x)
 	if isAboutFile(err) {
-		return explained{text: err.Error() + "\n" + importFlagsHint, err: err}
+		return cli.Explained{Text: err.Error() + "\n" + cli.ImportFlagsHint, Err: err}
 	}
 	return err
 }
@@ -93,7 +94,7 @@ func isAboutFile(err error) bool {
 }
 
 func encodeVendorFile(name string) (string, error) {
-	in, err := openBytes(name)
+	in, err := cli.OpenBytes(name)
 	if err != nil {
 		return "", err
 	}
@@ -123,7 +124,7 @@ func readLogins(name string) (map[string]string, error) {
 	if name == "" {
 		return logins, nil
 	}
-	in, err := openBytes(name)
+	in, err := cli.OpenBytes(name)
 	if err != nil {
 		return nil, err
 	}
@@ -153,61 +154,61 @@ type billClearCmd struct {
 
 func (c *billClearCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.From.IsZero() || c.To.IsZero() {
-		return UsageError{message.New("Give the days to clear with --from and --to.")}
+		return cli.UsageError{Err: message.New("Give the days to clear with --from and --to.")}
 	}
 	return c.book(ctx, k, client.BillImport{Vendor: c.Vendor, Clear: true})
 }
 
 func (c *billRange) book(ctx context.Context, k *kong.Context, x client.BillImport) error {
-	return c.With(k, func(s *Conn) (err error) {
+	return c.With(k, func(s *cli.Conn) (err error) {
 		x.Report, x.DryRun = c.Report, c.DryRun
-		if x.From, err = s.dateOf(ctx, c.Account, "--from", c.From); err != nil {
+		if x.From, err = dateOf(ctx, s, c.Account, "--from", c.From); err != nil {
 			return err
 		}
-		if x.To, err = s.dateOf(ctx, c.Account, "--to", c.To); err != nil {
+		if x.To, err = dateOf(ctx, s, c.Account, "--to", c.To); err != nil {
 			return err
 		}
 		result, err := s.ImportBill(ctx, c.Account, x)
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, result)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, result)
 		}
 		return c.print(s, &result)
 	})
 }
 
 // dateOf returns the date at whose start a flag's time is, in an account's zone.
-func (s *Conn) dateOf(ctx context.Context, account, flag string, m moment) (string, error) {
+func dateOf(ctx context.Context, s *cli.Conn, account, flag string, m cli.Moment) (string, error) {
 	if m.IsZero() {
 		return "", nil
 	}
-	zone, err := s.zoneOf(ctx, account)
+	zone, err := s.ZoneOf(ctx, account)
 	if start, _ := zone.Day(m.UnixMilli()); err == nil && start != m.UnixMilli() {
-		err = UsageError{message.New("%s must be the start of a day in the account's time zone. Give a date, such as 2026-01-01.", flag)}
+		err = cli.UsageError{Err: message.New("%s must be the start of a day in the account's time zone. Give a date, such as 2026-01-01.", flag)}
 	}
 	return m.In(zone.Location()).Format(time.DateOnly), err
 }
 
-func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
+func (c *billRange) print(s *cli.Conn, x *client.ImportedBill) error {
 	printRows := func(title string, rows client.BillRows) {
 		if rows.Count > 0 {
 			fmt.Fprintf(s.Out, "%s (%d, %s):\n", title, rows.Count, dollars(rows.USD))
 		}
 		for _, r := range rows.Items {
 			what := strings.TrimSpace(cmp.Or(r.Member, "no member") + " " + r.Day + " " + r.Model)
-			fmt.Fprintf(s.Out, "  %s: %s\n", visible(what), dollars(r.USD))
+			fmt.Fprintf(s.Out, "  %s: %s\n", cli.Visible(what), dollars(r.USD))
 		}
 	}
 	printRows("These people in the bill match no member, so their costs are charged to the account as a whole. Link them to members with --login", x.Unknown)
 	printRows("Earlier rows that this import removes", x.Vanished)
 	for _, note := range x.Notes {
-		fmt.Fprintf(s.Out, "Note: %s\n", visible(note))
+		fmt.Fprintf(s.Out, "Note: %s\n", cli.Visible(note))
 	}
-	s.warnOfBooking(x.Stops, x.Warnings)
+	warnOfBooking(s, x.Stops, x.Warnings)
 	if more := x.Stopped - len(x.Stops); more > 0 {
-		fmt.Fprintf(s.warnings, "warning: This import also exhausts %s.\n", Count(more, "more budget"))
+		fmt.Fprintf(s.Warnings, "warning: This import also exhausts %s.\n", cli.Count(more, "more budget"))
 	}
 	summary := fmt.Sprintf("%s for %s from %s to %s. The previous total for these days was %s. Rows: %d new, %d changed, %d unchanged, %d removed.",
 		dollars(x.Total), x.Report, x.FirstDay, x.LastDay, dollars(x.Before), x.Added, x.Changed, x.Unchanged, x.Vanished.Count)
@@ -222,29 +223,29 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 	return err
 }
 
-func (s *Conn) warnOfBooking(stops []client.StoppedBudget, warnings []string) {
+func warnOfBooking(s *cli.Conn, stops []client.StoppedBudget, warnings []string) {
 	for _, b := range stops {
-		who := visible(cmp.Or(b.Member, b.Entity))
-		fmt.Fprintf(s.warnings, "warning: With these costs, %[1]s has used %[2]s of a %[3]s budget (period: %[4]s). Further calls under this budget will be refused.\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
+		who := cli.Visible(cmp.Or(b.Member, b.Entity))
+		fmt.Fprintf(s.Warnings, "warning: With these costs, %[1]s has used %[2]s of a %[3]s budget (period: %[4]s). Further calls under this budget will be refused.\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
 	}
 	for _, text := range warnings {
-		fmt.Fprintf(s.warnings, "warning: %s\n", visible(text))
+		fmt.Fprintf(s.Warnings, "warning: %s\n", cli.Visible(text))
 	}
 }
 
 type billListCmd struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *billListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, []column[client.BookedBill]{
-			{title: "REPORT", cell: func(b client.BookedBill) string { return b.ID }},
-			{title: "VENDOR", cell: func(b client.BookedBill) string { return b.Vendor }},
-			{title: "KNOWN THROUGH", cell: func(b client.BookedBill) string { return b.KnownThrough }},
-			{title: "IMPORTED", cell: func(b client.BookedBill) string { return at(&b.ImportedAt) }},
-			{title: "UNFINISHED", cell: func(b client.BookedBill) string { return b.Unfinished }},
-		}).all(s.Bills(ctx, c.Account))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, []cli.Column[client.BookedBill]{
+			{Title: "REPORT", Cell: func(b client.BookedBill) string { return b.ID }},
+			{Title: "VENDOR", Cell: func(b client.BookedBill) string { return b.Vendor }},
+			{Title: "KNOWN THROUGH", Cell: func(b client.BookedBill) string { return b.KnownThrough }},
+			{Title: "IMPORTED", Cell: func(b client.BookedBill) string { return cli.FormatTime(&b.ImportedAt) }},
+			{Title: "UNFINISHED", Cell: func(b client.BookedBill) string { return b.Unfinished }},
+		}).All(s.Bills(ctx, c.Account))
 	})
 }

@@ -9,17 +9,18 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-var entryColumns = []column[client.ManualEntry]{
-	{title: "ENTRY", cell: func(x client.ManualEntry) string { return x.ID }},
-	{title: "DATE", cell: func(x client.ManualEntry) string { return x.Date }},
-	{title: "FOR", cell: func(x client.ManualEntry) string { return cmp.Or(x.Member, x.Entity) }},
-	{title: "MOVED FROM", cell: func(x client.ManualEntry) string { return cmp.Or(x.FromMember, x.FromEntity) }},
-	{title: "PROVIDER", cell: func(x client.ManualEntry) string { return x.Provider }},
-	{title: "AMOUNT", number: true, cell: func(x client.ManualEntry) string { return dollars(x.USD) }},
-	{title: "REVERSED", cell: func(x client.ManualEntry) string { return yes(x.Reversed) }},
-	{title: "REASON", cell: func(x client.ManualEntry) string { return x.Reason }},
+var entryColumns = []cli.Column[client.ManualEntry]{
+	{Title: "ENTRY", Cell: func(x client.ManualEntry) string { return x.ID }},
+	{Title: "DATE", Cell: func(x client.ManualEntry) string { return x.Date }},
+	{Title: "FOR", Cell: func(x client.ManualEntry) string { return cmp.Or(x.Member, x.Entity) }},
+	{Title: "MOVED FROM", Cell: func(x client.ManualEntry) string { return cmp.Or(x.FromMember, x.FromEntity) }},
+	{Title: "PROVIDER", Cell: func(x client.ManualEntry) string { return x.Provider }},
+	{Title: "AMOUNT", Number: true, Cell: func(x client.ManualEntry) string { return dollars(x.USD) }},
+	{Title: "REVERSED", Cell: func(x client.ManualEntry) string { return cli.YesNo(x.Reversed) }},
+	{Title: "REASON", Cell: func(x client.ManualEntry) string { return x.Reason }},
 }
 
 // signedDollars is a flag whose value may begin with a minus sign, in nano-dollars.
@@ -28,7 +29,7 @@ type signedDollars int64
 // Decode implements kong.MapperValue.
 func (d *signedDollars) Decode(k *kong.DecodeContext) error {
 	text, isNegative := strings.CutPrefix(k.Scan.Pop().String(), "-")
-	amount, err := parseAmount(text, usdDecimals)
+	amount, err := cli.ParseAmount(text, usdDecimals)
 	if *d = signedDollars(amount); isNegative {
 		*d = -*d
 	}
@@ -47,38 +48,40 @@ type ledgerBookCmd struct {
 	Date       string        `env:"-" help:"Date of the entry. Default: today." placeholder:"DATE"`
 	ID         string        `env:"-" help:"Idempotency key: an entry with the same ID is booked only once." placeholder:"ID"`
 	DryRun     bool          `help:"Show the result without changing anything."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *ledgerBookCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		x, err := s.CreateManualEntry(ctx, c.Account, client.ManualEntry{
 			ID: c.ID, Entity: c.Entity, Member: c.Member, FromEntity: c.FromEntity, FromMember: c.FromMember,
 			Provider: c.Provider, Date: c.Date, USD: int64(c.Amount), Reason: c.Reason, DryRun: c.DryRun,
 		})
-		s.warnOfBooking(x.Stops, x.Warnings)
+		warnOfBooking(s, x.Stops, x.Warnings)
 		if x.DryRun {
-			fmt.Fprintln(s.warnings, "Dry run: nothing was written.")
+			fmt.Fprintln(s.Warnings, "Dry run: nothing was written.")
 		}
-		return table(s, entryColumns).one(x, err)
+		return cli.Table(s, entryColumns).One(x, err)
 	})
 }
 
 type ledgerEntriesCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *ledgerEntriesCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, entryColumns).all(s.ManualEntries(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, entryColumns).All(s.ManualEntries(ctx, c.Account)) })
 }
 
 type ledgerReverseCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entry   string `arg:"" help:"ID of the manual entry."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *ledgerReverseCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, entryColumns).one(s.ReverseManualEntry(ctx, c.Account, c.Entry)) })
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, entryColumns).One(s.ReverseManualEntry(ctx, c.Account, c.Entry))
+	})
 }

@@ -1,12 +1,10 @@
 package ctl
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +15,8 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/parquet"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -26,24 +26,24 @@ const formatParquet = "parquet"
 
 // ledgerExportCmd writes lines into a file, oldest first.
 type ledgerExportCmd struct {
-	Account      string  `arg:"" help:"ID of the account."`
-	File         string  `arg:"" help:"File to write." placeholder:"FILE"`
-	Format       string  `help:"parquet, csv or ndjson. Default: the file's extension." enum:"parquet,csv,ndjson," default:"" env:"-"`
-	Entity       string  `help:"Only for this entity and its descendants." placeholder:"ID"`
-	Key          string  `help:"Only for this key." placeholder:"ID"`
-	Model        string  `help:"Only for this model."`
-	Member       string  `help:"Only for this member."`
-	Subject      subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	Capability   string  `help:"Only lines that used this metric." placeholder:"ID"`
-	Unattributed bool    `help:"Only events that could not be attributed to any existing team, customer or other entity."`
-	Unpriced     bool    `help:"Only events that had no price for their model or for part of their usage."`
-	Uncertain    bool    `help:"Only events whose cost may differ from the provider's bill."`
-	Basis        string  `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
-	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
-	To           moment  `help:"Only before this time." placeholder:"TIME"`
-	ExactText    bool    `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
-	Force        bool    `env:"-" help:"Overwrite the file if it exists."`
-	AdminFlags
+	Account      string      `arg:"" help:"ID of the account."`
+	File         string      `arg:"" help:"File to write." placeholder:"FILE"`
+	Format       string      `help:"parquet, csv or ndjson. Default: the file's extension." enum:"parquet,csv,ndjson," default:"" env:"-"`
+	Entity       string      `help:"Only for this entity and its descendants." placeholder:"ID"`
+	Key          string      `help:"Only for this key." placeholder:"ID"`
+	Model        string      `help:"Only for this model."`
+	Member       string      `help:"Only for this member."`
+	Subject      cli.Subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Capability   string      `help:"Only lines that used this metric." placeholder:"ID"`
+	Unattributed bool        `help:"Only events that could not be attributed to any existing team, customer or other entity."`
+	Unpriced     bool        `help:"Only events that had no price for their model or for part of their usage."`
+	Uncertain    bool        `help:"Only events whose cost may differ from the provider's bill."`
+	Basis        string      `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	From         cli.Moment  `help:"Only at or after this time." placeholder:"TIME"`
+	To           cli.Moment  `help:"Only before this time." placeholder:"TIME"`
+	ExactText    bool        `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
+	Force        bool        `env:"-" help:"Overwrite the file if it exists."`
+	cli.AdminFlags
 }
 
 // ExportReport is what an export prints.
@@ -56,34 +56,34 @@ type ExportReport struct {
 // Run writes the whole file, or none.
 func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 	format := cmp.Or(c.Format, strings.TrimPrefix(strings.ToLower(filepath.Ext(c.File)), "."))
-	if !slices.Contains([]string{formatParquet, outputCSV, outputNDJSON}, format) {
-		return UsageError{message.New("Cannot tell the format from the file name %s. Add --format with parquet, csv or ndjson.", c.File)}
+	if !slices.Contains([]string{formatParquet, cli.OutputCSV, cli.OutputNDJSON}, format) {
+		return cli.UsageError{Err: message.New("Cannot tell the format from the file name %s. Add --format with parquet, csv or ndjson.", c.File)}
 	}
-	if err := NotThere(c.File, c.Force); err != nil {
+	if err := cli.NotThere(c.File, c.Force); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
-		r, err := c.toFile(ctx, s, format, NewProgress(k.Stderr))
+	return c.With(k, func(s *cli.Conn) error {
+		r, err := c.toFile(ctx, s, format, cli.NewProgress(k.Stderr))
 		if err != nil {
 			return err
 		}
-		noteWriteOffs(ctx, s, k.Stderr, c.Account, c.filter())
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, r)
+		apply.NoteWriteOffs(ctx, s, k.Stderr, c.Account, c.filter())
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, r)
 		}
-		_, err = fmt.Fprintf(s.Out, "%s: %s, %s\n", r.File, Count(r.Lines, "line"), SizeText(r.Bytes))
+		_, err = fmt.Fprintf(s.Out, "%s: %s, %s\n", r.File, cli.Count(r.Lines, "line"), cli.SizeText(r.Bytes))
 		return err
 	})
 }
 
-func (c *ledgerExportCmd) toFile(ctx context.Context, s *Conn, format string, shown *Progress) (*ExportReport, error) {
+func (c *ledgerExportCmd) toFile(ctx context.Context, s *cli.Conn, format string, shown *cli.Progress) (*ExportReport, error) {
 	defer shown.Done()
 	r := &ExportReport{File: c.File}
 	err := durable.WriteWhole(c.File, func(f *os.File) (err error) {
 		if format == formatParquet {
 			r.Lines, err = c.lines(ctx, s, parquet.NewWriter(f), shown)
 		} else {
-			r.Lines, err = c.text(ctx, s, format, f, shown)
+			r.Lines, err = apply.WriteLedger(ctx, s, c.Account, c.filter(), format, f, shown)
 		}
 		info, failed := f.Stat()
 		if err = errors.Join(err, failed); err == nil {
@@ -106,7 +106,7 @@ func (c *ledgerExportCmd) filter() client.LedgerFilter {
 const exportRefresh = 1_000
 
 // lines writes line by line.
-func (c *ledgerExportCmd) lines(ctx context.Context, s *Conn, to *parquet.Writer, shown *Progress) (n int64, err error) {
+func (c *ledgerExportCmd) lines(ctx context.Context, s *cli.Conn, to *parquet.Writer, shown *cli.Progress) (n int64, err error) {
 	for l, err := range s.StreamLedger(ctx, c.Account, c.filter()) {
 		if err == nil {
 			err = to.Write(&l)
@@ -119,41 +119,4 @@ func (c *ledgerExportCmd) lines(ctx context.Context, s *Conn, to *parquet.Writer
 		}
 	}
 	return n, to.Close()
-}
-
-// text writes what the node sends as it is, and counts its lines.
-func (c *ledgerExportCmd) text(ctx context.Context, s *Conn, format string, f io.Writer, shown *Progress) (n int64, err error) {
-	types := map[string]string{outputCSV: client.CSV, outputNDJSON: client.NDJSON}
-	out := bufio.NewWriter(f)
-	counted := &countedRecords{progress: Transferred{Shown: shown, What: "exporting"}, csv: format == outputCSV}
-	err = s.ExportLedger(ctx, c.Account, c.filter(), types[format], io.MultiWriter(out, counted))
-	return counted.records(), errors.Join(err, out.Flush())
-}
-
-// countedRecords counts the records that pass: line ends outside of quotes.
-type countedRecords struct {
-	progress Transferred
-	csv      bool // it has a header, and quotes
-	quoted   bool
-	ends     int64
-}
-
-// Write implements io.Writer.
-func (c *countedRecords) Write(b []byte) (int, error) {
-	for _, x := range b {
-		switch {
-		case x == '"' && c.csv:
-			c.quoted = !c.quoted
-		case x == '\n' && !c.quoted:
-			c.ends++
-		}
-	}
-	return c.progress.Write(b)
-}
-
-func (c *countedRecords) records() int64 {
-	if c.csv {
-		return max(0, c.ends-1)
-	}
-	return c.ends
 }

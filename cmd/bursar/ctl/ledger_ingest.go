@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -28,18 +29,18 @@ type ingestCmd struct {
 	callFlags
 	File        string            `short:"f" help:"NDJSON file of events, such as the output of 'bursar ledger list -o ndjson'. Give - to read standard input. Each event needs an id, which prevents duplicates. Amounts are in the metric's smallest unit (nano-dollars for usd)." placeholder:"FILE"`
 	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
-	At          moment            `help:"When the usage happened. Default: now." placeholder:"TIME"`
+	At          cli.Moment        `help:"When the usage happened. Default: now." placeholder:"TIME"`
 	Reservation string            `help:"ID of the reservation that was made for this call. The event's actual usage replaces the reserved amount." placeholder:"ID"`
 	Metadata    map[string]string `help:"Custom key-value pairs to store with the event." placeholder:"KEY=VALUE"`
 	Part        []string          `sep:"none" help:"Usage of an additional model in the same call, such as claude-opus-4-8:input_tokens=900,output_tokens=40. These amounts are counted on top of --usage. Repeat the flag for each model." placeholder:"MODEL:METRIC=AMOUNT,…"`
-	dataFlags
+	cli.DataFlags
 }
 
 func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File != "" && (c.Account != "" || len(c.Usage)+len(c.Part) > 0 || c.ID != "") {
-		return UsageError{message.New("With --file, all event details come from the file. On the command line, leave out the account, --usage, --part and --id.")}
+		return cli.UsageError{Err: message.New("With --file, all event details come from the file. On the command line, leave out the account, --usage, --part and --id.")}
 	}
-	return c.with(k, func(s *Conn, cl *client.Client) error {
+	return c.With(k, func(s *cli.Conn, cl *client.Client) error {
 		if c.File != "" {
 			return c.file(ctx, s, cl, k.Stderr)
 		}
@@ -47,7 +48,7 @@ func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-func (c *ingestCmd) one(ctx context.Context, s *Conn, cl *client.Client) error {
+func (c *ingestCmd) one(ctx context.Context, s *cli.Conn, cl *client.Client) error {
 	usage, err := c.usage(ctx, s)
 	if err != nil {
 		return err
@@ -70,7 +71,7 @@ func (c *ingestCmd) one(ctx context.Context, s *Conn, cl *client.Client) error {
 }
 
 // parts reads --part. A model's name may have colons; a capability's has none.
-func (c *ingestCmd) parts(ctx context.Context, s *Conn) (parts []client.Part, err error) {
+func (c *ingestCmd) parts(ctx context.Context, s *cli.Conn) (parts []client.Part, err error) {
 	for _, text := range c.Part {
 		head, _, _ := strings.Cut(text, "=")
 		colon := strings.LastIndexByte(head, ':')
@@ -78,7 +79,7 @@ func (c *ingestCmd) parts(ctx context.Context, s *Conn) (parts []client.Part, er
 		for pair := range strings.SplitSeq(text[colon+1:], ",") {
 			id, amount, ok := strings.Cut(pair, "=")
 			if _, twice := amounts.Usage[id]; colon < 1 || !ok || twice {
-				return nil, UsageError{message.New("--part %q must have the form MODEL:METRIC=AMOUNT,…, with each metric once.", text)}
+				return nil, cli.UsageError{Err: message.New("--part %q must have the form MODEL:METRIC=AMOUNT,…, with each metric once.", text)}
 			}
 			amounts.Usage[id] = amount
 		}
@@ -91,7 +92,7 @@ func (c *ingestCmd) parts(ctx context.Context, s *Conn) (parts []client.Part, er
 	return parts, nil
 }
 
-func (c *ingestCmd) report(s *Conn, sum ingestSummary) error {
+func (c *ingestCmd) report(s *cli.Conn, sum ingestSummary) error {
 	if sum.Rejected == nil {
 		sum.Rejected = []client.Rejection{}
 	}
@@ -105,8 +106,8 @@ func (c *ingestCmd) report(s *Conn, sum ingestSummary) error {
 }
 
 // file records the events in a file, or the calls in a ledger's export. The first line says which it is.
-func (c *ingestCmd) file(ctx context.Context, s *Conn, cl *client.Client, progress io.Writer) error {
-	in, err := OpenInput(c.File)
+func (c *ingestCmd) file(ctx context.Context, s *cli.Conn, cl *client.Client, progress io.Writer) error {
+	in, err := cli.OpenInput(c.File)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/resend"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -38,7 +39,7 @@ type correctedCall struct {
 // ledgerResend sends the calls of one export.
 type ledgerResend struct {
 	*eventSender
-	conn           *Conn
+	conn           *cli.Conn
 	corrections    *resend.Corrections
 	calls, keyless *client.Recorder
 
@@ -54,7 +55,7 @@ type ledgerResend struct {
 }
 
 // resendLedger reads an export twice, because a correction may come long after its call. A damaged file sends nothing.
-func resendLedger(ctx context.Context, s *Conn, sender *eventSender, in io.Reader) error {
+func resendLedger(ctx context.Context, s *cli.Conn, sender *eventSender, in io.Reader) error {
 	spool, err := os.CreateTemp("", "bursar-ledger-")
 	if err != nil {
 		return err
@@ -107,7 +108,7 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		r.tooOld++
 		return nil
 	case l.Kind != schema.KindUsage:
-		r.skip(l.EventID, "Only calls can be resent, and this is a %s line, recorded at %s. If your backup is older than that, repeat the import or booking that made it.", visible(l.Kind), l.SettledAt.Format(time.RFC3339))
+		r.skip(l.EventID, "Only calls can be resent, and this is a %s line, recorded at %s. If your backup is older than that, repeat the import or booking that made it.", cli.Visible(l.Kind), l.SettledAt.Format(time.RFC3339))
 		return nil
 	case correction != nil && correction.Replaced:
 		r.skip(l.EventID, "No action is needed. This was a temporary charge, and the call's actual usage is sent instead.")
@@ -160,7 +161,7 @@ func (r *ledgerResend) skip(event, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sum.Skipped++
-	fmt.Fprintf(r.progress, "skipped %s: %s\n", visible(event), fmt.Sprintf(format, args...))
+	fmt.Fprintf(r.progress, "skipped %s: %s\n", cli.Visible(event), fmt.Sprintf(format, args...))
 }
 
 // nameTheRest says what no event could carry. The recorders are closed.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/resend"
 )
 
@@ -53,7 +54,7 @@ func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
 			endsBetween := func(p client.PeriodTotal) bool { return p.End.After(call.calledAt) && !p.End.After(call.refundedAt) }
 			if slices.ContainsFunc(periods, endsBetween) {
 				fmt.Fprintf(r.progress, "Warning: Call %s, made by %s at %s, was refunded after the call's billing period had ended.\n",
-					visible(call.id), visible(entity.ID), call.calledAt.Format(time.RFC3339))
+					cli.Visible(call.id), cli.Visible(entity.ID), call.calledAt.Format(time.RFC3339))
 				needsRemedy = true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -24,33 +25,33 @@ type retentionRow struct {
 	account string
 }
 
-var retentionColumns = []column[retentionRow]{
-	{title: "ACCOUNT", cell: func(r retentionRow) string { return r.account }},
-	{title: "DAYS", number: true, cell: func(r retentionRow) string {
+var retentionColumns = []cli.Column[retentionRow]{
+	{Title: "ACCOUNT", Cell: func(r retentionRow) string { return r.account }},
+	{Title: "DAYS", Number: true, Cell: func(r retentionRow) string {
 		if r.Days == nil {
 			return "forever"
 		}
 		return strconv.Itoa(*r.Days)
 	}},
-	{title: "EXPORT REQUIRED", cell: func(r retentionRow) string { return yes(r.RequireExport) }},
-	{title: "LAST LINE", number: true, cell: func(r retentionRow) string { return countOrNone(r.LastSeq) }},
-	{title: "EXPORTED", number: true, cell: func(r retentionRow) string { return countOrNone(r.ExportedThrough) }},
-	{title: "DROPPED", number: true, cell: func(r retentionRow) string { return countOrNone(r.DroppedThrough) }},
-	{title: "UNTIL", cell: func(r retentionRow) string { return at(r.DroppedUntil) }},
-	{title: "ON DISK", number: true, cell: func(r retentionRow) string { return SizeText(int64(r.DiskBytes.Total)) }},
+	{Title: "EXPORT REQUIRED", Cell: func(r retentionRow) string { return cli.YesNo(r.RequireExport) }},
+	{Title: "LAST LINE", Number: true, Cell: func(r retentionRow) string { return countOrNone(r.LastSeq) }},
+	{Title: "EXPORTED", Number: true, Cell: func(r retentionRow) string { return countOrNone(r.ExportedThrough) }},
+	{Title: "DROPPED", Number: true, Cell: func(r retentionRow) string { return countOrNone(r.DroppedThrough) }},
+	{Title: "UNTIL", Cell: func(r retentionRow) string { return cli.FormatTime(r.DroppedUntil) }},
+	{Title: "ON DISK", Number: true, Cell: func(r retentionRow) string { return cli.SizeText(int64(r.DiskBytes.Total)) }},
 }
 
-func showRetention(s *Conn, account string, r client.Retention, err error) error {
+func showRetention(s *cli.Conn, account string, r client.Retention, err error) error {
 	if r.Paused {
-		fmt.Fprintln(s.warnings, "Automatic deletion of old ledger lines is paused because a backup was restored. To resume it, run bursar retention set.")
+		fmt.Fprintln(s.Warnings, "Automatic deletion of old ledger lines is paused because a backup was restored. To resume it, run bursar retention set.")
 	}
-	return tableOf(s, retentionColumns, func(r client.Retention) retentionRow { return retentionRow{r, account} }).one(r, err)
+	return cli.TableOf(s, retentionColumns, func(r client.Retention) retentionRow { return retentionRow{r, account} }).One(r, err)
 }
 
 type retentionShowCmd struct{ accountArg }
 
 func (c *retentionShowCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		r, err := s.Admin.Retention(ctx, c.Account)
 		return showRetention(s, c.Account, r, err)
 	})
@@ -61,13 +62,13 @@ type retentionSetCmd struct {
 	Days          int  `help:"Days to keep a ledger line after it is recorded, from 30 to 36500." xor:"days" env:"-" placeholder:"N"`
 	ForEver       bool `names:"days" help:"Keep all lines." xor:"days" env:"-"`
 	RequireExport bool `help:"Delete old ledger lines only after you have exported them and confirmed the export with bursar retention exported." env:"-"`
-	changeFlags[client.Retention]
+	cli.ChangeFlags[client.Retention]
 }
 
 func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if c.Days == 0 && !c.ForEver {
-			s.changes.edit.incomplete = message.New("Choose how long to keep ledger lines. Add --days with a number of days, or --for-ever to keep all lines.")
+			s.Changes.Edit.Incomplete = message.New("Choose how long to keep ledger lines. Add --days with a number of days, or --for-ever to keep all lines.")
 		}
 		want := client.Retention{RequireExport: c.RequireExport}
 		if !c.ForEver {
@@ -85,12 +86,12 @@ type retentionExportedCmd struct {
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
-	f, err := OpenInput(c.File)
+	f, err := cli.OpenInput(c.File)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	shown := NewProgress(k.Stderr)
+	shown := cli.NewProgress(k.Stderr)
 	defer shown.Done()
 	shown.Step("verifying %s", c.File)
 	found, err := CheckExport(ctx, c.File, f, func(int) {})
@@ -100,13 +101,15 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 	shown.Done()
 	switch {
 	case !found.Valid:
-		return message.New("%s failed verification with %s. To list them, run: %s", c.File, Count(found.FaultCount, "fault"), input.Command("ledger verify --export %s", c.File))
+		return message.New("%s failed verification with %s. To list them, run: %s", c.File, cli.Count(found.FaultCount, "fault"),
+			input.Command("ledger verify --export %s", c.File))
 	case found.Lines == 0:
 		return message.New("%s has no ledger lines.", c.File)
 	case found.Account != c.Account:
-		return UsageError{message.New("%s was exported from account %s, but you specified account %s. Check the file name and the account ID.", c.File, visible(found.Account), visible(c.Account))}
+		return cli.UsageError{Err: message.New("%s was exported from account %s, but you specified account %s. Check the file name and the account ID.", c.File,
+			cli.Visible(found.Account), cli.Visible(c.Account))}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		now, err := s.Admin.Retention(ctx, c.Account)
 		if err != nil {
 			return err
@@ -114,7 +117,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 		if done := max(now.ExportedThrough, now.DroppedThrough); found.FirstSeq > done+1 {
 			return message.New("%[1]s starts at ledger line %[2]d, but you have not confirmed an export of all earlier lines. Export the ledger again without --from, so that the file includes line %[4]d onward.", c.File, found.FirstSeq, done, done+1)
 		}
-		r, err := s.MarkExported(ctx, c.Account, client.ExportMark{ThroughSeq: found.LastSeq, Hash: nonEmpty(found.Head)})
+		r, err := s.MarkExported(ctx, c.Account, client.ExportMark{ThroughSeq: found.LastSeq, Hash: cli.NonEmpty(found.Head)})
 		return showRetention(s, c.Account, r, err)
 	})
 }

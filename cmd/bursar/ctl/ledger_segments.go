@@ -12,31 +12,32 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 type ledgerSegmentsCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Run implements kong's command.
 func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		all, err := client.Collect(s.LedgerSegments(ctx, c.Account))
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, append([]client.LedgerSegment{}, all...))
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, append([]client.LedgerSegment{}, all...))
 		}
-		return writeTable(s.Out, []column[client.LedgerSegment]{
-			{title: "FROM", number: true, cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.From, 10) }},
-			{title: "THROUGH", number: true, cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.Through, 10) }},
-			{title: "LATEST EVENT", cell: func(x client.LedgerSegment) string { return x.LastAt.Format(time.RFC3339) }},
-			{title: "SIZE", number: true, cell: func(x client.LedgerSegment) string { return SizeText(x.Bytes) }},
-			{title: "ARCHIVED", cell: func(x client.LedgerSegment) string { return yes(x.Archived) }},
-			{title: "FILE", cell: func(x client.LedgerSegment) string {
+		return cli.WriteTable(s.Out, []cli.Column[client.LedgerSegment]{
+			{Title: "FROM", Number: true, Cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.From, 10) }},
+			{Title: "THROUGH", Number: true, Cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.Through, 10) }},
+			{Title: "LATEST EVENT", Cell: func(x client.LedgerSegment) string { return x.LastAt.Format(time.RFC3339) }},
+			{Title: "SIZE", Number: true, Cell: func(x client.LedgerSegment) string { return cli.SizeText(x.Bytes) }},
+			{Title: "ARCHIVED", Cell: func(x client.LedgerSegment) string { return cli.YesNo(x.Archived) }},
+			{Title: "FILE", Cell: func(x client.LedgerSegment) string {
 				if x.WrittenOff {
 					return x.Name + " (written off)"
 				}
@@ -82,7 +83,7 @@ func (c *LedgerSQLCmd) Run(k *kong.Context) error {
 	location := strings.TrimRight(cmp.Or(c.Archive, "s3://BUCKET/PREFIX"), "/")
 	// The engines differ in how they escape and expand these.
 	if strings.ContainsFunc(location+c.S3Endpoint+c.S3Region, func(r rune) bool { return r < ' ' || strings.ContainsRune(`'\*?{}`, r) }) {
-		return UsageError{Err: message.New("The archive's location cannot contain any of these characters: ' \\ * ? { }")}
+		return cli.UsageError{Err: message.New("The archive's location cannot contain any of these characters: ' \\ * ? { }")}
 	}
 	files := location + "/*/*.parquet"
 	var duckDB, clickHouse string
@@ -91,7 +92,7 @@ func (c *LedgerSQLCmd) Run(k *kong.Context) error {
 	} else if path, ok := strings.CutPrefix(files, "s3://"); ok {
 		duckDB, clickHouse = "read_parquet('"+files+"')", "s3('"+BucketURL(c.S3Endpoint, c.S3Region, path)+"', 'Parquet')"
 	} else {
-		return UsageError{Err: message.New("--archive must have the form s3://bucket/prefix or file:///directory.")}
+		return cli.UsageError{Err: message.New("--archive must have the form s3://bucket/prefix or file:///directory.")}
 	}
 	var scripts []string
 	if c.Engine != "duckdb" {

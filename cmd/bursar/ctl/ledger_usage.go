@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -23,11 +24,11 @@ type usageCmd struct {
 	Entity     string      `help:"Only usage charged to this entity. Add --by entity to also see each entity below it." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
 	Member     string      `help:"Only for this member."`
-	Subject    subject     `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Subject    cli.Subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Model      string      `help:"Only for this model."`
 	Capability string      `help:"Only for this metric." placeholder:"ID"`
-	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
-	To         moment      `help:"Only before this time." placeholder:"TIME"`
+	From       cli.Moment  `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
+	To         cli.Moment  `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"Only usage in one billing period of the customer given in --entity: 'current' or 'previous'." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
 	Exact      bool        `help:"Use the exact times in --from and --to, instead of rounding them to whole hours, days or months. Not needed for table output." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
@@ -36,7 +37,7 @@ type usageCmd struct {
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"Output format: table, json or csv. CSV always includes all rows, and shows dollars unless you choose another metric with --capability. For CSV, --from and --to are rounded to whole hours." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
-	TokenFlags
+	cli.TokenFlags
 }
 
 type usageRow struct {
@@ -44,43 +45,44 @@ type usageRow struct {
 	usage string
 }
 
-func (c *usageCmd) columns() []column[usageRow] {
-	columns := []column[usageRow]{{title: "FROM", cell: func(r usageRow) string { return r.Bucket.UTC().Format(time.RFC3339) }}}
+func (c *usageCmd) columns() []cli.Column[usageRow] {
+	columns := []cli.Column[usageRow]{{Title: "FROM", Cell: func(r usageRow) string { return r.Bucket.UTC().Format(time.RFC3339) }}}
 	for _, by := range c.By {
 		title := string(by)
 		if by == "entity" && c.level != "" {
 			title = c.level
 		}
-		group := func(r usageRow) string { return text(r.Group[string(by)]) }
-		columns = append(columns, column[usageRow]{title: strings.ToUpper(title), cell: group})
+		group := func(r usageRow) string { return cli.TextOf(r.Group[string(by)]) }
+		columns = append(columns, cli.Column[usageRow]{Title: strings.ToUpper(title), Cell: group})
 	}
 	return append(columns,
-		column[usageRow]{title: "EVENTS", number: true, cell: func(r usageRow) string { return strconv.FormatInt(r.Events, 10) }},
-		column[usageRow]{title: "USAGE", cell: func(r usageRow) string { return r.usage }})
+		cli.Column[usageRow]{Title: "EVENTS", Number: true, Cell: func(r usageRow) string { return strconv.FormatInt(r.Events, 10) }},
+		cli.Column[usageRow]{Title: "USAGE", Cell: func(r usageRow) string { return r.usage }})
 }
 
 // Run implements kong's command.
 func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := c.readLevel(); err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
-	if err := c.checkReport(isGiven(k, "every")); err != nil {
-		return UsageError{err}
+	if err := c.checkReport(cli.IsGiven(k, "every")); err != nil {
+		return cli.UsageError{Err: err}
 	}
-	if c.Output == outputCSV && c.Limit != 0 {
+	if c.Output == cli.OutputCSV && c.Limit != 0 {
 		return message.New("CSV output always includes all rows. Remove --limit, or use -o table or -o json.")
 	}
-	if c.Output != outputCSV { // there the first grouping is divided by the second
+	if c.Output != cli.OutputCSV { // there the first grouping is divided by the second
 		slices.Sort(c.By)
 	}
 	c.By = slices.Compact(c.By)
-	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
+	return cli.WithAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *cli.Conn) error {
 		if err := c.checkLevel(ctx, s); err != nil {
 			return err
 		}
 		f := client.UsageFilter{
-			GroupBy: mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
-			Member: c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability, Period: c.Period, Exact: c.Exact,
+			GroupBy: cli.Mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity,
+			EntityType: c.EntityType,
+			Member:     c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability, Period: c.Period, Exact: c.Exact,
 		}
 		switch {
 		case c.Cache:
@@ -89,11 +91,11 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 			return c.printWhy(ctx, s, f)
 		}
 		f.Bucket = c.Every
-		if c.Output == outputCSV {
+		if c.Output == cli.OutputCSV {
 			return s.ExportUsage(ctx, c.Account, f, s.Out)
 		}
 		hasRange := !f.From.IsZero() || !f.To.IsZero()
-		if c.Output != OutputJSON && hasRange && c.Every != "minute" {
+		if c.Output != cli.OutputJSON && hasRange && c.Every != "minute" {
 			f.Exact = true
 		}
 		return c.print(ctx, s, f)
@@ -101,7 +103,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // print writes the sums, and what is in no group: in a table as rows without one, and in JSON as a field.
-func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (err error) {
+func (c *usageCmd) print(ctx context.Context, s *cli.Conn, f client.UsageFilter) (err error) {
 	var out struct {
 		client.ListUsageSum
 		Truncated bool `json:"truncated,omitempty"`
@@ -122,29 +124,29 @@ func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (er
 			}
 		}
 	}
-	if out.Items, out.Truncated, err = firstOf(s, sums, c.Limit); err != nil {
+	if out.Items, out.Truncated, err = cli.FirstOf(s, sums, c.Limit); err != nil {
 		return err
 	}
 	if out.Truncated {
 		out.Remainder = nil // it would look like all that is not shown
 	}
 	if out.Warning != "" {
-		fmt.Fprintf(s.warnings, "Warning: %s\n", visible(out.Warning))
+		fmt.Fprintf(s.Warnings, "Warning: %s\n", cli.Visible(out.Warning))
 	}
 	if !f.Exact {
 		c.warnOfWholeSums(s, &out.ListUsageSum)
 	}
-	if s.Format == OutputJSON {
+	if s.Format == cli.OutputJSON {
 		out.Items = append([]client.UsageSum{}, out.Items...)
-		return WriteJSON(s.Out, out)
+		return cli.WriteJSON(s.Out, out)
 	}
 	if out.Period != nil {
-		fmt.Fprintf(s.warnings, "Billing period of %s: %s\n", out.Period.Customer, usagePeriodText(out.Period))
+		fmt.Fprintf(s.Warnings, "Billing period of %s: %s\n", out.Period.Customer, usagePeriodText(out.Period))
 	}
 	rows := slices.Concat(out.Items, out.Remainder)
 	slices.SortStableFunc(rows, func(a, b client.UsageSum) int { return a.Bucket.Compare(b.Bucket) })
 	row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
-	return tableOf(s, c.columns(), row).list(rows, nil)
+	return cli.TableOf(s, c.columns(), row).List(rows, nil)
 }
 
 func usagePeriodText(p *client.UsagePeriod) string {
@@ -155,11 +157,11 @@ func usagePeriodText(p *client.UsagePeriod) string {
 }
 
 // warnOfWholeSums warns if the sums cover another range than was asked for.
-func (c *usageCmd) warnOfWholeSums(s *Conn, page *client.ListUsageSum) {
-	warn := func(flag string, asked moment, covered *time.Time) {
+func (c *usageCmd) warnOfWholeSums(s *cli.Conn, page *client.ListUsageSum) {
+	warn := func(flag string, asked cli.Moment, covered *time.Time) {
 		if covered != nil && !asked.IsZero() && !covered.Equal(asked.Time) && asked.Before(time.Now()) {
 			const moved = "warning: Usage is totaled in whole %ss, so %s is rounded to %s. Add --exact to use the exact time.\n"
-			fmt.Fprintf(s.warnings, moved, c.Every, flag, covered.Format(time.RFC3339))
+			fmt.Fprintf(s.Warnings, moved, c.Every, flag, covered.Format(time.RFC3339))
 		}
 	}
 	if c.Every != "minute" {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -50,7 +51,7 @@ func (c *usageCmd) readLevel() error {
 }
 
 // checkLevel refuses a mistyped --by, which would otherwise give an empty table.
-func (c *usageCmd) checkLevel(ctx context.Context, s *Conn) error {
+func (c *usageCmd) checkLevel(ctx context.Context, s *cli.Conn) error {
 	if c.level == "" {
 		return nil
 	}
@@ -58,10 +59,10 @@ func (c *usageCmd) checkLevel(ctx context.Context, s *Conn) error {
 	if err != nil {
 		return message.New("Bursar could not check whether --by %q is an entity type: %w", c.level, err)
 	}
-	ids := mapped(types, func(t client.EntityType) string { return t.ID })
+	ids := cli.Mapped(types, func(t client.EntityType) string { return t.ID })
 	if slices.Contains(ids, c.level) {
 		return nil
 	}
 	const unknown = "Usage cannot be grouped by %[3]q. Give --by one of %[1]s, subject:NAME, metadata:KEY, or an entity type (%[2]s)."
-	return UsageError{message.New(unknown, strings.Join(plainDimensions, ", "), strings.Join(ids, ", "), c.level)}
+	return cli.UsageError{Err: message.New(unknown, strings.Join(plainDimensions, ", "), strings.Join(ids, ", "), c.level)}
 }

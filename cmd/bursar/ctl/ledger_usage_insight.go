@@ -11,21 +11,22 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/insight"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // insightFlags choose a report in place of the sums.
 type insightFlags struct {
-	Cache    bool   `xor:"report" env:"-" help:"Show what prompt cache misses cost. Use --by to group them by cause, member, key, model, provider or subject:session."`
-	Misses   int    `env:"-" help:"With --cache: also list this many of the latest misses, with their ledger lines." placeholder:"N"`
-	Why      bool   `xor:"report" env:"-" help:"Show why spend changed. Default: this month so far, compared with the same part of last month."`
-	BaseFrom moment `env:"-" help:"With --why: the start of the period to compare with." placeholder:"TIME"`
-	BaseTo   moment `env:"-" help:"With --why: the end of the period to compare with." placeholder:"TIME"`
+	Cache    bool       `xor:"report" env:"-" help:"Show what prompt cache misses cost. Use --by to group them by cause, member, key, model, provider or subject:session."`
+	Misses   int        `env:"-" help:"With --cache: also list this many of the latest misses, with their ledger lines." placeholder:"N"`
+	Why      bool       `xor:"report" env:"-" help:"Show why spend changed. Default: this month so far, compared with the same part of last month."`
+	BaseFrom cli.Moment `env:"-" help:"With --why: the start of the period to compare with." placeholder:"TIME"`
+	BaseTo   cli.Moment `env:"-" help:"With --why: the end of the period to compare with." placeholder:"TIME"`
 }
 
 // checkReport refuses flags that the chosen report would ignore.
 func (c *usageCmd) checkReport(hasEvery bool) error {
-	isReport, hasBase := c.Cache || c.Why, c.BaseFrom != moment{} || c.BaseTo != moment{}
+	isReport, hasBase := c.Cache || c.Why, c.BaseFrom != cli.Moment{} || c.BaseTo != cli.Moment{}
 	cutsHours := c.Period != "" || c.Exact
 	switch {
 	case !c.Cache && (c.Misses != 0 || slices.Contains(c.By, "cause")):
@@ -34,7 +35,7 @@ func (c *usageCmd) checkReport(hasEvery bool) error {
 		return message.New("--period and --exact do not work with --cache or --why. Choose the date range with only --from and --to.")
 	case !c.Why && hasBase:
 		return message.New("--base-from and --base-to work only with --why.")
-	case isReport && (hasEvery || c.Capability != "" || c.Output == outputCSV):
+	case isReport && (hasEvery || c.Capability != "" || c.Output == cli.OutputCSV):
 		return message.New("--every, --capability and -o csv do not work with --cache or --why. Remove them to see the report, which shows dollar totals for the whole date range.")
 	case c.Cache && (len(c.By) > 1 || c.EntityType != ""):
 		return message.New("The --cache report can be grouped by only one value, and not by entity type. Use a single value, such as --by model, and leave out --entity-type.")
@@ -72,43 +73,44 @@ func lifetimeAdvice(g client.CacheGroup) string {
 	return fmt.Sprintf("about %s less with %s", shareText(gain, g.JudgedUSD), lifetimeWords[g.CheaperLifetime])
 }
 
-func cacheColumns(by string) []column[client.CacheGroup] {
+func cacheColumns(by string) []cli.Column[client.CacheGroup] {
 	type group = client.CacheGroup
-	columns := []column[group]{{title: strings.ToUpper(by), cell: func(g group) string { return cmp.Or(orDash(g.ID), "(no "+by+")") }}}
+	columns := []cli.Column[group]{{Title: strings.ToUpper(by), Cell: func(g group) string { return cmp.Or(orDash(g.ID), "(no "+by+")") }}}
 	if by == "key" {
-		columns = append(columns, column[group]{title: "NAME", cell: func(g group) string { return g.Name }})
+		columns = append(columns, cli.Column[group]{Title: "NAME", Cell: func(g group) string { return g.Name }})
 	}
 	columns = append(columns,
-		column[group]{title: "MISSES", number: true, cell: func(g group) string { return strconv.FormatInt(g.Misses, 10) }},
-		column[group]{title: "EXCESS", number: true, cell: func(g group) string { return inCents(g.ExcessUSD) }})
+		cli.Column[group]{Title: "MISSES", Number: true, Cell: func(g group) string { return strconv.FormatInt(g.Misses, 10) }},
+		cli.Column[group]{Title: "EXCESS", Number: true, Cell: func(g group) string { return inCents(g.ExcessUSD) }})
 	if by == "cause" {
-		return append(columns, column[group]{title: "MEANING", cell: func(g group) string { return causeWords[text(g.ID)] }})
+		return append(columns, cli.Column[group]{Title: "MEANING", Cell: func(g group) string { return causeWords[cli.TextOf(g.ID)] }})
 	}
 	return append(columns,
-		column[group]{title: "ANALYZED", number: true, cell: func(g group) string { return inCents(g.JudgedUSD) }},
-		column[group]{title: "WOULD COST", cell: lifetimeAdvice})
+		cli.Column[group]{Title: "ANALYZED", Number: true, Cell: func(g group) string { return inCents(g.JudgedUSD) }},
+		cli.Column[group]{Title: "WOULD COST", Cell: lifetimeAdvice})
 }
 
-var missColumns = []column[client.CacheMiss]{
-	{title: "SEQ", number: true, cell: func(m client.CacheMiss) string { return strconv.FormatUint(m.Seq, 10) }},
-	{title: "AT", cell: func(m client.CacheMiss) string { return at(&m.At) }},
-	{title: "SPENDER", cell: func(m client.CacheMiss) string { return cmp.Or(m.Member, m.Key) }},
-	{title: "MODEL", cell: func(m client.CacheMiss) string { return m.Model }},
-	{title: "CAUSE", cell: func(m client.CacheMiss) string { return m.Cause }},
-	{title: "EXCESS", number: true, cell: func(m client.CacheMiss) string { return inCents(m.ExcessUSD) }},
+var missColumns = []cli.Column[client.CacheMiss]{
+	{Title: "SEQ", Number: true, Cell: func(m client.CacheMiss) string { return strconv.FormatUint(m.Seq, 10) }},
+	{Title: "AT", Cell: func(m client.CacheMiss) string { return cli.FormatTime(&m.At) }},
+	{Title: "SPENDER", Cell: func(m client.CacheMiss) string { return cmp.Or(m.Member, m.Key) }},
+	{Title: "MODEL", Cell: func(m client.CacheMiss) string { return m.Model }},
+	{Title: "CAUSE", Cell: func(m client.CacheMiss) string { return m.Cause }},
+	{Title: "EXCESS", Number: true, Cell: func(m client.CacheMiss) string { return inCents(m.ExcessUSD) }},
 }
 
-func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter) error {
+func (c *usageCmd) printCache(ctx context.Context, s *cli.Conn, f client.UsageFilter) error {
 	const maxGroups = 5000
 	x, err := s.CacheUsage(ctx, c.Account, f, min(cmp.Or(c.Limit, maxGroups), maxGroups), c.Misses)
 	if err != nil {
 		return err
 	}
 	if x.PendingLines > 0 {
-		fmt.Fprintf(s.warnings, "warning: This report may be incomplete, because Bursar has not analyzed %s yet. Retry shortly.\n", Count(x.PendingLines, "usage record"))
+		fmt.Fprintf(s.Warnings, "warning: This report may be incomplete, because Bursar has not analyzed %s yet. Retry shortly.\n",
+			cli.Count(x.PendingLines, "usage record"))
 	}
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, x)
+	if s.Format == cli.OutputJSON {
+		return cli.WriteJSON(s.Out, x)
 	}
 	total := x.Total
 	if total.USD == 0 && total.JudgedUSD == 0 {
@@ -121,7 +123,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 	}
 	fmt.Fprintf(s.Out, "Cache misses cost about $%s, or %s of the spend that Bursar analyzed. The analysis covered $%s of your $%s total spend.\n",
 		inCents(total.ExcessUSD), shareText(total.ExcessUSD, total.JudgedUSD), inCents(total.JudgedUSD), inCents(total.USD))
-	if err := writeTable(s.Out, cacheColumns(cmp.Or(strings.Join(f.GroupBy, ""), "cause")), x.Items); err != nil {
+	if err := cli.WriteTable(s.Out, cacheColumns(cmp.Or(strings.Join(f.GroupBy, ""), "cause")), x.Items); err != nil {
 		return err
 	}
 	if x.Groups > len(x.Items) {
@@ -134,7 +136,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return nil
 	}
 	fmt.Fprintln(s.Out)
-	return table(s, missColumns).list(x.Calls, nil)
+	return cli.Table(s, missColumns).List(x.Calls, nil)
 }
 
 type comparedPeriod struct {
@@ -142,33 +144,33 @@ type comparedPeriod struct {
 	usd      int64
 }
 
-var periodsColumns = []column[comparedPeriod]{
-	{title: "FROM", cell: func(p comparedPeriod) string { return at(&p.from) }},
-	{title: "UNTIL", cell: func(p comparedPeriod) string { return at(&p.to) }},
-	{title: "USD", number: true, cell: func(p comparedPeriod) string { return inCents(p.usd) }},
+var periodsColumns = []cli.Column[comparedPeriod]{
+	{Title: "FROM", Cell: func(p comparedPeriod) string { return cli.FormatTime(&p.from) }},
+	{Title: "UNTIL", Cell: func(p comparedPeriod) string { return cli.FormatTime(&p.to) }},
+	{Title: "USD", Number: true, Cell: func(p comparedPeriod) string { return inCents(p.usd) }},
 }
 
-var driverColumns = []column[client.SpendDriver]{
-	{title: "CHANGE", number: true, cell: func(d client.SpendDriver) string { return fmt.Sprintf("%+.2f", float64(d.USD)/1e9) }},
-	{title: "DRIVER", cell: client.SpendDriver.Reason},
+var driverColumns = []cli.Column[client.SpendDriver]{
+	{Title: "CHANGE", Number: true, Cell: func(d client.SpendDriver) string { return fmt.Sprintf("%+.2f", float64(d.USD)/1e9) }},
+	{Title: "DRIVER", Cell: client.SpendDriver.Reason},
 }
 
-func (c *usageCmd) printWhy(ctx context.Context, s *Conn, f client.UsageFilter) error {
+func (c *usageCmd) printWhy(ctx context.Context, s *cli.Conn, f client.UsageFilter) error {
 	x, err := s.UsageChange(ctx, c.Account, f, c.BaseFrom.Time, c.BaseTo.Time)
 	if err != nil {
 		return err
 	}
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, x)
+	if s.Format == cli.OutputJSON {
+		return cli.WriteJSON(s.Out, x)
 	}
 	if x.USD == 0 && x.BaseUSD == 0 {
 		_, err := fmt.Fprintln(s.Out, nothingSpent)
 		return err
 	}
 	periods := []comparedPeriod{{x.BaseFrom, x.BaseTo, x.BaseUSD}, {x.From, x.To, x.USD}}
-	if err := table(s, periodsColumns).list(periods, nil); err != nil {
+	if err := cli.Table(s, periodsColumns).List(periods, nil); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out)
-	return writeTable(s.Out, driverColumns, insight.Notable(x.Drivers))
+	return cli.WriteTable(s.Out, driverColumns, insight.Notable(x.Drivers))
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
@@ -25,7 +27,7 @@ type LedgerVerifyCmd struct {
 	Account string `arg:"" optional:"" help:"ID of the account. Default: all accounts."`
 	DataDir string `help:"Verify the ledger in this data directory, without connecting to a node. Stop the node that uses the directory first." placeholder:"DIR" type:"existingdir" xor:"where" env:"-"`
 	Export  string `help:"Verify an NDJSON file that you exported with 'bursar ledger export' or 'bursar ledger list --output ndjson'." placeholder:"FILE" type:"existingfile" xor:"where" env:"-"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Help implements kong's HelpProvider.
@@ -39,13 +41,13 @@ With --export, the command checks an exported file for missing, duplicated or ch
 The file can start at any ledger line, but cannot skip any. Export it without filters such as --entity or --model.`
 }
 
-var faultColumns = []column[client.LedgerFault]{
-	{title: "KIND", cell: func(f client.LedgerFault) string { return f.Kind }},
-	{title: "SEQ", number: true, cell: func(f client.LedgerFault) string { return countOrNone(f.Seq) }},
-	{title: "EVENT", cell: func(f client.LedgerFault) string { return f.EventID }},
-	{title: "WHERE", cell: func(f client.LedgerFault) string { return f.Where }},
-	{title: "EXPECTED", cell: func(f client.LedgerFault) string { return f.Expected }},
-	{title: "FOUND", cell: func(f client.LedgerFault) string { return f.Found }},
+var faultColumns = []cli.Column[client.LedgerFault]{
+	{Title: "KIND", Cell: func(f client.LedgerFault) string { return f.Kind }},
+	{Title: "SEQ", Number: true, Cell: func(f client.LedgerFault) string { return countOrNone(f.Seq) }},
+	{Title: "EVENT", Cell: func(f client.LedgerFault) string { return f.EventID }},
+	{Title: "WHERE", Cell: func(f client.LedgerFault) string { return f.Where }},
+	{Title: "EXPECTED", Cell: func(f client.LedgerFault) string { return f.Expected }},
+	{Title: "FOUND", Cell: func(f client.LedgerFault) string { return f.Found }},
 }
 
 func countOrNone(n uint64) string {
@@ -59,7 +61,7 @@ func countOrNone(n uint64) string {
 type LogLevel string
 
 func (c *LedgerVerifyCmd) Run(ctx context.Context, k *kong.Context, level LogLevel) error {
-	shown := NewProgress(k.Stderr)
+	shown := cli.NewProgress(k.Stderr)
 	defer shown.Done()
 	v := &Verification{Out: k.Stdout, Format: c.Output, Shown: shown, single: c.Account != ""}
 	var err error
@@ -69,7 +71,7 @@ func (c *LedgerVerifyCmd) Run(ctx context.Context, k *kong.Context, level LogLev
 	case c.DataDir != "":
 		err = c.VerifyDir(ctx, v, node.NewLogger(k.Stderr, node.LogLevel(string(level), slog.LevelWarn)))
 	default:
-		err = c.With(k, func(s *Conn) error { return c.verifyOnline(ctx, v, s) })
+		err = c.With(k, func(s *cli.Conn) error { return c.verifyOnline(ctx, v, s) })
 	}
 	if err != nil {
 		return err
@@ -77,14 +79,14 @@ func (c *LedgerVerifyCmd) Run(ctx context.Context, k *kong.Context, level LogLev
 	return v.End()
 }
 
-func (c *LedgerVerifyCmd) verifyOnline(ctx context.Context, v *Verification, s *Conn) error {
+func (c *LedgerVerifyCmd) verifyOnline(ctx context.Context, v *Verification, s *cli.Conn) error {
 	accounts := []string{c.Account}
 	if c.Account == "" {
 		all, err := client.Collect(s.Accounts(ctx))
 		if err != nil {
 			return err
 		}
-		accounts = mapped(all, func(a client.Account) string { return a.ID })
+		accounts = cli.Mapped(all, func(a client.Account) string { return a.ID })
 	}
 	for _, account := range accounts {
 		found, err := s.VerifyLedger(ctx, account, func(p client.VerifyProgress) { v.progress(account, p.Done, p.Total) })
@@ -138,7 +140,7 @@ func (c *LedgerVerifyCmd) VerifyDir(ctx context.Context, v *Verification, log *s
 type Verification struct {
 	Out    io.Writer
 	Format string
-	Shown  *Progress
+	Shown  *cli.Progress
 	single bool // there is only one account, so its JSON is an object and not a list
 
 	all    []*client.LedgerVerification // with JSON
@@ -154,7 +156,7 @@ func (v *Verification) progress(account string, done, total uint64) {
 	}
 	if percent != v.told {
 		v.told = percent
-		v.Shown.Step("verifying the ledger of %s: %d %%", visible(account), percent)
+		v.Shown.Step("verifying the ledger of %s: %d %%", cli.Visible(account), percent)
 	}
 }
 
@@ -165,23 +167,25 @@ func (v *Verification) report(found *client.LedgerVerification) error {
 	if !found.Valid {
 		v.wrong = append(v.wrong, found.Account)
 	}
-	if v.Format == OutputJSON {
+	if v.Format == cli.OutputJSON {
 		v.all = append(v.all, found)
 		return nil
 	}
-	fmt.Fprint(v.Out, writeOffNotes(found.WrittenOff))
+	fmt.Fprint(v.Out, apply.WriteOffNotes(found.WrittenOff))
 	if found.Valid {
 		checked := strings.Join([]string{
-			Count(found.Lines, "line"), Count(found.Checked.Events, "event ID"), Count(found.Checked.IndexRows, "index row"),
-			Count(found.Checked.Budgets, "budget"), Count(found.Checked.Sums, "usage total"), Count(found.Checked.Statements, "statement"),
+			cli.Count(found.Lines, "line"), cli.Count(found.Checked.Events, "event ID"), cli.Count(found.Checked.IndexRows, "index row"),
+			cli.Count(found.Checked.Budgets, "budget"), cli.Count(found.Checked.Sums, "usage total"), cli.Count(found.Checked.Statements, "statement"),
 		}, ", ")
-		_, err := fmt.Fprintf(v.Out, "%s: The ledger passed verification. Checked: %s%s.\n", visible(found.Account), checked, creditsChecked(found.Checked)+unchecked(found))
+		_, err := fmt.Fprintf(v.Out, "%s: The ledger passed verification. Checked: %s%s.\n", cli.Visible(found.Account), checked,
+			creditsChecked(found.Checked)+unchecked(found))
 		return err
 	}
-	if err := writeTable(v.Out, faultColumns, found.Faults); err != nil {
+	if err := cli.WriteTable(v.Out, faultColumns, found.Faults); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(v.Out, "%s: The ledger FAILED verification with %s. See the table above. Checked: %s%s.\n", visible(found.Account), Count(found.FaultCount, "fault"), Count(found.Lines, "line"), unchecked(found))
+	_, err := fmt.Fprintf(v.Out, "%s: The ledger FAILED verification with %s. See the table above. Checked: %s%s.\n", cli.Visible(found.Account),
+		cli.Count(found.FaultCount, "fault"), cli.Count(found.Lines, "line"), unchecked(found))
 	return err
 }
 
@@ -198,24 +202,25 @@ func unchecked(v *client.LedgerVerification) string {
 	if len(v.WrittenOff) > 0 {
 		why = "lines that were deleted or written off as lost"
 	}
-	return fmt.Sprintf(". Another %s, %s and %s were not checked, because they depend on %s", Count(u.Budgets, "budget"), Count(u.Sums, "usage total"), Count(u.Statements, "statement"), why)
+	return fmt.Sprintf(". Another %s, %s and %s were not checked, because they depend on %s", cli.Count(u.Budgets, "budget"), cli.Count(u.Sums, "usage total"),
+		cli.Count(u.Statements, "statement"), why)
 }
 
 // End prints the rest, and returns an error if anything was wrong.
 func (v *Verification) End() error {
-	if v.Format == OutputJSON {
+	if v.Format == cli.OutputJSON {
 		var err error
 		if v.single && len(v.all) == 1 {
-			err = WriteJSON(v.Out, v.all[0])
+			err = cli.WriteJSON(v.Out, v.all[0])
 		} else {
-			err = WriteJSON(v.Out, client.List[*client.LedgerVerification]{Items: v.all})
+			err = cli.WriteJSON(v.Out, client.List[*client.LedgerVerification]{Items: v.all})
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if len(v.wrong) > 0 {
-		return message.New("The ledger of %s failed verification with %s.", visible(strings.Join(v.wrong, ", ")), Count(v.faults, "fault"))
+		return message.New("The ledger of %s failed verification with %s.", cli.Visible(strings.Join(v.wrong, ", ")), cli.Count(v.faults, "fault"))
 	}
 	return nil
 }

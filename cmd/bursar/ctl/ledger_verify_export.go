@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -218,7 +219,7 @@ func (c *exportCheck) content(l *client.LedgerLine) {
 func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) error {
 	f, err := os.Open(c.Export)
 	if err != nil {
-		return cannotOpen(c.Export, err)
+		return cli.CannotOpen(c.Export, err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
@@ -234,34 +235,35 @@ func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) err
 		return err
 	}
 	if c.Account != "" && found.Lines > 0 && found.Account != c.Account {
-		return UsageError{message.New("%s was exported from account %s, but you specified account %s. Check the file name and the account ID.", c.Export, visible(found.Account), visible(c.Account))}
+		return cli.UsageError{Err: message.New("%s was exported from account %s, but you specified account %s. Check the file name and the account ID.",
+			c.Export, cli.Visible(found.Account), cli.Visible(c.Account))}
 	}
 	v.Shown.Done()
 	if err := v.printExport(found); err != nil {
 		return err
 	}
 	if !found.Valid {
-		return message.New("%s failed verification with %s.", c.Export, Count(found.FaultCount, "fault"))
+		return message.New("%s failed verification with %s.", c.Export, cli.Count(found.FaultCount, "fault"))
 	}
 	return nil
 }
 
 func (v *Verification) printExport(found *exportVerification) error {
-	if v.Format == OutputJSON {
-		return WriteJSON(v.Out, found)
+	if v.Format == cli.OutputJSON {
+		return cli.WriteJSON(v.Out, found)
 	}
 	verdict := "sound"
 	if !found.Valid {
-		if err := writeTable(v.Out, faultColumns, found.Faults); err != nil {
+		if err := cli.WriteTable(v.Out, faultColumns, found.Faults); err != nil {
 			return err
 		}
-		verdict = "NOT sound: " + Count(found.FaultCount, "fault")
+		verdict = "NOT sound: " + cli.Count(found.FaultCount, "fault")
 	}
 	_, err := fmt.Fprintf(v.Out, "%s: %s. The file covers lines %d to %d of account %s, and contains %s and %s.\n",
-		found.File, verdict, found.FirstSeq, found.LastSeq, visible(found.Account), Count(found.Lines, "line"), Count(found.Events, "event"))
+		found.File, verdict, found.FirstSeq, found.LastSeq, cli.Visible(found.Account), cli.Count(found.Lines, "line"), cli.Count(found.Events, "event"))
 	for _, capability := range slices.Sorted(maps.Keys(found.Totals)) {
 		if err == nil {
-			_, err = fmt.Fprintf(v.Out, "  %s %s\n", visible(capability), found.Totals[capability])
+			_, err = fmt.Fprintf(v.Out, "  %s %s\n", cli.Visible(capability), found.Totals[capability])
 		}
 	}
 	if err == nil && found.Head != "" {

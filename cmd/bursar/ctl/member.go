@@ -9,6 +9,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -34,26 +36,26 @@ type memberCmd struct {
 	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, including their personal API keys, on every node."`
 }
 
-var memberColumns = []column[client.Member]{
-	{title: "MEMBER", cell: func(m client.Member) string { return m.ID }},
-	{title: "EMAIL", cell: func(m client.Member) string { return m.Email }},
-	{title: "NAME", cell: func(m client.Member) string { return m.Name }},
-	{title: "STATUS", cell: func(m client.Member) string {
+var memberColumns = []cli.Column[client.Member]{
+	{Title: "MEMBER", Cell: func(m client.Member) string { return m.ID }},
+	{Title: "EMAIL", Cell: func(m client.Member) string { return m.Email }},
+	{Title: "NAME", Cell: func(m client.Member) string { return m.Name }},
+	{Title: "STATUS", Cell: func(m client.Member) string {
 		if m.Invitation != nil && m.Invitation.NotMailed {
 			return m.Status + " (not mailed)"
 		}
 		return m.Status
 	}},
-	{title: "ROLES", cell: func(m client.Member) string { return heldText(m.Roles) }},
-	{title: "UNTIL", cell: func(m client.Member) string {
+	{Title: "ROLES", Cell: func(m client.Member) string { return heldText(m.Roles) }},
+	{Title: "UNTIL", Cell: func(m client.Member) string {
 		if m.EndsAt == nil {
 			return ""
 		}
-		return at(m.EndsAt)
+		return cli.FormatTime(m.EndsAt)
 	}},
 }
 
-var invitationColumn = column[client.Member]{title: "INVITATION (shown once)", cell: func(m client.Member) string {
+var invitationColumn = cli.Column[client.Member]{Title: "INVITATION (shown once)", Cell: func(m client.Member) string {
 	switch {
 	case m.Invitation == nil:
 		return "none needed"
@@ -70,7 +72,7 @@ func heldText(roles []client.HeldRole) string {
 	for _, h := range roles {
 		text := h.Role + " at " + h.Entity
 		if h.EndsAt != nil {
-			text += " until " + at(h.EndsAt)
+			text += " until " + cli.FormatTime(h.EndsAt)
 		}
 		held = append(held, text)
 	}
@@ -94,34 +96,34 @@ func (f *roleFlags) held(account string) (roles []client.HeldRole) {
 }
 
 type memberInviteCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	Email   string `arg:"" help:"Email address to invite."`
-	Name    string `help:"Name of the person to invite." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"When the access that you are granting expires. If the person is already a member, their other roles are not affected. A date means the start of that day in the account's time zone." placeholder:"TIME"`
+	Account string     `arg:"" help:"ID of the account."`
+	Email   string     `arg:"" help:"Email address to invite."`
+	Name    string     `help:"Name of the person to invite." placeholder:"NAME"`
+	EndsAt  cli.Moment `env:"-" help:"When the access that you are granting expires. If the person is already a member, their other roles are not affected. A date means the start of that day in the account's time zone." placeholder:"TIME"`
 	roleFlags
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberInviteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		m, err := s.InviteMember(ctx, c.Account, client.Member{Email: c.Email, Name: c.Name, Roles: c.held(c.Account), EndsAt: c.EndsAt.orNil()})
-		s.absolute(m.Invitation)
-		s.printWarnings(m.Warnings...)
-		return table(s, append([]column[client.Member]{invitationColumn}, memberColumns...)).one(m, err)
+	return c.With(k, func(s *cli.Conn) error {
+		m, err := s.InviteMember(ctx, c.Account, client.Member{Email: c.Email, Name: c.Name, Roles: c.held(c.Account), EndsAt: c.EndsAt.OrNil()})
+		s.Absolute(m.Invitation)
+		s.PrintWarnings(m.Warnings...)
+		return cli.Table(s, append([]cli.Column[client.Member]{invitationColumn}, memberColumns...)).One(m, err)
 	})
 }
 
 type memberListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberListCmd) Run(ctx context.Context, k *kong.Context) error {
-	columns := slices.Concat(memberColumns, []column[client.Member]{
-		{title: "LAST SIGN-IN", optional: true, cell: func(m client.Member) string { return at(m.LastSignInAt) }},
-		{title: "2FA", optional: true, cell: func(m client.Member) string { return m.SecondFactor }},
+	columns := slices.Concat(memberColumns, []cli.Column[client.Member]{
+		{Title: "LAST SIGN-IN", Optional: true, Cell: func(m client.Member) string { return cli.FormatTime(m.LastSignInAt) }},
+		{Title: "2FA", Optional: true, Cell: func(m client.Member) string { return m.SecondFactor }},
 	})
-	return c.With(k, func(s *Conn) error { return table(s, columns).all(s.Members(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, columns).All(s.Members(ctx, c.Account)) })
 }
 
 // memberRef names a member in a command.
@@ -133,7 +135,7 @@ type memberRef struct {
 }
 
 // id returns the member's id. People know each other by their emails.
-func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
+func (r *memberRef) id(ctx context.Context, s *cli.Conn) (string, error) {
 	if !strings.Contains(r.Member, "@") {
 		return r.Member, nil
 	}
@@ -141,7 +143,7 @@ func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if !slices.Contains(addressesOf(&m), strings.ToLower(r.Member)) {
+		if !slices.Contains(apply.AddressesOf(&m), strings.ToLower(r.Member)) {
 			continue
 		}
 		if r.mayGiveRights && !strings.EqualFold(m.Email, r.Member) {
@@ -153,13 +155,13 @@ func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
 }
 
 // change runs one change of the member that a command names, and prints the member.
-func (r *memberRef) change(ctx context.Context, f *AdminFlags, k *kong.Context, do func(s *Conn, id string) (client.Member, error)) error {
-	return f.With(k, func(s *Conn) error {
+func (r *memberRef) change(ctx context.Context, f *cli.AdminFlags, k *kong.Context, do func(s *cli.Conn, id string) (client.Member, error)) error {
+	return f.With(k, func(s *cli.Conn) error {
 		id, err := r.id(ctx, s)
 		if err != nil {
 			return err
 		}
-		return table(s, memberColumns).one(do(s, id))
+		return cli.Table(s, memberColumns).One(do(s, id))
 	})
 }
 
@@ -167,19 +169,19 @@ type memberRolesCmd struct {
 	memberRef
 	roleFlags
 	None bool `names:"roles" help:"Remove all roles."`
-	AdminFlags
-	changeFlags[client.MemberRoles]
+	cli.AdminFlags
+	cli.ChangeFlags[client.MemberRoles]
 }
 
 func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
 	isContradictory := c.None && len(c.Role) > 0
-	if isContradictory || !asksForChange(k) {
-		return UsageError{message.New("Use either --role to give the member roles, or --none to remove all their roles. To remove a single role, use --remove, as in --remove role=project_admin=chatbot.")}
+	if isContradictory || !cli.AsksForChange(k) {
+		return cli.UsageError{Err: message.New("Use either --role to give the member roles, or --none to remove all their roles. To remove a single role, use --remove, as in --remove role=project_admin=chatbot.")}
 	}
-	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) {
 		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
-		s.printWarnings(m.Warnings...)
+		s.PrintWarnings(m.Warnings...)
 		return m, err
 	})
 }
@@ -188,72 +190,72 @@ type memberExplainCmd struct {
 	memberRef
 	Action string `arg:"" help:"A permission, such as key:write or ledger:read."`
 	Entity string `arg:"" help:"Entity to check the permission on."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberExplainCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {
 			return err
 		}
-		return table(s, explanationColumns).one(s.Explain(ctx, c.Account, client.Question{Member: id, Action: c.Action, Entity: c.Entity}))
+		return cli.Table(s, explanationColumns).One(s.Explain(ctx, c.Account, client.Question{Member: id, Action: c.Action, Entity: c.Entity}))
 	})
 }
 
 type memberSuspendCmd struct {
 	memberRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberSuspendCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) { return s.SuspendMember(ctx, c.Account, id) })
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) { return s.SuspendMember(ctx, c.Account, id) })
 }
 
 type memberResumeCmd struct {
 	memberRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberResumeCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
-	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) { return s.ResumeMember(ctx, c.Account, id) })
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) { return s.ResumeMember(ctx, c.Account, id) })
 }
 
 type memberEndDateCmd struct {
 	memberRef
-	At    moment `xor:"end" required:"" env:"-" help:"When to suspend the member. A date means the start of that day in the account's time zone." placeholder:"TIME"`
-	Never bool   `xor:"end" required:"" env:"-" help:"Remove the end date."`
-	AdminFlags
+	At    cli.Moment `xor:"end" required:"" env:"-" help:"When to suspend the member. A date means the start of that day in the account's time zone." placeholder:"TIME"`
+	Never bool       `xor:"end" required:"" env:"-" help:"Remove the end date."`
+	cli.AdminFlags
 }
 
 func (c *memberEndDateCmd) Run(ctx context.Context, k *kong.Context) error {
 	c.mayGiveRights = true
-	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
-		return s.SetMemberEndDate(ctx, c.Account, id, c.At.orNil())
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) {
+		return s.SetMemberEndDate(ctx, c.Account, id, c.At.OrNil())
 	})
 }
 
 type memberSignOutCmd struct {
 	memberRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberSignOutCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) { return s.SignOutMember(ctx, c.Account, id) })
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) { return s.SignOutMember(ctx, c.Account, id) })
 }
 
 type memberRevokeKeysCmd struct {
 	memberRef
 	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberRevokeKeysCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Permanently revoke all personal keys and access tokens of %s, and sign them out?", c.Member)
-	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
-		s.printWarnings(accessTokensOf(ctx, s, id))
-		if err := confirm(k, c.Yes, question); err != nil {
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) {
+		s.PrintWarnings(accessTokensOf(ctx, s, id))
+		if err := cli.Confirm(k, c.Yes, question); err != nil {
 			return client.Member{}, err
 		}
 		return s.RevokeMemberKeys(ctx, c.Account, id)
@@ -263,12 +265,12 @@ func (c *memberRevokeKeysCmd) Run(ctx context.Context, k *kong.Context) error {
 type memberRemoveCmd struct {
 	memberRef
 	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Remove %[2]s from %[1]s? This permanently revokes their personal keys and access tokens. If they have roles that you are not allowed to manage, they keep those roles and the related keys.", c.Account, c.Member)
-	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {
 			if s.RemoveMember(ctx, c.Account, c.Member) == nil { // they were removed from lower down, and so are not listed
@@ -283,23 +285,23 @@ func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 type memberResetCmd struct {
 	Email string `arg:"" help:"Email that the person signs in with."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *memberResetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Reset the password, 2FA, passkeys and tokens of %s?", c.Email)); err != nil {
+	if err := cli.Confirm(k, c.Yes, fmt.Sprintf("Reset the password, 2FA, passkeys and tokens of %s?", c.Email)); err != nil {
 		return err
 	}
-	link := column[client.Invitation]{title: "LINK (shown once)", cell: func(i client.Invitation) string {
+	link := cli.Column[client.Invitation]{Title: "LINK (shown once)", Cell: func(i client.Invitation) string {
 		if i.Link == "" {
 			return "sent by mail"
 		}
 		return i.Link
 	}}
-	ends := column[client.Invitation]{title: "UNTIL", cell: func(i client.Invitation) string { return at(&i.ExpiresAt) }}
-	return c.With(k, func(s *Conn) error {
+	ends := cli.Column[client.Invitation]{Title: "UNTIL", Cell: func(i client.Invitation) string { return cli.FormatTime(&i.ExpiresAt) }}
+	return c.With(k, func(s *cli.Conn) error {
 		i, err := s.ResetPerson(ctx, c.Email)
-		s.absolute(&i)
-		return table(s, []column[client.Invitation]{link, ends}).one(i, err)
+		s.Absolute(&i)
+		return cli.Table(s, []cli.Column[client.Invitation]{link, ends}).One(i, err)
 	})
 }

@@ -10,28 +10,29 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 type eraseCmd struct {
-	Account string  `arg:"" help:"ID of the account."`
-	Subject subject `arg:"" help:"The person to erase, such as end_user:u-17 or member:ada@example.com. A member must be removed from the account first."`
-	DryRun  bool    `env:"-" help:"Only show what would be removed and what would remain."`
-	Yes     bool    `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	Account string      `arg:"" help:"ID of the account."`
+	Subject cli.Subject `arg:"" help:"The person to erase, such as end_user:u-17 or member:ada@example.com. A member must be removed from the account first."`
+	DryRun  bool        `env:"-" help:"Only show what would be removed and what would remain."`
+	Yes     bool        `short:"y" env:"-" help:"Do not ask for confirmation."`
+	cli.AdminFlags
 }
 
 func (c *eraseCmd) Run(ctx context.Context, k *kong.Context) error {
-	who := visible(string(c.Subject))
-	if err := confirm(k, c.Yes || c.DryRun, fmt.Sprintf("In %s, erase %s and delete their budgets?", c.Account, who)); err != nil {
+	who := cli.Visible(string(c.Subject))
+	if err := cli.Confirm(k, c.Yes || c.DryRun, fmt.Sprintf("In %s, erase %s and delete their budgets?", c.Account, who)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		x, err := s.Erase(ctx, c.Account, client.ErasureRequest{Subject: string(c.Subject), DryRun: c.DryRun})
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, x)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, x)
 		}
 		_, err = fmt.Fprint(s.Out, erasureText(&x, who))
 		return err
@@ -60,7 +61,7 @@ func erasureText(x *client.Erasure, who string) string {
 	}
 	text.WriteString("Not removed:\n")
 	for _, what := range x.Remaining {
-		fmt.Fprintf(&text, "  %s\n", visible(what))
+		fmt.Fprintf(&text, "  %s\n", cli.Visible(what))
 	}
 	return text.String()
 }
@@ -76,7 +77,7 @@ func pseudonymized(flag []string) *[]string {
 	return &flag
 }
 
-var pseudonymsColumn = column[client.Account]{title: "PSEUDONYMS", cell: func(a client.Account) string {
+var pseudonymsColumn = cli.Column[client.Account]{Title: "PSEUDONYMS", Cell: func(a client.Account) string {
 	if a.Pseudonymize == nil {
 		return ""
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -24,7 +25,7 @@ func parseGroupRole(text, account string) (client.GroupRole, error) {
 		x = client.GroupRole{Group: group, Role: middle, Entity: last}
 	}
 	if x.Group == "" || x.Role == "" {
-		return x, UsageError{message.New("--group %q must name a group, a role and where it applies, such as eng=project_admin@chatbot.", text)}
+		return x, cli.UsageError{Err: message.New("--group %q must name a group, a role and where it applies, such as eng=project_admin@chatbot.", text)}
 	}
 	return x, nil
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -25,7 +27,7 @@ type memberImportCmd struct {
 	DryRun        bool   `help:"Preview the import without changing anything. Shows who would be invited, moved or left unchanged, and which members are not in the file."`
 	RemoveMissing bool   `env:"-" help:"Remove members who are not in the file. Members are always kept if they are managed by SCIM, have temporary access, or have a role other than 'member'."`
 	Reinvite      bool   `env:"-" help:"Create a new invitation link for people in the file who have not accepted yet."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Help is shown below the flags' summary.
@@ -41,9 +43,9 @@ You can import a file exported from your user directory without editing it. Peop
 }
 
 func (c *memberImportCmd) Run(ctx context.Context, k *kong.Context) error {
-	in, err := openBytes(c.File)
+	in, err := cli.OpenBytes(c.File)
 	if err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
 	defer in.Close()
 	file, err := io.ReadAll(io.LimitReader(in, maxSheetBytes+1))
@@ -51,52 +53,42 @@ func (c *memberImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	if len(file) > maxSheetBytes {
-		return UsageError{message.New("%s is larger than the limit of %d MiB. Delete the columns that you do not need, or save the file as CSV, then retry.", c.File, maxSheetBytes>>20)}
+		return cli.UsageError{Err: message.New("%s is larger than the limit of %d MiB. Delete the columns that you do not need, or save the file as CSV, then retry.", c.File, maxSheetBytes>>20)}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		x := client.MemberImport{File: base64.StdEncoding.EncodeToString(file), DryRun: c.DryRun, RemoveMissing: c.RemoveMissing, Reinvite: c.Reinvite}
 		result, err := s.ImportMembers(ctx, c.Account, x)
 		if err != nil {
 			return err
 		}
 		for _, m := range result.Items {
-			s.absolute(m.Invitation)
+			s.Absolute(m.Invitation)
 		}
-		return errors.Join(c.print(s, result), failedRows(result))
+		return errors.Join(c.print(s, result), apply.FailedRows(result))
 	})
 }
 
-// failedRows returns the error of an import that has not written all of its rows, or nil.
-func failedRows(result client.ImportedMembers) error {
-	for _, m := range result.Items {
-		if m.Action == "failed" {
-			return message.New("Some rows were not imported. Run the command again to retry them. The first row that failed is for %s: %s", m.Email, m.Note)
-		}
-	}
-	return nil
+var importedColumns = []cli.Column[client.ImportedMember]{
+	{Title: "LINE", Number: true, Cell: func(m client.ImportedMember) string { return strings.TrimPrefix(strconv.Itoa(m.Line), "0") }},
+	{Title: "EMAIL", Cell: func(m client.ImportedMember) string { return m.Email }},
+	{Title: "NAME", Cell: func(m client.ImportedMember) string { return m.Name }},
+	{Title: "CHANGE", Cell: func(m client.ImportedMember) string { return m.Action }},
+	{Title: "TEAM", Cell: func(m client.ImportedMember) string { return strings.TrimPrefix(m.From+" -> "+m.Team, " -> ") }},
+	{Title: "ROLE", Cell: func(m client.ImportedMember) string { return m.Role }},
+	{Title: "NOTE", Cell: func(m client.ImportedMember) string { return m.Note }},
 }
 
-var importedColumns = []column[client.ImportedMember]{
-	{title: "LINE", number: true, cell: func(m client.ImportedMember) string { return strings.TrimPrefix(strconv.Itoa(m.Line), "0") }},
-	{title: "EMAIL", cell: func(m client.ImportedMember) string { return m.Email }},
-	{title: "NAME", cell: func(m client.ImportedMember) string { return m.Name }},
-	{title: "CHANGE", cell: func(m client.ImportedMember) string { return m.Action }},
-	{title: "TEAM", cell: func(m client.ImportedMember) string { return strings.TrimPrefix(m.From+" -> "+m.Team, " -> ") }},
-	{title: "ROLE", cell: func(m client.ImportedMember) string { return m.Role }},
-	{title: "NOTE", cell: func(m client.ImportedMember) string { return m.Note }},
-}
-
-func (c *memberImportCmd) print(s *Conn, result client.ImportedMembers) error {
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, result)
+func (c *memberImportCmd) print(s *cli.Conn, result client.ImportedMembers) error {
+	if s.Format == cli.OutputJSON {
+		return cli.WriteJSON(s.Out, result)
 	}
 	columns := slices.Clone(importedColumns)
 	if slices.ContainsFunc(result.Items, func(m client.ImportedMember) bool { return m.Invitation != nil }) {
-		columns = append(columns, column[client.ImportedMember]{title: invitationColumn.title, cell: func(m client.ImportedMember) string {
+		columns = append(columns, cli.Column[client.ImportedMember]{Title: invitationColumn.Title, Cell: func(m client.ImportedMember) string {
 			if m.Invitation == nil {
 				return ""
 			}
-			return invitationColumn.cell(client.Member{Invitation: m.Invitation})
+			return invitationColumn.Cell(client.Member{Invitation: m.Invitation})
 		}})
 	}
 	var rows []client.ImportedMember
@@ -107,12 +99,12 @@ func (c *memberImportCmd) print(s *Conn, result client.ImportedMembers) error {
 			rows, counts = append(rows, some...), append(counts, fmt.Sprint(len(some), " ", action))
 		}
 	}
-	if err := writeTable(s.Out, columns, rows); err != nil {
+	if err := cli.WriteTable(s.Out, columns, rows); err != nil {
 		return err
 	}
 	printList := func(title string, items []string) {
 		if len(items) > 0 {
-			fmt.Fprintf(s.Out, "%s: %s\n", title, visible(strings.Join(items, ", ")))
+			fmt.Fprintf(s.Out, "%s: %s\n", title, cli.Visible(strings.Join(items, ", ")))
 		}
 	}
 	printList("New teams", result.NewTeams)

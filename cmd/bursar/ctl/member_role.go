@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
@@ -17,12 +18,12 @@ type roleCmd struct {
 	Delete roleDeleteCmd `cmd:"" help:"Delete a role that no member has."`
 }
 
-var roleColumns = []column[client.Role]{
-	{title: "ROLE", cell: func(r client.Role) string { return r.ID }},
-	{title: "NAME", cell: func(r client.Role) string { return r.Name }},
-	{title: "HELD AT", cell: func(r client.Role) string { return r.Tier }, atTerminal: heldAt},
-	{title: "BUILT IN", cell: func(r client.Role) string { return yes(r.Builtin) }},
-	{title: "ALLOWS", cell: func(r client.Role) string { return allows(r.Permissions) }},
+var roleColumns = []cli.Column[client.Role]{
+	{Title: "ROLE", Cell: func(r client.Role) string { return r.ID }},
+	{Title: "NAME", Cell: func(r client.Role) string { return r.Name }},
+	{Title: "HELD AT", Cell: func(r client.Role) string { return r.Tier }, AtTerminal: heldAt},
+	{Title: "BUILT IN", Cell: func(r client.Role) string { return cli.YesNo(r.Builtin) }},
+	{Title: "ALLOWS", Cell: func(r client.Role) string { return allows(r.Permissions) }},
 }
 
 // allows writes permissions by resource, so that a line has room for an owner's.
@@ -44,11 +45,11 @@ func allows(permissions []string) string {
 
 type roleListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *roleListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, roleColumns).all(s.Roles(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, roleColumns).All(s.Roles(ctx, c.Account)) })
 }
 
 type roleSetCmd struct {
@@ -57,24 +58,24 @@ type roleSetCmd struct {
 	Name    string   `help:"Display name." placeholder:"NAME"`
 	Tier    string   `needed:"" help:"The level at which the role can be granted: account, org, project or another entity type." placeholder:"TYPE"`
 	Allow   []string `names:"permissions" needed:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
-	AdminFlags
-	changeFlags[client.Role]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Role]
 }
 
 func (c *roleSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, roleColumns).one(s.PutRole(ctx, c.Account, client.Role{ID: c.ID, Name: c.Name, Tier: c.Tier, Permissions: c.Allow}))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, roleColumns).One(s.PutRole(ctx, c.Account, client.Role{ID: c.ID, Name: c.Name, Tier: c.Tier, Permissions: c.Allow}))
 	})
 }
 
 type roleDeleteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	ID      string `arg:"" name:"role" help:"ID of the role."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *roleDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteRole(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteRole(ctx, c.Account, c.ID) })
 }
 
 // heldAt names every entity type at which a role can be held.

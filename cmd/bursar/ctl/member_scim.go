@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 type scimCmd struct {
@@ -23,7 +24,7 @@ type scimConnectCmd struct {
 	accountArg
 	Group    []string `names:"roles" sep:"none" help:"Give a group a role, such as Engineers=project_admin@chatbot; repeatable. Without an entity, the role applies to the whole account." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
 	MoveKeys bool     `names:"-" help:"When your directory moves a member to another team or project, also move their personal keys and logins."`
-	changeFlags[client.Directory]
+	cli.ChangeFlags[client.Directory]
 }
 
 func (c *scimConnectCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -31,7 +32,7 @@ func (c *scimConnectCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		d, err := s.PutDirectory(ctx, c.Account, roles)
 		return showDirectory(s, d, err)
 	})
@@ -40,7 +41,7 @@ func (c *scimConnectCmd) Run(ctx context.Context, k *kong.Context) error {
 type scimShowCmd struct{ accountArg }
 
 func (c *scimShowCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		d, err := s.Directory(ctx, c.Account)
 		return showDirectory(s, d, err)
 	})
@@ -49,7 +50,7 @@ func (c *scimShowCmd) Run(ctx context.Context, k *kong.Context) error {
 type scimRotateCmd struct{ accountArg }
 
 func (c *scimRotateCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		d, err := s.RotateDirectory(ctx, c.Account)
 		return showDirectory(s, d, err)
 	})
@@ -58,22 +59,22 @@ func (c *scimRotateCmd) Run(ctx context.Context, k *kong.Context) error {
 type scimDisconnectCmd struct{ accountArg }
 
 func (c *scimDisconnectCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteDirectory(ctx, c.Account) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteDirectory(ctx, c.Account) })
 }
 
 // groupRow is a group, or a role that a group gives.
 type groupRow struct{ group, members, role, entity string }
 
-var groupColumns = []column[groupRow]{
-	{title: "GROUP", cell: func(r groupRow) string { return r.group }},
-	{title: "MEMBERS", number: true, cell: func(r groupRow) string { return r.members }},
-	{title: "GIVES", cell: func(r groupRow) string { return r.role }},
-	{title: "AT", cell: func(r groupRow) string { return r.entity }},
+var groupColumns = []cli.Column[groupRow]{
+	{Title: "GROUP", Cell: func(r groupRow) string { return r.group }},
+	{Title: "MEMBERS", Number: true, Cell: func(r groupRow) string { return r.members }},
+	{Title: "GIVES", Cell: func(r groupRow) string { return r.role }},
+	{Title: "AT", Cell: func(r groupRow) string { return r.entity }},
 }
 
-func showDirectory(s *Conn, d client.Directory, err error) error {
-	if err != nil || s.Format == OutputJSON {
-		return table(s, []column[client.Directory]{}).one(d, err)
+func showDirectory(s *cli.Conn, d client.Directory, err error) error {
+	if err != nil || s.Format == cli.OutputJSON {
+		return cli.Table(s, []cli.Column[client.Directory]{}).One(d, err)
 	}
 	fmt.Fprintf(s.Out, "SCIM base URL: %s\n", d.URL)
 	if d.Token != "" {
@@ -101,26 +102,26 @@ func showDirectory(s *Conn, d client.Directory, err error) error {
 			rows = append(rows, groupRow{group: r.Group, role: r.Role, entity: r.Entity})
 		}
 	}
-	return writeTable(s.Out, groupColumns, rows)
+	return cli.WriteTable(s.Out, groupColumns, rows)
 }
 
 type scimLeaversCmd struct{ accountArg }
 
-var leaverColumns = []column[client.Leaver]{
-	{title: "MEMBER", cell: func(l client.Leaver) string { return l.Member }},
-	{title: "EMAIL", cell: func(l client.Leaver) string { return l.Email }},
-	{title: "LEFT", cell: func(l client.Leaver) string { return l.LeftAt.Format(time.RFC3339) }},
-	{title: "KEYS THAT STILL WORK", cell: func(l client.Leaver) string {
+var leaverColumns = []cli.Column[client.Leaver]{
+	{Title: "MEMBER", Cell: func(l client.Leaver) string { return l.Member }},
+	{Title: "EMAIL", Cell: func(l client.Leaver) string { return l.Email }},
+	{Title: "LEFT", Cell: func(l client.Leaver) string { return l.LeftAt.Format(time.RFC3339) }},
+	{Title: "KEYS THAT STILL WORK", Cell: func(l client.Leaver) string {
 		var keys []string
 		for _, k := range l.Keys {
 			keys = append(keys, fmt.Sprintf("%s (%s, for %s)", k.ID, k.Name, k.Entity))
 		}
 		return strings.Join(keys, ", ")
 	}},
-	{title: "CHANNELS", optional: true, cell: func(l client.Leaver) string { return strings.Join(l.Channels, ", ") }},
-	{title: "SINKS", optional: true, cell: func(l client.Leaver) string { return strings.Join(l.Sinks, ", ") }},
+	{Title: "CHANNELS", Optional: true, Cell: func(l client.Leaver) string { return strings.Join(l.Channels, ", ") }},
+	{Title: "SINKS", Optional: true, Cell: func(l client.Leaver) string { return strings.Join(l.Sinks, ", ") }},
 }
 
 func (c *scimLeaversCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, leaverColumns).list(s.Leavers(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, leaverColumns).List(s.Leavers(ctx, c.Account)) })
 }

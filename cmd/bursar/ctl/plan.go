@@ -12,40 +12,27 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// priceFlag is an amount of the invoice currency. Empty: it is not known.
-type priceFlag json.Number
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (p *priceFlag) UnmarshalText(text []byte) error {
-	price, ok := plan.ParsePrice(json.Number(text))
-	if !ok {
-		return message.New("%q is not a price. Write it without a currency and with at most %d decimals, such as 24.99.", text, plan.PriceDecimals)
-	}
-	*p = priceFlag(price.Number())
-	return nil
-}
-
 // allowanceFlags make a policy a plan.
 type allowanceFlags struct {
-	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Credits included with each seat, such as credits=1000/month. This turns the policy into a subscription plan. To put a customer on the plan, use bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
-	RollOver          string    `names:"allowance.roll_over" help:"Maximum unused credits per seat that roll over to the next period." placeholder:"AMOUNT"`
-	Price             priceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
-	OveragePrice      priceFlag `names:"allowance.overage_price" help:"Price of each credit that a customer uses beyond the plan's included credits (overage)." placeholder:"PRICE"`
-	AllowanceTimezone string    `names:"allowance.cadence.timezone" help:"IANA time zone in which customers' billing periods start and end. Default: UTC." placeholder:"ZONE"`
+	Allowance         string        `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Credits included with each seat, such as credits=1000/month. This turns the policy into a subscription plan. To put a customer on the plan, use bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
+	RollOver          string        `names:"allowance.roll_over" help:"Maximum unused credits per seat that roll over to the next period." placeholder:"AMOUNT"`
+	Price             cli.PriceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
+	OveragePrice      cli.PriceFlag `names:"allowance.overage_price" help:"Price of each credit that a customer uses beyond the plan's included credits (overage)." placeholder:"PRICE"`
+	AllowanceTimezone string        `names:"allowance.cadence.timezone" help:"IANA time zone in which customers' billing periods start and end. Default: UTC." placeholder:"ZONE"`
 }
 
 // read returns the allowance that the flags describe, or nil.
-func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *client.PlanAllowance, err error) {
+func (f *allowanceFlags) read(ctx context.Context, s *cli.Conn, of policyRef) (a *client.PlanAllowance, err error) {
 	switch {
 	case *f == allowanceFlags{}:
 		return nil, nil
 	case f.Allowance != "":
-		a, err = s.parseAllowance(ctx, f.Allowance, "--allowance")
-	case s.changes.keeps():
+		a, err = s.ParseAllowance(ctx, f.Allowance, "--allowance")
+	case s.Changes.Keeps():
 		var stored client.Policy
 		if stored, err = s.Policy(ctx, of.Account, of.ID); errors.Is(err, client.ErrNotFound) {
 			err = nil
@@ -56,50 +43,38 @@ func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *cl
 		return nil, fmt.Errorf("--allowance %w", err)
 	}
 	if a == nil {
-		return nil, UsageError{message.New("--roll-over, --allowance-timezone, --price and --overage-price work only on a plan with included credits. Add --allowance, such as --allowance credits=1000/month.")}
+		return nil, cli.UsageError{Err: message.New("--roll-over, --allowance-timezone, --price and --overage-price work only on a plan with included credits. Add --allowance, such as --allowance credits=1000/month.")}
 	}
 	a.Price, a.OveragePrice = json.Number(f.Price), json.Number(f.OveragePrice)
 	a.Cadence.Timezone = f.AllowanceTimezone
-	a.RollOver, err = s.flagAmount(ctx, a.Capability, "--roll-over", f.RollOver)
+	a.RollOver, err = s.FlagAmount(ctx, a.Capability, "--roll-over", f.RollOver)
 	return a, err
-}
-
-// parseAllowance is parseBudget for an allowance.
-func (s *Conn) parseAllowance(ctx context.Context, text, where string) (*client.PlanAllowance, error) {
-	b, err := s.parseBudget(ctx, text, where)
-	if err != nil {
-		return nil, err
-	}
-	if b.Limit == nil || len(b.Models) > 0 {
-		return nil, UsageError{message.New("%s is not a valid allowance. Give a fixed amount and a period, without any model names, such as credits=1000/month.", text)}
-	}
-	return &client.PlanAllowance{Capability: b.Capability, Amount: *b.Limit, Cadence: b.Cadence}, nil
 }
 
 // periodEnd is the value of --at that stands for the end of the present period.
 const periodEnd = "period-end"
 
 type entityPlanCmd struct {
-	Account          string    `arg:"" help:"ID of the account."`
-	Entity           string    `arg:"" help:"ID of the customer."`
-	Plan             *string   `arg:"" optional:"" help:"ID of the plan to put the customer on. A plan is a policy created with --allowance. To see the customer's current plan, omit this argument and all flags."`
-	Cancel           bool      `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
-	Quantity         *int64    `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
-	Anchor           string    `names:"anchor" help:"Date that sets the customer's billing cycle. For example, 2027-01-15 starts monthly periods on the 15th. Changing this date ends the current period and starts a full new one. Default: the existing cycle is kept, and a first plan's cycle starts now." placeholder:"TIME"`
-	ExtendTo         moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. The customer gets no extra credits. A plan change scheduled before this time is postponed." placeholder:"TIME"`
-	Then             *string   `names:"then" xor:"then" help:"Plan to switch the customer to later. The switch happens at the end of the billing period, unless you set a time with --at." placeholder:"PLAN"`
-	ThenCancel       bool      `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
-	NoThen           bool      `names:"then" xor:"then" help:"Cancel the plan change or cancellation that is scheduled for this customer."`
-	ThenQuantity     int64     `names:"then" help:"Number of seats after the scheduled plan change. Default: 1, or the value of --quantity if the customer has no active plan yet." placeholder:"N"`
-	ThenOverageLimit string    `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
-	At               string    `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
-	Paused           bool      `negatable:"" help:"Pause the plan. While it is paused, the plan does not renew, and the customer cannot use its included credits or run up overage. They can still spend credit packs."`
-	OverageLimit     string    `names:"overage_limit" help:"Maximum credits that the customer may use beyond their balance in each billing period." placeholder:"AMOUNT"`
-	Price            priceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
-	Used             string    `names:"used" help:"When you give a customer their first plan, count this many credits as already used in the current period." placeholder:"AMOUNT"`
-	AsOf             moment    `names:"as_of" help:"Time at which this change happened in your billing system. If Bursar has already applied a more recent change, it ignores this one." placeholder:"TIME"`
-	AdminFlags
-	changeFlags[client.EntityPlan]
+	Account          string        `arg:"" help:"ID of the account."`
+	Entity           string        `arg:"" help:"ID of the customer."`
+	Plan             *string       `arg:"" optional:"" help:"ID of the plan to put the customer on. A plan is a policy created with --allowance. To see the customer's current plan, omit this argument and all flags."`
+	Cancel           bool          `names:"plan" help:"Cancel the plan, so that its allowance no longer renews. Remaining credits last until the period ends, and credit packs are kept."`
+	Quantity         *int64        `names:"quantity" help:"Number of seats. Default: 1." placeholder:"N"`
+	Anchor           string        `names:"anchor" help:"Date that sets the customer's billing cycle. For example, 2027-01-15 starts monthly periods on the 15th. Changing this date ends the current period and starts a full new one. Default: the existing cycle is kept, and a first plan's cycle starts now." placeholder:"TIME"`
+	ExtendTo         cli.Moment    `names:"extend_to" help:"Extend the current billing period to this time, for example to lengthen a trial. The customer gets no extra credits. A plan change scheduled before this time is postponed." placeholder:"TIME"`
+	Then             *string       `names:"then" xor:"then" help:"Plan to switch the customer to later. The switch happens at the end of the billing period, unless you set a time with --at." placeholder:"PLAN"`
+	ThenCancel       bool          `names:"then" xor:"then" help:"Schedule a cancellation at the time in --at."`
+	NoThen           bool          `names:"then" xor:"then" help:"Cancel the plan change or cancellation that is scheduled for this customer."`
+	ThenQuantity     int64         `names:"then" help:"Number of seats after the scheduled plan change. Default: 1, or the value of --quantity if the customer has no active plan yet." placeholder:"N"`
+	ThenOverageLimit string        `names:"then" help:"Overage limit after the scheduled change. Default: unchanged, or 0 if the new plan has no overage price." placeholder:"AMOUNT"`
+	At               string        `names:"then" help:"When the scheduled change happens: a time, or period-end (the default)." placeholder:"TIME"`
+	Paused           bool          `negatable:"" help:"Pause the plan. While it is paused, the plan does not renew, and the customer cannot use its included credits or run up overage. They can still spend credit packs."`
+	OverageLimit     string        `names:"overage_limit" help:"Maximum credits that the customer may use beyond their balance in each billing period." placeholder:"AMOUNT"`
+	Price            cli.PriceFlag `help:"Price per seat for this customer, instead of the plan's price." placeholder:"PRICE"`
+	Used             string        `names:"used" help:"When you give a customer their first plan, count this many credits as already used in the current period." placeholder:"AMOUNT"`
+	AsOf             cli.Moment    `names:"as_of" help:"Time at which this change happened in your billing system. If Bursar has already applied a more recent change, it ignores this one." placeholder:"TIME"`
+	cli.AdminFlags
+	cli.ChangeFlags[client.EntityPlan]
 }
 
 // Help is shown below the flags' summary.
@@ -109,29 +84,29 @@ func (*entityPlanCmd) Help() string {
 
 func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 	namesPlan := c.Plan != nil || c.Cancel
-	onlyShows := !namesPlan && !asksForChange(k)
+	onlyShows := !namesPlan && !cli.AsksForChange(k)
 	switch {
 	case c.Plan != nil && c.Cancel:
-		return UsageError{message.New("You gave both a plan ID and --cancel. To cancel now, remove the plan ID. To cancel at the end of the billing period, use --then-cancel instead of --cancel.")}
-	case !namesPlan && replaces(k):
-		return UsageError{message.New("You used --replace without a plan ID. Add the plan ID after the customer ID, or add --cancel to end the customer's plan.")}
+		return cli.UsageError{Err: message.New("You gave both a plan ID and --cancel. To cancel now, remove the plan ID. To cancel at the end of the billing period, use --then-cancel instead of --cancel.")}
+	case !namesPlan && cli.Replaces(k):
+		return cli.UsageError{Err: message.New("You used --replace without a plan ID. Add the plan ID after the customer ID, or add --cancel to end the customer's plan.")}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		stored, err := s.EntityPlan(ctx, c.Account, c.Entity)
 		if err != nil || onlyShows {
-			return table(s, s.planColumns(ctx)).one(stored, err)
+			return cli.Table(s, planColumns(ctx, s)).One(stored, err)
 		}
 		// With nothing but the present plan, the command may be meant to end a pause or a cancellation.
-		onlyRepeatsPlan := c.Plan != nil && *c.Plan == stored.Plan && !asksForChange(k) && !c.Keep
+		onlyRepeatsPlan := c.Plan != nil && *c.Plan == stored.Plan && !cli.AsksForChange(k) && !c.Keep
 		mayUndo := stored.Paused || stored.Then != nil
 		if onlyRepeatsPlan && mayUndo {
 			const format = "%s is already on this plan, so nothing was changed.\nThe plan is paused, or has a scheduled change or cancellation. To keep the customer on this plan and make it active, run:\n  %s"
-			return UsageError{message.New(format, visible(c.Entity), commandWith(k, "--no-paused", "--no-then"))}
+			return cli.UsageError{Err: message.New(format, cli.Visible(c.Entity), cli.CommandWith(k, "--no-paused", "--no-then"))}
 		}
 		if namesPlan {
-			s.changes.edit.named = append(s.changes.edit.named, c.replacedFields(&stored)...)
+			s.Changes.Edit.Named = append(s.Changes.Edit.Named, c.replacedFields(&stored)...)
 		}
-		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil(), ExtendTo: c.ExtendTo.orNil()})
+		want := cli.CopyFlags(k, client.EntityPlan{Plan: cli.TextOf(c.Plan), AsOf: c.AsOf.OrNil(), ExtendTo: c.ExtendTo.OrNil()})
 		if !namesPlan {
 			want.Plan = stored.Plan
 		}
@@ -139,8 +114,8 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		stored, err = s.PutEntityPlan(ctx, c.Account, c.Entity, want)
-		s.printWarnings(stored.Warnings...)
-		return table(s, s.planColumns(ctx)).one(stored, err)
+		s.PrintWarnings(stored.Warnings...)
+		return cli.Table(s, planColumns(ctx, s)).One(stored, err)
 	})
 }
 
@@ -171,24 +146,24 @@ func (c *entityPlanCmd) amendedChange(stored *client.EntityPlan, keepsPlan bool)
 }
 
 // complete reads the flags that depend on the plan: amounts are in its metric, and dates in its time zone.
-func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *client.EntityPlan) (err error) {
+func (c *entityPlanCmd) complete(ctx context.Context, s *cli.Conn, want, stored *client.EntityPlan) (err error) {
 	terms := client.PlanAllowance{Capability: stored.Capability, Cadence: *cmp.Or(stored.Cadence, &client.Cadence{})}
-	if id := cmp.Or(want.Plan, text(c.Then)); id != "" {
+	if id := cmp.Or(want.Plan, cli.TextOf(c.Then)); id != "" {
 		if p, err := s.Policy(ctx, c.Account, id); err == nil && p.Allowance != nil { // otherwise the write says what is wrong
 			terms = *p.Allowance
 		}
 	}
 	if terms.Capability == "" && c.OverageLimit+c.Used != "" {
-		return UsageError{message.New("To use --overage-limit or --used, choose a plan that includes credits and that you have permission to view. To see the plans, run `bursar policy list`.")}
+		return cli.UsageError{Err: message.New("To use --overage-limit or --used, choose a plan that includes credits and that you have permission to view. To see the plans, run `bursar policy list`.")}
 	}
-	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
+	if want.OverageLimit, err = s.FlagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
 		return err
 	}
 	optional := func(flag, text string) (*int64, error) {
 		if text == "" {
 			return nil, nil
 		}
-		n, err := s.flagAmount(ctx, terms.Capability, flag, text)
+		n, err := s.FlagAmount(ctx, terms.Capability, flag, text)
 		return &n, err
 	}
 	if want.Used, err = optional("--used", c.Used); err != nil {
@@ -196,15 +171,15 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	}
 	if c.Quantity != nil {
 		if want.Quantity = *c.Quantity; want.Quantity < 1 {
-			return UsageError{message.New("--quantity must be at least 1, not %d. To end the plan, use --cancel.", want.Quantity)}
+			return cli.UsageError{Err: message.New("--quantity must be at least 1, not %d. To end the plan, use --cancel.", want.Quantity)}
 		}
 	}
 	readTime := func(flag, text string) (*time.Time, error) {
-		t, err := parseTime(text)
+		t, err := cli.ParseTime(text)
 		if err != nil {
-			return nil, UsageError{fmt.Errorf("%s: %w", flag, err)}
+			return nil, cli.UsageError{Err: fmt.Errorf("%s: %w", flag, err)}
 		}
-		return new(s.readAnchor(ctx, c.Account, t, terms.Cadence.Timezone, nil)), nil
+		return new(s.ReadAnchor(ctx, c.Account, t, terms.Cadence.Timezone, nil)), nil
 	}
 	if c.Anchor != "" {
 		if want.Anchor, err = readTime("--anchor", c.Anchor); err != nil {
@@ -212,20 +187,20 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 		}
 	}
 	var changesAt *time.Time
-	pending := c.amendedChange(stored, s.changes.keeps() && want.Plan == stored.Plan)
+	pending := c.amendedChange(stored, s.Changes.Keeps() && want.Plan == stored.Plan)
 	switch hasChange := c.Then != nil || c.ThenCancel || c.ThenQuantity != 0; {
 	case !hasChange && c.At+c.ThenOverageLimit == "":
 		return nil
 	case pending != nil && c.At == "":
 		changesAt = &pending.At
 	case !hasChange && pending == nil:
-		return UsageError{message.New("--at and --then-overage-limit apply to a scheduled change. Add --then, --then-quantity or --then-cancel.")}
+		return cli.UsageError{Err: message.New("--at and --then-overage-limit apply to a scheduled change. Add --then, --then-quantity or --then-cancel.")}
 	case cmp.Or(c.At, periodEnd) != periodEnd:
 		if changesAt, err = readTime("--at", c.At); err != nil {
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{message.New("Add --at with a date or time for the scheduled change. You are setting a first plan or a new --anchor, so the end of the billing period is not known yet.")}
+		return cli.UsageError{Err: message.New("Add --at with a date or time for the scheduled change. You are setting a first plan or a new --anchor, so the end of the billing period is not known yet.")}
 	default:
 		changesAt = &stored.Period.End
 	}
@@ -249,15 +224,15 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 }
 
 // cellAmount writes an amount of a capability for a table. It is empty without a capability.
-func (s *Conn) cellAmount(ctx context.Context, of string, n int64) string {
-	capability, err := s.capability(ctx, of)
+func cellAmount(ctx context.Context, s *cli.Conn, of string, n int64) string {
+	capability, err := s.CapabilityByID(ctx, of)
 	if err != nil {
 		return ""
 	}
-	return formatAmount(n, capability.Decimals)
+	return cli.FormatAmount(n, capability.Decimals)
 }
 
-func (s *Conn) planColumns(ctx context.Context) []column[client.EntityPlan] {
+func planColumns(ctx context.Context, s *cli.Conn) []cli.Column[client.EntityPlan] {
 	type row = client.EntityPlan
 	ofPeriod := func(cell func(*client.PlanPeriod) string) func(row) string {
 		return func(p row) string {
@@ -267,20 +242,20 @@ func (s *Conn) planColumns(ctx context.Context) []column[client.EntityPlan] {
 			return cell(p.Period)
 		}
 	}
-	return []column[row]{
-		{title: "ENTITY", cell: func(p row) string { return p.Entity }},
-		{title: "PLAN", cell: func(p row) string { return withSeats(p.Plan, p.Quantity) }},
-		{title: "STATUS", cell: func(p row) string { return p.Status }},
-		{title: "BALANCE", number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, p.Balance) }},
-		{title: "USED", number: true, cell: ofPeriod(func(p *client.PlanPeriod) string { return s.cellAmount(ctx, p.Capability, p.Used) })},
-		{title: "OVERAGE LIMIT", number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, p.OverageLimit) }},
-		{title: "OWN PRICE", number: true, optional: true, cell: func(p row) string { return string(p.Price) }},
-		{title: "PERIOD ENDS", cell: ofPeriod(func(p *client.PlanPeriod) string { return at(&p.End) })},
-		{title: "THEN", cell: func(p row) string {
+	return []cli.Column[row]{
+		{Title: "ENTITY", Cell: func(p row) string { return p.Entity }},
+		{Title: "PLAN", Cell: func(p row) string { return withSeats(p.Plan, p.Quantity) }},
+		{Title: "STATUS", Cell: func(p row) string { return p.Status }},
+		{Title: "BALANCE", Number: true, Cell: func(p row) string { return cellAmount(ctx, s, p.Capability, p.Balance) }},
+		{Title: "USED", Number: true, Cell: ofPeriod(func(p *client.PlanPeriod) string { return cellAmount(ctx, s, p.Capability, p.Used) })},
+		{Title: "OVERAGE LIMIT", Number: true, Cell: func(p row) string { return cellAmount(ctx, s, p.Capability, p.OverageLimit) }},
+		{Title: "OWN PRICE", Number: true, Optional: true, Cell: func(p row) string { return string(p.Price) }},
+		{Title: "PERIOD ENDS", Cell: ofPeriod(func(p *client.PlanPeriod) string { return cli.FormatTime(&p.End) })},
+		{Title: "THEN", Cell: func(p row) string {
 			if p.Then == nil {
 				return ""
 			}
-			zone, _ := s.zoneOf(ctx, s.account) // a time says its offset, so UTC is right, too
+			zone, _ := s.ZoneOf(ctx, s.NamedAccount) // a time says its offset, so UTC is right, too
 			return cmp.Or(withSeats(p.Then.Plan, p.Then.Quantity), "cancelled") + " at " + p.Then.At.In(zone.Location()).Format(time.RFC3339)
 		}},
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -31,33 +33,33 @@ type policyCmd struct {
 }
 
 // policyTable prints policies. A rare setting has a column only where a policy has it.
-func policyTable(ctx context.Context, s *Conn) printer[client.Policy, client.Policy] {
-	allowance := column[client.Policy]{title: "ALLOWANCE", optional: true, cell: func(p client.Policy) string {
+func policyTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Policy, client.Policy] {
+	allowance := cli.Column[client.Policy]{Title: "ALLOWANCE", Optional: true, Cell: func(p client.Policy) string {
 		a := p.Allowance
 		if a == nil {
 			return ""
 		}
-		return a.Capability + "=" + s.cellAmount(ctx, a.Capability, a.Amount) + "/" + a.Cadence.Period()
+		return a.Capability + "=" + cellAmount(ctx, s, a.Capability, a.Amount) + "/" + a.Cadence.Period()
 	}}
-	keyLife := column[client.Policy]{title: "MAX KEY DAYS", optional: true, cell: func(p client.Policy) string {
+	keyLife := cli.Column[client.Policy]{Title: "MAX KEY DAYS", Optional: true, Cell: func(p client.Policy) string {
 		if p.MaxKeyDays == nil {
 			return ""
 		}
 		return strconv.Itoa(*p.MaxKeyDays)
 	}}
-	strict := column[client.Policy]{title: "STRICT", optional: true, cell: func(p client.Policy) string {
+	strict := cli.Column[client.Policy]{Title: "STRICT", Optional: true, Cell: func(p client.Policy) string {
 		return map[bool]string{true: "yes"}[p.Strict]
 	}}
 	lowBalance := lowBalanceColumn(ctx, s, func(p client.Policy) []client.Budget { return p.Budgets })
-	return table(s, append(slices.Clone(policyColumns), allowance, keyLife, strict, lowBalance))
+	return cli.Table(s, append(slices.Clone(policyColumns), allowance, keyLife, strict, lowBalance))
 }
 
-var policyColumns = []column[client.Policy]{
-	{title: "POLICY", cell: func(p client.Policy) string { return p.ID }},
-	{title: "NAME", cell: func(p client.Policy) string { return p.Name }},
-	{title: "MODE", cell: func(p client.Policy) string { return p.Mode }},
-	{title: "DEFAULT", cell: func(p client.Policy) string { return map[bool]string{true: "yes"}[p.Default] }},
-	{title: "MODELS", cell: func(p client.Policy) string {
+var policyColumns = []cli.Column[client.Policy]{
+	{Title: "POLICY", Cell: func(p client.Policy) string { return p.ID }},
+	{Title: "NAME", Cell: func(p client.Policy) string { return p.Name }},
+	{Title: "MODE", Cell: func(p client.Policy) string { return p.Mode }},
+	{Title: "DEFAULT", Cell: func(p client.Policy) string { return map[bool]string{true: "yes"}[p.Default] }},
+	{Title: "MODELS", Cell: func(p client.Policy) string {
 		models := describeLists(p.Models.Allow, p.Models.Block)
 		if len(p.ModelsExcept) > 0 {
 			models += " (except for " + describeLists(p.ModelsExcept, nil) + ")"
@@ -67,15 +69,15 @@ var policyColumns = []column[client.Policy]{
 		}
 		return models
 	}},
-	{title: "IPS", cell: func(p client.Policy) string { return describeLists(p.IPs.Allow, p.IPs.Block) }},
-	{title: "MEMBERS", cell: func(p client.Policy) string { return describeLists(p.Members.Allow, p.Members.Deny) }},
-	{title: "RATES", cell: func(p client.Policy) string { return describeRates(p) }},
-	{title: "BUDGETS", cell: func(p client.Policy) string { return strconv.Itoa(len(p.Budgets)) }},
-	{title: "TOOLS", cell: func(p client.Policy) string {
+	{Title: "IPS", Cell: func(p client.Policy) string { return describeLists(p.IPs.Allow, p.IPs.Block) }},
+	{Title: "MEMBERS", Cell: func(p client.Policy) string { return describeLists(p.Members.Allow, p.Members.Deny) }},
+	{Title: "RATES", Cell: func(p client.Policy) string { return describeRates(p) }},
+	{Title: "BUDGETS", Cell: func(p client.Policy) string { return strconv.Itoa(len(p.Budgets)) }},
+	{Title: "TOOLS", Cell: func(p client.Policy) string {
 		tools := cmp.Or(p.Tools, new(client.ToolLists))
 		return describeLists(tools.Allow, tools.Block)
 	}},
-	{title: "GUARDRAILS", cell: func(p client.Policy) string { return strings.Join(p.Guardrails, " ") }},
+	{Title: "GUARDRAILS", Cell: func(p client.Policy) string { return strings.Join(p.Guardrails, " ") }},
 }
 
 // describeLists writes what is allowed, and what is not behind a minus.
@@ -95,7 +97,7 @@ func describeRates(p client.Policy) string {
 	for _, l := range p.RateLimits {
 		limit := strconv.FormatInt(l.Limit, 10)
 		if l.Capability == "usd" {
-			limit = formatAmount(l.Limit, usdDecimals)
+			limit = cli.FormatAmount(l.Limit, usdDecimals)
 		}
 		out = append(out, l.Capability+"="+limit+"/"+l.Every)
 	}
@@ -152,9 +154,9 @@ type policySetCmd struct {
 
 	allowanceFlags
 	budgetFlags
-	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
-	AdminFlags
-	changeFlags[client.Policy]
+	Options apply.BudgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
+	cli.AdminFlags
+	cli.ChangeFlags[client.Policy]
 }
 
 // Help is shown below the flags' summary.
@@ -163,152 +165,115 @@ func (*policySetCmd) Help() string {
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if isRepeated(k, "allowance") {
-		return UsageError{message.New("A plan can have only one --allowance. To limit other metrics too, use --budget, such as --budget images=10/month.")}
+	if cli.IsRepeated(k, "allowance") {
+		return cli.UsageError{Err: message.New("A plan can have only one --allowance. To limit other metrics too, use --budget, such as --budget images=10/month.")}
 	}
-	if c.Allowance != "" && len(c.Budget) == 0 && isGiven(k, "timezone") {
-		return UsageError{message.New("--timezone works only with --budget. To set the time zone of --allowance, use --allowance-timezone.")}
+	if c.Allowance != "" && len(c.Budget) == 0 && cli.IsGiven(k, "timezone") {
+		return cli.UsageError{Err: message.New("--timezone works only with --budget. To set the time zone of --allowance, use --allowance-timezone.")}
 	}
-	return c.With(k, func(s *Conn) error {
-		s.changes.edit.inspect = func(stored change.Object) error { return c.checkMode(k, s.changes.edit, stored) }
-		p := copyFlags(k, client.Policy{ID: c.ID, WaitForApprovalMS: c.WaitForApproval.Milliseconds()})
+	return c.With(k, func(s *cli.Conn) error {
+		s.Changes.Edit.Inspect = func(stored change.Object) error { return c.checkMode(k, s.Changes.Edit, stored) }
+		p := cli.CopyFlags(k, client.Policy{ID: c.ID, WaitForApprovalMS: c.WaitForApproval.Milliseconds()})
 		for _, text := range c.Fallback {
 			from, to, ok := strings.Cut(text, "=")
 			if !ok {
-				return UsageError{message.New("--fallback %s must have the form FROM=TO, such as 'claude-opus-*=claude-sonnet-5'.", text)}
+				return cli.UsageError{Err: message.New("--fallback %s must have the form FROM=TO, such as 'claude-opus-*=claude-sonnet-5'.", text)}
 			}
 			p.Fallbacks = append(p.Fallbacks, client.Fallback{From: from, To: to})
 		}
 		var err error
 		for _, text := range c.Rate {
-			limit, err := s.parseRate(ctx, text)
+			limit, err := s.ParseRate(ctx, text)
 			if err != nil {
 				return fmt.Errorf("--rate %w", err)
 			}
 			p.RateLimits = append(p.RateLimits, limit)
 		}
-		if p.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
+		if p.Budgets, err = budgetsWith(ctx, s, c.Budget, &c.Options); err != nil {
 			return err
 		}
 		if p.Allowance, err = c.allowanceFlags.read(ctx, s, c.policyRef); err != nil {
 			return err
 		}
-		return policyTable(ctx, s).one(s.putPolicy(ctx, c.Account, p))
+		return policyTable(ctx, s).One(apply.PutPolicy(ctx, s, c.Account, p))
 	})
 }
 
 // checkMode refuses to change an observing policy unless the command says whether it goes on observing. Its author may
 // believe that a policy without --observe is enforced.
-func (c *policySetCmd) checkMode(k *kong.Context, e *edit, stored change.Object) error {
-	removesMode := slices.ContainsFunc(e.removals, func(name string) bool { return e.pathOf(name) == "mode" })
-	saysMode := slices.Contains(e.named, "mode") || removesMode || c.Keep
+func (c *policySetCmd) checkMode(k *kong.Context, e *cli.Edit, stored change.Object) error {
+	removesMode := slices.ContainsFunc(e.Removals, func(name string) bool { return e.PathOf(name) == "mode" })
+	saysMode := slices.Contains(e.Named, "mode") || removesMode || c.Keep
 	if stored["mode"] != "observe" || saysMode {
 		return nil
 	}
 	const format = "The policy %s only observes calls. Choose whether that should continue.\nTo keep observing, run:\n  %s\nTo enforce it, run:\n  %s"
-	return message.New(format, visible(c.ID), commandWith(k, "--observe"), commandWith(k, "--enforce"))
-}
-
-// putPolicy writes a policy, whose budgets keep their time zones and anchors.
-func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (client.Policy, error) {
-	if len(p.Budgets) > 0 {
-		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
-		if err != nil && !isHidden(err) {
-			return stored, message.New("The policy was not saved, because its current budgets could not be loaded: %w", err)
-		}
-		s.inheritCadences(ctx, account, p.Budgets, stored.Budgets)
-	}
-	if s.skipsListed(ctx, &p) {
-		return p, nil
-	}
-	stored, err := s.PutPolicy(ctx, account, p)
-	s.printWarnings(stored.Warnings...)
-	return stored, err
-}
-
-// parseRate reads a rate limit as a person writes it. Its errors begin with the text.
-func (s *Conn) parseRate(ctx context.Context, text string) (l client.RateLimit, err error) {
-	name, rest, named := strings.Cut(text, "=")
-	amount, every, cut := strings.Cut(rest, "/")
-	if !named || !cut {
-		return l, UsageError{message.New("%s: A rate limit must have the form METRIC=LIMIT/PERIOD, such as requests=60/minute.", text)}
-	}
-	capability, err := s.capability(ctx, name)
-	if err != nil {
-		return l, fmt.Errorf("%s: %w", text, err)
-	}
-	every, burst, bursts := strings.Cut(every, ",")
-	l = client.RateLimit{Capability: name, Every: every}
-	if l.Limit, err = parseAmount(amount, capability.Decimals); err == nil && bursts {
-		l.Burst, err = parseAmount(burst, capability.Decimals)
-	}
-	if err != nil {
-		return l, UsageError{fmt.Errorf("%s: %w", text, err)}
-	}
-	return l, nil
+	return message.New(format, cli.Visible(c.ID), cli.CommandWith(k, "--observe"), cli.CommandWith(k, "--enforce"))
 }
 
 type policyListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *policyListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return policyTable(ctx, s).all(s.Policies(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return policyTable(ctx, s).All(s.Policies(ctx, c.Account)) })
 }
 
 type policyGetCmd struct {
 	policyRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *policyGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return policyTable(ctx, s).one(s.Policy(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return policyTable(ctx, s).One(s.Policy(ctx, c.Account, c.ID)) })
 }
 
 type policyDeleteCmd struct {
 	policyRef
 	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *policyDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Delete policy %s? It will stop applying to all entities and keys, and its budgets will be deleted with their usage counts.", c.ID)
-	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeletePolicy(ctx, c.Account, c.ID) })
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error { return s.DeletePolicy(ctx, c.Account, c.ID) })
 }
 
-var bindingColumns = []column[client.Bindings]{
-	{title: "KEYS", cell: func(b client.Bindings) string { return strings.Join(b.Keys, " ") }},
-	{title: "ENTITIES", cell: func(b client.Bindings) string { return strings.Join(b.Entities, " ") }},
+var bindingColumns = []cli.Column[client.Bindings]{
+	{Title: "KEYS", Cell: func(b client.Bindings) string { return strings.Join(b.Keys, " ") }},
+	{Title: "ENTITIES", Cell: func(b client.Bindings) string { return strings.Join(b.Entities, " ") }},
 }
 
 type policyBindCmd struct {
 	policyRef
 	Entities []string `names:"entities" arg:"" optional:"" name:"entity" help:"Entities to bind the policy to. It also applies to their descendants."`
 	Key      []string `names:"keys" help:"IDs of keys to bind the policy to." placeholder:"key_…"`
-	AdminFlags
-	changeFlags[client.Bindings]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Bindings]
 }
 
 func (c *policyBindCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, bindingColumns).one(s.BindPolicy(ctx, c.Account, c.ID, client.Bindings{Keys: slices.DeleteFunc(c.Key, isOwnSecret), Entities: c.Entities}))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, bindingColumns).One(s.BindPolicy(ctx, c.Account, c.ID, client.Bindings{
+			Keys: slices.DeleteFunc(c.Key, cli.IsOwnSecret), Entities: c.Entities,
+		}))
 	})
 }
 
 type policyBindingsCmd struct {
 	policyRef
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *policyBindingsCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, bindingColumns).one(s.Bindings(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, bindingColumns).One(s.Bindings(ctx, c.Account, c.ID)) })
 }
 
 type policyEffectiveCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `arg:"" help:"ID of an entity, or of a key."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // effectiveRow is one contribution with the part that it is of.
@@ -317,25 +282,25 @@ type effectiveRow struct {
 	client.Contribution
 }
 
-var effectiveColumns = []column[effectiveRow]{
-	{title: "PART", cell: func(r effectiveRow) string { return r.part }},
-	{title: "POLICY", cell: func(r effectiveRow) string { return r.Policy }},
-	{title: "BOUND TO", cell: func(r effectiveRow) string { return r.BoundTo }},
-	{title: "DECIDES", cell: func(r effectiveRow) string { return map[bool]string{true: "yes", false: "no"}[r.Decides] }},
-	{title: "VALUE", cell: func(r effectiveRow) string {
+var effectiveColumns = []cli.Column[effectiveRow]{
+	{Title: "PART", Cell: func(r effectiveRow) string { return r.part }},
+	{Title: "POLICY", Cell: func(r effectiveRow) string { return r.Policy }},
+	{Title: "BOUND TO", Cell: func(r effectiveRow) string { return r.BoundTo }},
+	{Title: "DECIDES", Cell: func(r effectiveRow) string { return map[bool]string{true: "yes", false: "no"}[r.Decides] }},
+	{Title: "VALUE", Cell: func(r effectiveRow) string {
 		text, _ := json.Marshal(r.Value) // it came as JSON
 		return string(text)
 	}},
 }
 
 func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		e, err := s.EffectivePolicies(ctx, c.Account, "", c.Entity)
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, e)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, e)
 		}
 		for _, w := range e.Warnings {
 			fmt.Fprintln(k.Stderr, "warning:", w)
@@ -352,36 +317,36 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 				rows = append(rows, effectiveRow{p.part, x})
 			}
 		}
-		return writeTable(s.Out, effectiveColumns, rows)
+		return cli.WriteTable(s.Out, effectiveColumns, rows)
 	})
 }
 
 type refusalsCmd struct {
-	Account   string  `arg:"" help:"ID of the account."`
-	Entity    string  `help:"Only for the team, project or customer with this ID, and everything under it."`
-	Key       string  `help:"Only for the key with this ID." placeholder:"key_…"`
-	Code      string  `help:"Only refusals with this code, such as budget_exhausted."`
-	RequestID string  `name:"request-id" help:"Show only the refusal with this request ID. Find the ID in the gateway's Bursar-Request-Id response header, or in the request_id field of a budget check." placeholder:"ID"`
-	Member    string  `help:"Only for this member."`
-	Subject   subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	To        moment  `help:"Only refusals before this time." placeholder:"TIME"`
-	Limit     int     `default:"20" help:"Maximum rows."`
-	AdminFlags
+	Account   string      `arg:"" help:"ID of the account."`
+	Entity    string      `help:"Only for the team, project or customer with this ID, and everything under it."`
+	Key       string      `help:"Only for the key with this ID." placeholder:"key_…"`
+	Code      string      `help:"Only refusals with this code, such as budget_exhausted."`
+	RequestID string      `name:"request-id" help:"Show only the refusal with this request ID. Find the ID in the gateway's Bursar-Request-Id response header, or in the request_id field of a budget check." placeholder:"ID"`
+	Member    string      `help:"Only for this member."`
+	Subject   cli.Subject `help:"Only for this end user, session or tag, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	To        cli.Moment  `help:"Only refusals before this time." placeholder:"TIME"`
+	Limit     int         `default:"20" help:"Maximum rows."`
+	cli.AdminFlags
 }
 
-var refusalColumns = []column[client.RefusedCheck]{
-	{title: "AT", cell: func(r client.RefusedCheck) string { return at(&r.At) }},
-	{title: "CODE", cell: func(r client.RefusedCheck) string {
+var refusalColumns = []cli.Column[client.RefusedCheck]{
+	{Title: "AT", Cell: func(r client.RefusedCheck) string { return cli.FormatTime(&r.At) }},
+	{Title: "CODE", Cell: func(r client.RefusedCheck) string {
 		if r.Observed {
 			return r.Code + " (observed only)"
 		}
 		return r.Code
 	}},
-	{title: "ENTITIES", cell: func(r client.RefusedCheck) string { return strings.Join(r.Entities, " ") }},
-	{title: "KEY", cell: func(r client.RefusedCheck) string { return orDash(r.Key) }},
-	{title: "MODEL", cell: func(r client.RefusedCheck) string { return orDash(r.Model) }},
-	{title: "POLICY", cell: func(r client.RefusedCheck) string { return orDash(r.Policy) }},
-	{title: "WHY", cell: func(r client.RefusedCheck) string {
+	{Title: "ENTITIES", Cell: func(r client.RefusedCheck) string { return strings.Join(r.Entities, " ") }},
+	{Title: "KEY", Cell: func(r client.RefusedCheck) string { return orDash(r.Key) }},
+	{Title: "MODEL", Cell: func(r client.RefusedCheck) string { return orDash(r.Model) }},
+	{Title: "POLICY", Cell: func(r client.RefusedCheck) string { return orDash(r.Policy) }},
+	{Title: "WHY", Cell: func(r client.RefusedCheck) string {
 		if r.Provider != "" {
 			return fmt.Sprintf("%s: %s (request %s)", r.Provider, orDash(r.Detail), r.RequestID)
 		}
@@ -390,12 +355,12 @@ var refusalColumns = []column[client.RefusedCheck]{
 }
 
 // withAmounts adds a budget's numbers to a message that lacks them: a caller who pays in credits is told no dollars.
-func withAmounts(ctx context.Context, s *Conn, r client.RefusedCheck) client.RefusedCheck {
+func withAmounts(ctx context.Context, s *cli.Conn, r client.RefusedCheck) client.RefusedCheck {
 	if r.DeniedBy == nil || strings.ContainsAny(r.Message, "0123456789") {
 		return r
 	}
 	budget := r.DeniedBy.Denial
-	budget.Decimals = s.decimals(ctx, budget.Capability).Decimals
+	budget.Decimals = s.Decimals(ctx, budget.Capability).Decimals
 	amounts := client.RefusalMessage(&client.CheckResponse{Code: client.Code(r.Code), DeniedBy: &budget})
 	r.Message = strings.TrimSpace(r.Message + " " + amounts)
 	return r
@@ -409,24 +374,24 @@ func orDash(s *string) string {
 }
 
 func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		row := func(r client.RefusedCheck) client.RefusedCheck { return withAmounts(ctx, s, r) }
-		return tableOf(s, refusalColumns, row).part(recentOf(s, c.Limit, func(limit int) ([]client.RefusedCheck, error) {
+		return cli.TableOf(s, refusalColumns, row).Part(cli.RecentOf(s, c.Limit, func(limit int) ([]client.RefusedCheck, error) {
 			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{
 				Entity: c.Entity, Key: keyID(c.Key), Member: c.Member, Subject: string(c.Subject),
 				Code: c.Code, RequestID: c.RequestID, To: c.To.Time, Limit: limit,
 			})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
-				fmt.Fprintln(s.warnings, "warning: No refusal was found for this request ID. Either the call was not refused, the refusal is too old, or the node that refused it is down.")
-				fmt.Fprintf(s.warnings, "To find a served call: %s\n", input.Command("ledger list %s --event-id %s", c.Account, c.RequestID))
+				fmt.Fprintln(s.Warnings, "warning: No refusal was found for this request ID. Either the call was not refused, the refusal is too old, or the node that refused it is down.")
+				fmt.Fprintf(s.Warnings, "To find a served call: %s\n", input.Command("ledger list %s --event-id %s", c.Account, c.RequestID))
 			}
 			return found, err
 		}))
 	})
 }
 
-var entityPolicyColumns = []column[client.EntityPolicies]{
-	{title: "POLICIES", cell: func(p client.EntityPolicies) string { return strings.Join(p.Policies, " ") }},
+var entityPolicyColumns = []cli.Column[client.EntityPolicies]{
+	{Title: "POLICIES", Cell: func(p client.EntityPolicies) string { return strings.Join(p.Policies, " ") }},
 }
 
 type entityPoliciesCmd struct {
@@ -434,18 +399,18 @@ type entityPoliciesCmd struct {
 	Entity   string   `arg:"" help:"ID of the entity."`
 	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"Policies to bind to the entity. If omitted, its current policies are shown."`
 	None     bool     `names:"policies" env:"-" help:"Unbind all policies from the entity, and delete the budgets that those policies gave it."`
-	AdminFlags
-	changeFlags[client.EntityPolicies]
+	cli.AdminFlags
+	cli.ChangeFlags[client.EntityPolicies]
 }
 
 func (c *entityPoliciesCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.None && len(c.Policies) > 0 {
-		return UsageError{message.New("Give policies or --none, not both.")}
+		return cli.UsageError{Err: message.New("Give policies or --none, not both.")}
 	}
-	return c.With(k, func(s *Conn) error {
-		if !asksForChange(k) {
-			return table(s, entityPolicyColumns).one(s.EntityPolicies(ctx, c.Account, c.Entity))
+	return c.With(k, func(s *cli.Conn) error {
+		if !cli.AsksForChange(k) {
+			return cli.Table(s, entityPolicyColumns).One(s.EntityPolicies(ctx, c.Account, c.Entity))
 		}
-		return table(s, entityPolicyColumns).one(s.PutEntityPolicies(ctx, c.Account, c.Entity, c.Policies))
+		return cli.Table(s, entityPolicyColumns).One(s.PutEntityPolicies(ctx, c.Account, c.Entity, c.Policies))
 	})
 }

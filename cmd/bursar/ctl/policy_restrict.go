@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -21,7 +22,7 @@ type policyRestrictCmd struct {
 	Model   string   `arg:"" help:"A model or a pattern, such as 'claude-opus-*'."`
 	To      []string `required:"" env:"-" help:"ID of a team or project that may use the model; repeatable. Teams that were already allowed stay allowed." placeholder:"TEAM"`
 	ID      string   `env:"-" help:"ID of the policy. By default, the ID is based on the model's name, such as restricted-claude-opus." placeholder:"POLICY"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 // Help is shown below the flags' summary.
@@ -38,7 +39,7 @@ var notInID = regexp.MustCompile(`[^a-z0-9]+`)
 
 func (c *policyRestrictCmd) Run(ctx context.Context, k *kong.Context) error {
 	id := cmp.Or(c.ID, strings.Trim(notInID.ReplaceAllString("restricted-"+strings.ToLower(c.Model), "-"), "-"))
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		write, err := c.policyWrite(ctx, s, id)
 		if err != nil {
 			return err
@@ -52,18 +53,18 @@ func (c *policyRestrictCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		for _, w := range []client.Write{write, bind} {
-			s.warnOf(ctx, w)
+			s.WarnOf(ctx, w)
 			if _, err := s.Edit(ctx, w); err != nil {
 				return err
 			}
 		}
-		return table(s, policyColumns).one(s.Policy(ctx, c.Account, id))
+		return cli.Table(s, policyColumns).One(s.Policy(ctx, c.Account, id))
 	})
 }
 
 // policyWrite returns the edit that creates the policy, or adds the teams to it.
-func (c *policyRestrictCmd) policyWrite(ctx context.Context, s *Conn, id string) (client.Write, error) {
-	w := client.Write{Method: http.MethodPut, Path: accountPath(c.Account, "policies", id)}
+func (c *policyRestrictCmd) policyWrite(ctx context.Context, s *cli.Conn, id string) (client.Write, error) {
+	w := client.Write{Method: http.MethodPut, Path: cli.AccountPath(c.Account, "policies", id)}
 	stored, err := s.Policy(ctx, c.Account, id)
 	switch {
 	case errors.Is(err, client.ErrNotFound):
@@ -74,7 +75,7 @@ func (c *policyRestrictCmd) policyWrite(ctx context.Context, s *Conn, id string)
 	case err != nil:
 		return w, err
 	case !slices.Equal(stored.Models.Block, []string{c.Model}) || len(stored.Models.Allow) > 0:
-		return w, UsageError{message.New("The policy %s already exists for other models. Choose another ID with --id.", id)}
+		return w, cli.UsageError{Err: message.New("The policy %s already exists for other models. Choose another ID with --id.", id)}
 	default:
 		w.From, w.Body = []byte(`{"models_except":[]}`), change.Encode(change.Object{"models_except": c.To})
 	}

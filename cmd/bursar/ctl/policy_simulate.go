@@ -9,15 +9,16 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type policySimulateCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	File    string `arg:"" help:"JSON file with the budgets and policies to try, in the API's format. Put budgets in the field 'assignments', and policies in the field 'policies'. Give - to read standard input."`
-	From    moment `help:"Only calls from this time on. Default: the last 30 days." placeholder:"TIME"`
-	To      moment `help:"Only calls before this time." placeholder:"TIME"`
-	AdminFlags
+	Account string     `arg:"" help:"ID of the account."`
+	File    string     `arg:"" help:"JSON file with the budgets and policies to try, in the API's format. Put budgets in the field 'assignments', and policies in the field 'policies'. Give - to read standard input."`
+	From    cli.Moment `help:"Only calls from this time on. Default: the last 30 days." placeholder:"TIME"`
+	To      cli.Moment `help:"Only calls before this time." placeholder:"TIME"`
+	cli.AdminFlags
 }
 
 // maxProposalBytes is what the control plane takes.
@@ -25,25 +26,25 @@ const maxProposalBytes = 1 << 20
 
 func (c *policySimulateCmd) Run(ctx context.Context, k *kong.Context) error {
 	var proposal client.Simulation
-	text, err := readInput(c.File, maxProposalBytes)
+	text, err := cli.ReadInput(c.File, maxProposalBytes)
 	if err == nil {
 		err = input.JSON(text, &proposal)
 	}
 	if err != nil {
-		return inFile(c.File, err)
+		return cli.InFile(c.File, err)
 	}
-	for given, to := range map[*moment]**time.Time{&c.From: &proposal.From, &c.To: &proposal.To} {
-		if t := given.orNil(); t != nil {
+	for given, to := range map[*cli.Moment]**time.Time{&c.From: &proposal.From, &c.To: &proposal.To} {
+		if t := given.OrNil(); t != nil {
 			*to = t
 		}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		out, err := s.Simulate(ctx, c.Account, proposal)
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, out)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, out)
 		}
 		for _, w := range out.Warnings {
 			fmt.Fprintln(k.Stderr, "warning:", w)
@@ -52,21 +53,21 @@ func (c *policySimulateCmd) Run(ctx context.Context, k *kong.Context) error {
 		if len(out.Items) == 0 {
 			return nil
 		}
-		return writeTable(s.Out, inZone(s, simulatedColumns), out.Items)
+		return cli.WriteTable(s.Out, cli.InZone(s, simulatedColumns), out.Items)
 	})
 }
 
-var simulatedColumns = []column[client.SimulatedRefusal]{
-	{title: "ENTITY", cell: func(r client.SimulatedRefusal) string { return r.Entity }},
-	{title: "REFUSED", number: true, cell: func(r client.SimulatedRefusal) string { return fmt.Sprint(r.Refused) }},
-	{title: "BY", cell: func(r client.SimulatedRefusal) string {
+var simulatedColumns = []cli.Column[client.SimulatedRefusal]{
+	{Title: "ENTITY", Cell: func(r client.SimulatedRefusal) string { return r.Entity }},
+	{Title: "REFUSED", Number: true, Cell: func(r client.SimulatedRefusal) string { return fmt.Sprint(r.Refused) }},
+	{Title: "BY", Cell: func(r client.SimulatedRefusal) string {
 		if r.By.Policy == "" {
 			return fmt.Sprintf("the %s budget of %s", r.By.Capability, r.By.Entity)
 		}
 		return strings.TrimSpace(fmt.Sprintf("policy %s at %s %s", r.By.Policy, r.By.BoundTo, r.By.Capability))
 	}},
-	{title: "FIRST", cell: func(r client.SimulatedRefusal) string { return at(&r.FirstAt) }},
-	{title: "USD", number: true, cell: func(r client.SimulatedRefusal) string { return formatAmount(r.USD, 9) }},
+	{Title: "FIRST", Cell: func(r client.SimulatedRefusal) string { return cli.FormatTime(&r.FirstAt) }},
+	{Title: "USD", Number: true, Cell: func(r client.SimulatedRefusal) string { return cli.FormatAmount(r.USD, 9) }},
 }
 
 type tokenExplainCmd struct {
@@ -74,20 +75,20 @@ type tokenExplainCmd struct {
 	Token   string `arg:"" help:"ID of the token (tok_…), not its secret."`
 	Action  string `arg:"" help:"A permission, such as key:write or ledger:read."`
 	Entity  string `arg:"" help:"Entity to check the permission on."`
-	AdminFlags
+	cli.AdminFlags
 }
 
-var explanationColumns = []column[client.Explanation]{
-	{title: "ALLOWED", cell: func(e client.Explanation) string { return map[bool]string{true: "yes", false: "no"}[e.Allowed] }},
-	{title: "DECIDED BY", cell: func(e client.Explanation) string { return e.DecidedBy }},
-	{title: "PLACE", cell: func(e client.Explanation) string { return strings.Join(e.Place.Path, " > ") }},
-	{title: "HOLDS", cell: func(e client.Explanation) string { return heldText(e.Role.Held) }},
-	{title: "NEEDS", cell: func(e client.Explanation) string { return e.Role.Needs + " at " + e.Role.At }},
-	{title: "GIVEN BY", cell: func(e client.Explanation) string { return strings.Join(e.Role.GivenBy, ", ") }},
+var explanationColumns = []cli.Column[client.Explanation]{
+	{Title: "ALLOWED", Cell: func(e client.Explanation) string { return map[bool]string{true: "yes", false: "no"}[e.Allowed] }},
+	{Title: "DECIDED BY", Cell: func(e client.Explanation) string { return e.DecidedBy }},
+	{Title: "PLACE", Cell: func(e client.Explanation) string { return strings.Join(e.Place.Path, " > ") }},
+	{Title: "HOLDS", Cell: func(e client.Explanation) string { return heldText(e.Role.Held) }},
+	{Title: "NEEDS", Cell: func(e client.Explanation) string { return e.Role.Needs + " at " + e.Role.At }},
+	{Title: "GIVEN BY", Cell: func(e client.Explanation) string { return strings.Join(e.Role.GivenBy, ", ") }},
 }
 
 func (c *tokenExplainCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, explanationColumns).one(s.Explain(ctx, c.Account, client.Question{Token: c.Token, Action: c.Action, Entity: c.Entity}))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, explanationColumns).One(s.Explain(ctx, c.Account, client.Question{Token: c.Token, Action: c.Action, Entity: c.Entity}))
 	})
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/preset"
@@ -27,22 +29,22 @@ type providerCmd struct {
 	Delete providerDeleteCmd `cmd:"" help:"Delete a provider, with its budgets."`
 }
 
-var providerColumns = []column[client.Provider]{
-	{title: "PROVIDER", cell: func(p client.Provider) string { return p.ID }},
-	{title: "KIND", cell: func(p client.Provider) string { return p.Kind }},
-	{title: "BASE URL", cell: func(p client.Provider) string { return p.BaseURL }},
-	{title: "CREDENTIAL", cell: credentialSource},
-	{title: "MODELS", cell: servedNames},
-	{title: "PRIORITY", number: true, cell: func(p client.Provider) string { return fmt.Sprint(p.Priority) }},
-	{title: "ON DISCONNECT", cell: func(p client.Provider) string { return p.OnHangup }},
-	{title: "TRANSLATES", cell: func(p client.Provider) string { return yes(p.Translate) }},
+var providerColumns = []cli.Column[client.Provider]{
+	{Title: "PROVIDER", Cell: func(p client.Provider) string { return p.ID }},
+	{Title: "KIND", Cell: func(p client.Provider) string { return p.Kind }},
+	{Title: "BASE URL", Cell: func(p client.Provider) string { return p.BaseURL }},
+	{Title: "CREDENTIAL", Cell: credentialSource},
+	{Title: "MODELS", Cell: servedNames},
+	{Title: "PRIORITY", Number: true, Cell: func(p client.Provider) string { return fmt.Sprint(p.Priority) }},
+	{Title: "ON DISCONNECT", Cell: func(p client.Provider) string { return p.OnHangup }},
+	{Title: "TRANSLATES", Cell: func(p client.Provider) string { return cli.YesNo(p.Translate) }},
 }
 
 func credentialSource(p client.Provider) string {
 	if p.FromEnvironment {
 		return "environment"
 	}
-	return yes(p.CredentialSet)
+	return cli.YesNo(p.CredentialSet)
 }
 
 // servedNames lists a provider's models or, if it serves only aliases, those that it does not refuse.
@@ -90,8 +92,8 @@ type providerSetCmd struct {
 	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. To read the value from an environment variable, write 'NAME=$VARIABLE'. Omit this flag to keep the stored headers." placeholder:"NAME=VALUE"`
 	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	providerBudgetFlags
-	AdminFlags
-	changeFlags[client.Provider]
+	cli.AdminFlags
+	cli.ChangeFlags[client.Provider]
 }
 
 // formerSettings returns the fields that a stored provider loses to the kind or the preset of x.
@@ -104,23 +106,15 @@ func formerSettings(stored change.Object, x client.Provider) []string {
 	if keepsKind || x.Preset != "" || old.Preset == "" {
 		return nil
 	}
-	_ = fillFromPreset(&old) // a preset of a later release fills in nothing
+	_ = apply.FillFromPreset(&old) // a preset of a later release fills in nothing
 	filled := change.ObjectOf(old)
 	return slices.DeleteFunc([]string{"preset", "base_url", "apis", "on_hangup", "price_prefix", "stand_in_prices"}, func(name string) bool {
 		return !reflect.DeepEqual(stored[name], filled[name])
 	})
 }
 
-// fillFromPreset gives a provider the settings of a preset that it lacks.
-func fillFromPreset(x *client.Provider) error {
-	return preset.Fill(preset.Settings{
-		Preset: &x.Preset, Kind: &x.Kind, BaseURL: &x.BaseURL, PricePrefix: &x.PricePrefix, OnHangup: &x.OnHangup,
-		APIs: &x.APIs, StandInPrices: &x.StandInPrices,
-	})
-}
-
 func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	credential, err := readSecret("--credential-file", c.CredentialFile)
+	credential, err := cli.ReadSecret("--credential-file", c.CredentialFile)
 	if err != nil {
 		return err
 	}
@@ -130,107 +124,111 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		maps.Copy(headers, c.Header)
 	}
 	if err := gateway.HeadersFromEnvironment(headers); err != nil {
-		return UsageError{fmt.Errorf("--header: %w", err)}
+		return cli.UsageError{Err: fmt.Errorf("--header: %w", err)}
 	}
-	x := copyFlags(k, client.Provider{ID: c.ID, Preset: c.Preset, Credential: credential, Headers: headers})
-	if err := fillFromPreset(&x); err != nil {
-		return UsageError{fmt.Errorf("--preset: %w", err)}
+	x := cli.CopyFlags(k, client.Provider{ID: c.ID, Preset: c.Preset, Credential: credential, Headers: headers})
+	if err := apply.FillFromPreset(&x); err != nil {
+		return cli.UsageError{Err: fmt.Errorf("--preset: %w", err)}
 	}
-	return c.With(k, func(s *Conn) error {
-		e := s.changes.edit
-		e.inspect = func(stored change.Object) error {
-			e.named = append(e.named, formerSettings(stored, x)...)
+	return c.With(k, func(s *cli.Conn) error {
+		e := s.Changes.Edit
+		e.Inspect = func(stored change.Object) error {
+			e.Named = append(e.Named, formerSettings(stored, x)...)
 			return nil
 		}
-		removals := e.takeRemovals("budget")
+		removals := e.TakeRemovals("budget")
 		changesBudget := c.Budget != "" || len(removals) > 0
 		if !changesBudget && c.BudgetAccount != "" {
-			return UsageError{message.New("--budget-account works only with --budget.")}
+			return cli.UsageError{Err: message.New("--budget-account works only with --budget.")}
 		}
 		if changesBudget {
 			return c.putWithBudget(ctx, s, x, removals)
 		}
-		return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, x))
+		return cli.Table(s, providerColumns).One(s.PutProvider(ctx, c.Account, x))
 	})
 }
 
 type providerListCmd struct {
 	Account       string `help:"List this account's own providers. Default: the providers that all accounts share." placeholder:"ID"`
 	BudgetAccount string `help:"Show how much budget this account has left with each provider. Not needed if you give --account, or if there is only one account." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *providerListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		account, _ := s.budgetAccount(ctx, cmp.Or(c.BudgetAccount, c.Account)) // without one, the list has no budgets
-		return table(s, s.providerColumnsIn(ctx, account)).all(s.Providers(ctx, c.Account))
+	return c.With(k, func(s *cli.Conn) error {
+		account, _ := budgetAccount(ctx, s, cmp.Or(c.BudgetAccount, c.Account)) // without one, the list has no budgets
+		return cli.Table(s, providerColumnsIn(ctx, s, account)).All(s.Providers(ctx, c.Account))
 	})
 }
 
 type providerRouteCmd struct {
 	Account string `arg:"" help:"ID of the account that makes the calls."`
 	Model   string `arg:"" help:"The model, as a client names it."`
-	AdminFlags
+	cli.AdminFlags
 }
 
-var modelRouteColumns = []column[client.ModelRoute]{
-	{title: "PROVIDER", cell: func(r client.ModelRoute) string { return r.Provider }},
-	{title: "SHARED", cell: func(r client.ModelRoute) string { return yes(!r.Own) }},
-	{title: "MODEL", cell: func(r client.ModelRoute) string { return r.Model }},
+var modelRouteColumns = []cli.Column[client.ModelRoute]{
+	{Title: "PROVIDER", Cell: func(r client.ModelRoute) string { return r.Provider }},
+	{Title: "SHARED", Cell: func(r client.ModelRoute) string { return cli.YesNo(!r.Own) }},
+	{Title: "MODEL", Cell: func(r client.ModelRoute) string { return r.Model }},
 }
 
 func (c *providerRouteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, modelRouteColumns).all(s.ModelRoutes(ctx, c.Account, c.Model)) })
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, modelRouteColumns).All(s.ModelRoutes(ctx, c.Account, c.Model))
+	})
 }
 
 type providerDeleteCmd struct {
 	ID      string `arg:"" help:"ID of the provider."`
 	Account string `help:"Account that the provider belongs to. Omit this flag for a provider that all accounts share." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *providerDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteProvider(ctx, c.Account, c.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteProvider(ctx, c.Account, c.ID) })
 }
 
-var providerHealthColumns = []column[client.ProviderHealth]{
-	{title: "PROVIDER", cell: func(h client.ProviderHealth) string { return h.Provider }},
-	{title: "SHARED", cell: func(h client.ProviderHealth) string { return yes(!h.Own) }},
-	{title: "STATUS", cell: func(h client.ProviderHealth) string { return h.Status }},
-	{title: "REQUESTS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Requests) }},
-	{title: "ERRORS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Errors) }},
-	{title: "P50 MS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.LatencyP50MS) }},
-	{title: "P95 MS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.LatencyP95MS) }},
-	{title: "LAST ERROR", cell: func(h client.ProviderHealth) string { return h.LastError }},
+var providerHealthColumns = []cli.Column[client.ProviderHealth]{
+	{Title: "PROVIDER", Cell: func(h client.ProviderHealth) string { return h.Provider }},
+	{Title: "SHARED", Cell: func(h client.ProviderHealth) string { return cli.YesNo(!h.Own) }},
+	{Title: "STATUS", Cell: func(h client.ProviderHealth) string { return h.Status }},
+	{Title: "REQUESTS", Number: true, Cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Requests) }},
+	{Title: "ERRORS", Number: true, Cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Errors) }},
+	{Title: "P50 MS", Number: true, Cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.LatencyP50MS) }},
+	{Title: "P95 MS", Number: true, Cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.LatencyP95MS) }},
+	{Title: "LAST ERROR", Cell: func(h client.ProviderHealth) string { return h.LastError }},
 }
 
 type providerHealthCmd struct {
 	Account string `help:"Count only this account's requests, and include its own providers. Default: all requests to the providers that accounts share." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *providerHealthCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, providerHealthColumns).all(s.ProviderHealth(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, providerHealthColumns).All(s.ProviderHealth(ctx, c.Account))
+	})
 }
 
 type providerTestCmd struct {
 	ID      string `arg:"" help:"ID of the provider."`
 	Account string `help:"Account that the provider belongs to. Omit this flag for a provider that all accounts share." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
-var providerTestColumns = []column[client.ProviderTest]{
-	{title: "OK", cell: func(t client.ProviderTest) string { return yes(t.OK) }},
-	{title: "CAUSE", cell: func(t client.ProviderTest) string { return t.Cause }},
-	{title: "MS", number: true, cell: func(t client.ProviderTest) string { return fmt.Sprint(t.LatencyMS) }},
-	{title: "MESSAGE", cell: func(t client.ProviderTest) string { return t.Message }},
+var providerTestColumns = []cli.Column[client.ProviderTest]{
+	{Title: "OK", Cell: func(t client.ProviderTest) string { return cli.YesNo(t.OK) }},
+	{Title: "CAUSE", Cell: func(t client.ProviderTest) string { return t.Cause }},
+	{Title: "MS", Number: true, Cell: func(t client.ProviderTest) string { return fmt.Sprint(t.LatencyMS) }},
+	{Title: "MESSAGE", Cell: func(t client.ProviderTest) string { return t.Message }},
 }
 
 // Run prints the result. The exit code tells a script whether the test has passed.
 func (c *providerTestCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		result, err := s.TestProvider(ctx, c.Account, c.ID, nil)
-		if err := table(s, providerTestColumns).one(result, err); err != nil || result.OK {
+		if err := cli.Table(s, providerTestColumns).One(result, err); err != nil || result.OK {
 			return err
 		}
 		return message.New("The connection test of %s failed (%s).", c.ID, result.Cause)

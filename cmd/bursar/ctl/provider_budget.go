@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -26,7 +28,7 @@ func budgetsAt(account, id string) client.AssignmentFilter {
 }
 
 // budgetAccount returns the named account, or else the only one.
-func (s *Conn) budgetAccount(ctx context.Context, named string) (string, error) {
+func budgetAccount(ctx context.Context, s *cli.Conn, named string) (string, error) {
 	if named != "" {
 		return named, nil
 	}
@@ -46,40 +48,40 @@ func (s *Conn) budgetAccount(ctx context.Context, named string) (string, error) 
 	return only, nil
 }
 
-var errWhoseBudget = UsageError{message.New("A provider's budget applies to one account. Say which account with --budget-account.")}
+var errWhoseBudget = cli.UsageError{Err: message.New("A provider's budget applies to one account. Say which account with --budget-account.")}
 
 // putWithBudget writes the provider and then its budget. Without another flag it writes only the budget, which an
 // account's admin may do for a provider of the cluster.
-func (c *providerSetCmd) putWithBudget(ctx context.Context, s *Conn, x client.Provider, removals []string) error {
-	account, err := s.budgetAccount(ctx, cmp.Or(c.BudgetAccount, c.Account))
+func (c *providerSetCmd) putWithBudget(ctx context.Context, s *cli.Conn, x client.Provider, removals []string) error {
+	account, err := budgetAccount(ctx, s, cmp.Or(c.BudgetAccount, c.Account))
 	if err != nil {
 		return err
 	}
 	if c.Account != "" && account != c.Account {
-		return UsageError{message.New("This provider serves only the account given in --account, so it cannot have a budget for another account. Leave out --budget-account.")}
+		return cli.UsageError{Err: message.New("This provider serves only the account given in --account, so it cannot have a budget for another account. Leave out --budget-account.")}
 	}
-	change, err := s.planProviderBudget(ctx, account, c.ID, c.Budget, removals)
+	change, err := planProviderBudget(ctx, s, account, c.ID, c.Budget, removals)
 	if err != nil {
 		return err
 	}
-	e := s.changes.edit
-	changesProvider := !s.changes.keeps() || len(e.named)+len(e.removals) > 0
+	e := s.Changes.Edit
+	changesProvider := !s.Changes.Keeps() || len(e.Named)+len(e.Removals) > 0
 	if changesProvider {
 		if x, err = s.PutProvider(ctx, c.Account, x); err != nil {
 			return err
 		}
 	}
-	s.changes.endEdit()
-	if err := s.changeProviderBudget(ctx, account, change); err != nil {
+	s.Changes.EndEdit()
+	if err := changeProviderBudget(ctx, s, account, change); err != nil {
 		return fmt.Errorf("the budget of %s: %w", c.ID, err)
 	}
 	if changesProvider {
-		return table(s, s.providerColumnsIn(ctx, account)).one(x, nil)
+		return cli.Table(s, providerColumnsIn(ctx, s, account)).One(x, nil)
 	}
 	if change.isNew() && len(change.removed) == 0 {
-		s.warnOfUnknownProvider(ctx, account, c.ID)
+		warnOfUnknownProvider(ctx, s, account, c.ID)
 	}
-	return assignmentTable(ctx, s).all(s.Assignments(ctx, account, budgetsAt(account, c.ID)))
+	return assignmentTable(ctx, s).All(s.Assignments(ctx, account, budgetsAt(account, c.ID)))
 }
 
 // providerBudgetChange is what --budget does to the budgets that an account has at a provider.
@@ -92,9 +94,9 @@ type providerBudgetChange struct {
 
 // planProviderBudget returns the change that --budget and --remove ask for. A budget that only gets another limit keeps its
 // count and options. Any other is added.
-func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string, removals []string) (providerBudgetChange, error) {
+func planProviderBudget(ctx context.Context, s *cli.Conn, account, id, flag string, removals []string) (providerBudgetChange, error) {
 	at := budgetsAt(account, id)
-	removed, err := s.budgetsToRemove(ctx, account, at, removals)
+	removed, err := s.BudgetsToRemove(ctx, account, at, removals)
 	if err != nil || flag == "" {
 		return providerBudgetChange{removed: removed}, err
 	}
@@ -106,13 +108,13 @@ func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string,
 	if flag == "none" {
 		return providerBudgetChange{removed: slices.DeleteFunc(stored, isOfDefault)}, nil
 	}
-	budgets, err := s.parseBudgets(ctx, []string{flag})
+	budgets, err := s.ParseBudgets(ctx, []string{flag})
 	if err != nil {
 		return providerBudgetChange{}, err
 	}
 	b := budgets[0]
 	put := client.Assignment{Entity: account, Subject: at.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models, Limit: b.Limit}
-	isAlike := func(a client.Assignment) bool { return kindOfBudget(&a) == kindOfBudget(&put) }
+	isAlike := func(a client.Assignment) bool { return apply.KindOfBudget(&a) == apply.KindOfBudget(&put) }
 	if i := slices.IndexFunc(stored, isAlike); i >= 0 {
 		put = stored[i]
 		put.Limit = b.Limit
@@ -123,22 +125,22 @@ func (s *Conn) planProviderBudget(ctx context.Context, account, id, flag string,
 // isNew reports whether the change makes a budget.
 func (c providerBudgetChange) isNew() bool { return c.put != nil && c.put.ID == "" }
 
-func (s *Conn) changeProviderBudget(ctx context.Context, account string, c providerBudgetChange) error {
+func changeProviderBudget(ctx context.Context, s *cli.Conn, account string, c providerBudgetChange) error {
 	if c.put != nil {
-		s.changes.assumed = deletionsOf(account, c.removed) // or the warnings would say that those still refuse calls
-		_, err := s.putBudgets(ctx, account, []client.Assignment{*c.put})
-		s.changes.assumed = nil
+		s.Changes.Assumed = deletionsOf(account, c.removed) // or the warnings would say that those still refuse calls
+		_, err := apply.PutBudgets(s, ctx, account, []client.Assignment{*c.put})
+		s.Changes.Assumed = nil
 		if err != nil {
 			return err
 		}
 	}
 	if c.isNew() {
-		fmt.Fprintf(s.warnings, "note: The budget counts only the calls of the account %s.\n", account)
+		fmt.Fprintf(s.Warnings, "note: The budget counts only the calls of the account %s.\n", account)
 	}
-	return s.deleteBudgets(ctx, account, c.removed)
+	return deleteBudgets(ctx, s, account, c.removed)
 }
 
-func (s *Conn) deleteBudgets(ctx context.Context, account string, budgets []client.Assignment) error {
+func deleteBudgets(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) error {
 	for _, a := range budgets {
 		if err := s.DeleteAssignment(ctx, account, a.ID); err != nil {
 			return err
@@ -156,19 +158,19 @@ func deletionsOf(account string, budgets []client.Assignment) (writes []client.W
 }
 
 // warnOfUnknownProvider warns of an id that may be mistyped. It may also be that of a provider which the caller cannot list.
-func (s *Conn) warnOfUnknownProvider(ctx context.Context, account, id string) {
+func warnOfUnknownProvider(ctx context.Context, s *cli.Conn, account, id string) {
 	own, _ := client.Collect(s.Providers(ctx, account))
 	shared, _ := client.Collect(s.Providers(ctx, ""))
 	called, _ := client.Collect(s.ProviderHealth(ctx, account))
 	isListed := slices.ContainsFunc(append(own, shared...), func(p client.Provider) bool { return p.ID == id })
 	wasCalled := slices.ContainsFunc(called, func(h client.ProviderHealth) bool { return h.Provider == id })
 	if !isListed && !wasCalled {
-		fmt.Fprintf(s.warnings, "warning: The budget was saved, but the provider %s does not exist or is not visible to you. Check the provider ID. If it is wrong, the budget has no effect.\n", id)
+		fmt.Fprintf(s.Warnings, "warning: The budget was saved, but the provider %s does not exist or is not visible to you. Check the provider ID. If it is wrong, the budget has no effect.\n", id)
 	}
 }
 
 // providerColumnsIn adds to providerColumns what is left of an account's budgets, if the caller can read them.
-func (s *Conn) providerColumnsIn(ctx context.Context, account string) []column[client.Provider] {
+func providerColumnsIn(ctx context.Context, s *cli.Conn, account string) []cli.Column[client.Provider] {
 	if account == "" {
 		return providerColumns
 	}
@@ -182,11 +184,11 @@ func (s *Conn) providerColumnsIn(ctx context.Context, account string) []column[c
 				continue
 			}
 			amount := func(n int64) string {
-				return client.FormatAmount(b.Capability, n, s.decimals(ctx, b.Capability).Decimals)
+				return client.FormatAmount(b.Capability, n, s.Decimals(ctx, b.Capability).Decimals)
 			}
 			texts = append(texts, amount(*b.Available)+" of "+amount(*b.Limit)+"/"+b.Cadence.Period())
 		}
 		return strings.Join(texts, ", ")
 	}
-	return append(slices.Clone(providerColumns), column[client.Provider]{title: "BUDGET LEFT", cell: left})
+	return append(slices.Clone(providerColumns), cli.Column[client.Provider]{Title: "BUDGET LEFT", Cell: left})
 }

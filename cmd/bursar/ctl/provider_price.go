@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -32,17 +33,17 @@ type pricesCmd struct {
 }
 
 type pricesImportCmd struct {
-	File        string `arg:"" help:"JSON file of prices, in the format of LiteLLM's model_prices_and_context_window.json. Give - to read standard input."`
-	Replace     bool   `help:"Remove imported models that are not in the file, and report how many lose their price."`
-	EffectiveAt moment `help:"Apply the prices to usage from this time on. Default: now." placeholder:"TIME"`
-	AdminFlags
+	File        string     `arg:"" help:"JSON file of prices, in the format of LiteLLM's model_prices_and_context_window.json. Give - to read standard input."`
+	Replace     bool       `help:"Remove imported models that are not in the file, and report how many lose their price."`
+	EffectiveAt cli.Moment `help:"Apply the prices to usage from this time on. Default: now." placeholder:"TIME"`
+	cli.AdminFlags
 }
 
-var storedPricesColumns = []column[client.StoredPrices]{
-	{title: "VERSION", number: true, cell: func(p client.StoredPrices) string { return versionText(p.Version) }},
-	{title: "EFFECTIVE", cell: func(p client.StoredPrices) string { return effective(p.EffectiveAt) }},
-	{title: "MODELS", number: true, cell: func(p client.StoredPrices) string { return strconv.Itoa(p.Models) }},
-	{title: "NOT CHARGED", cell: func(p client.StoredPrices) string {
+var storedPricesColumns = []cli.Column[client.StoredPrices]{
+	{Title: "VERSION", Number: true, Cell: func(p client.StoredPrices) string { return versionText(p.Version) }},
+	{Title: "EFFECTIVE", Cell: func(p client.StoredPrices) string { return effective(p.EffectiveAt) }},
+	{Title: "MODELS", Number: true, Cell: func(p client.StoredPrices) string { return strconv.Itoa(p.Models) }},
+	{Title: "NOT CHARGED", Cell: func(p client.StoredPrices) string {
 		fields := make([]string, len(p.Ignored))
 		for i, f := range p.Ignored {
 			fields[i] = f.Field
@@ -69,17 +70,17 @@ func effective(at *time.Time) string {
 func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 	data, err := readPriceMap(c.File)
 	if err != nil {
-		return inFile(c.File, err)
+		return cli.InFile(c.File, err)
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		if !c.Replace {
 			stored, err := s.MergePrices(ctx, data, c.EffectiveAt.Time)
-			s.warnOfMissingPrices(stored.WithoutPrice)
-			return table(s, storedPricesColumns).one(stored, err)
+			warnOfMissingPrices(s, stored.WithoutPrice)
+			return cli.Table(s, storedPricesColumns).One(stored, err)
 		}
 		stored, err := s.PutPrices(ctx, data, c.EffectiveAt.Time)
-		s.warnOfMissingPrices(stored.WithoutPrice)
-		if err = table(s, storedPricesColumns).one(stored, err); err != nil || s.Format == OutputJSON {
+		warnOfMissingPrices(s, stored.WithoutPrice)
+		if err = cli.Table(s, storedPricesColumns).One(stored, err); err != nil || s.Format == cli.OutputJSON {
 			return err
 		}
 		_, err = fmt.Fprintf(s.Out, "Of the models that were removed, %d now have no price, and %d still get a price from another entry in the price book.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
@@ -87,21 +88,21 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-func (s *Conn) warnOfMissingPrices(models []string) {
+func warnOfMissingPrices(s *cli.Conn, models []string) {
 	const most = 20
 	if len(models) == 0 {
 		return
 	}
-	names := strings.Join(mapped(models[:min(len(models), most)], visible), ", ")
+	names := strings.Join(cli.Mapped(models[:min(len(models), most)], cli.Visible), ", ")
 	if len(models) > most {
 		names += " and more"
 	}
-	fmt.Fprintf(s.warnings, "warning: the file has no price for %s. The file overrides the built-in prices, so these models now have no price. Gateways will refuse them "+
+	fmt.Fprintf(s.Warnings, "warning: the file has no price for %s. The file overrides the built-in prices, so these models now have no price. Gateways will refuse them "+
 		"under a hard dollar budget. Add input_cost_per_token and output_cost_per_token to each entry, in dollars per token.\n", names)
 }
 
 func readPriceMap(path string) (json.RawMessage, error) {
-	data, err := readInput(path, price.MaxMapBytes)
+	data, err := cli.ReadInput(path, price.MaxMapBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +118,7 @@ type pricesListCmd struct {
 	Search []string `arg:"" optional:"" help:"Only models whose name or provider has these words."`
 	Source string   `help:"Only prices from this source: override, imported or builtin." placeholder:"LAYER"`
 	versionFlag
-	AdminFlags
+	cli.AdminFlags
 }
 
 // modelRow is a model with its most common prices.
@@ -131,13 +132,13 @@ type modelRow struct {
 	Output   json.Number `json:"output_cost_per_token"`
 }
 
-var modelColumns = []column[modelRow]{
-	{title: "MODEL", cell: func(r modelRow) string { return r.Name }},
-	{title: "PROVIDER", cell: func(r modelRow) string { return r.Provider }},
-	{title: "INPUT", number: true, cell: func(r modelRow) string { return perMillion(r.Input) }},
-	{title: "CACHED", number: true, cell: func(r modelRow) string { return perMillion(r.Cached) }},
-	{title: "OUTPUT", number: true, cell: func(r modelRow) string { return perMillion(r.Output) }},
-	{title: "SOURCE", cell: func(r modelRow) string {
+var modelColumns = []cli.Column[modelRow]{
+	{Title: "MODEL", Cell: func(r modelRow) string { return r.Name }},
+	{Title: "PROVIDER", Cell: func(r modelRow) string { return r.Provider }},
+	{Title: "INPUT", Number: true, Cell: func(r modelRow) string { return perMillion(r.Input) }},
+	{Title: "CACHED", Number: true, Cell: func(r modelRow) string { return perMillion(r.Cached) }},
+	{Title: "OUTPUT", Number: true, Cell: func(r modelRow) string { return perMillion(r.Output) }},
+	{Title: "SOURCE", Cell: func(r modelRow) string {
 		if r.AliasOf != "" {
 			return r.Source + ", as " + r.AliasOf
 		}
@@ -157,9 +158,9 @@ func perMillion(usd json.Number) string {
 
 func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Version != 0 && (len(c.Search) > 0 || c.Source != "") {
-		return UsageError{message.New("--version lists all models of a version. Leave out the search text and --source.")}
+		return cli.UsageError{Err: message.New("--version lists all models of a version. Leave out the search text and --source.")}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		book, err := s.Prices(ctx, client.PricesFilter{Version: c.Version})
 		if err != nil {
 			return err
@@ -168,8 +169,8 @@ func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, struct {
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, struct {
 				client.PriceBook
 				Items []client.ModelPrice `json:"items"`
 			}{book, append([]client.ModelPrice{}, items...)})
@@ -181,12 +182,12 @@ func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
 				return err
 			}
 		}
-		return table(s, modelColumns).list(rows, nil)
+		return cli.Table(s, modelColumns).List(rows, nil)
 	})
 }
 
 // models returns what the flags select: the models of book, or those of all layers.
-func (c *pricesListCmd) models(ctx context.Context, s *Conn, book client.PriceBook) (items []client.ModelPrice, err error) {
+func (c *pricesListCmd) models(ctx context.Context, s *cli.Conn, book client.PriceBook) (items []client.ModelPrice, err error) {
 	if c.Version == 0 {
 		return client.Collect(s.ModelPrices(ctx, client.ModelPriceFilter{Search: strings.Join(c.Search, " "), Source: c.Source}))
 	}
@@ -201,28 +202,28 @@ func (c *pricesListCmd) models(ctx context.Context, s *Conn, book client.PriceBo
 type pricesShowCmd struct {
 	Model string `arg:"" help:"Name of the model, as you would write it in an API call."`
 	versionFlag
-	AdminFlags
+	cli.AdminFlags
 }
 
 // priceRow is one field of a model.
 type priceRow struct{ field, value string }
 
-var priceColumns = []column[priceRow]{
-	{title: "FIELD", cell: func(r priceRow) string { return r.field }},
-	{title: "USD PER UNIT", cell: func(r priceRow) string { return r.value }},
+var priceColumns = []cli.Column[priceRow]{
+	{Title: "FIELD", Cell: func(r priceRow) string { return r.field }},
+	{Title: "USD PER UNIT", Cell: func(r priceRow) string { return r.value }},
 }
 
 func (c *pricesShowCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		book, err := s.Prices(ctx, client.PricesFilter{Version: c.Version, Model: c.Model})
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, book)
+		if s.Format == cli.OutputJSON {
+			return cli.WriteJSON(s.Out, book)
 		}
 		rows, err := priceRows(book)
-		return table(s, priceColumns).list(rows, err)
+		return cli.Table(s, priceColumns).List(rows, err)
 	})
 }
 
@@ -288,19 +289,19 @@ func fieldRows(fields map[string]any) (rows []priceRow) {
 	return rows
 }
 
-type pricesVersionsCmd struct{ AdminFlags }
+type pricesVersionsCmd struct{ cli.AdminFlags }
 
-var priceVersionColumns = []column[client.PriceVersion]{
-	{title: "VERSION", number: true, cell: func(v client.PriceVersion) string { return strconv.FormatUint(v.Version, 10) }},
-	{title: "EFFECTIVE", cell: func(v client.PriceVersion) string { return effective(v.EffectiveAt) }},
-	{title: "IMPORTED", cell: func(v client.PriceVersion) string { return v.CreatedAt.UTC().Format(time.RFC3339) }},
-	{title: "MODELS", number: true, cell: func(v client.PriceVersion) string { return strconv.Itoa(v.Models) }},
-	{title: "DIGEST", cell: func(v client.PriceVersion) string { return v.Digest[:min(len(v.Digest), 12)] }},
+var priceVersionColumns = []cli.Column[client.PriceVersion]{
+	{Title: "VERSION", Number: true, Cell: func(v client.PriceVersion) string { return strconv.FormatUint(v.Version, 10) }},
+	{Title: "EFFECTIVE", Cell: func(v client.PriceVersion) string { return effective(v.EffectiveAt) }},
+	{Title: "IMPORTED", Cell: func(v client.PriceVersion) string { return v.CreatedAt.UTC().Format(time.RFC3339) }},
+	{Title: "MODELS", Number: true, Cell: func(v client.PriceVersion) string { return strconv.Itoa(v.Models) }},
+	{Title: "DIGEST", Cell: func(v client.PriceVersion) string { return v.Digest[:min(len(v.Digest), 12)] }},
 }
 
 func (c *pricesVersionsCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		book, err := s.Prices(ctx, client.PricesFilter{})
-		return table(s, priceVersionColumns).list(book.Versions, err)
+		return cli.Table(s, priceVersionColumns).List(book.Versions, err)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -27,9 +28,9 @@ type pricesSetCmd struct {
 	Price       map[string]string `help:"Set any other price, in USD per unit, such as output_cost_per_image=0.04; repeatable. Use the field names of LiteLLM's price map." placeholder:"KEY=USD"`
 	Fact        map[string]string `help:"Set a limit or feature of the model, such as max_output_tokens=8192 or supports_reasoning=true; repeatable. The gateway uses these to translate calls between APIs." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	EffectiveAt moment            `help:"Apply the prices to usage from this time on. By default, they apply from now on, and also to past usage if the model has never had a price." placeholder:"TIME"`
-	AdminFlags
-	changeFlags[struct{}]
+	EffectiveAt cli.Moment        `help:"Apply the prices to usage from this time on. By default, they apply from now on, and also to past usage if the model has never had a price." placeholder:"TIME"`
+	cli.AdminFlags
+	cli.ChangeFlags[struct{}]
 }
 
 // Help is shown below the flags' summary.
@@ -37,11 +38,11 @@ func (*pricesSetCmd) Help() string {
 	return "Prices that you do not give are unchanged. To discount all of a model's prices, see bursar prices discount."
 }
 
-var overrideColumns = []column[client.PriceOverride]{
-	{title: "MODEL", cell: func(o client.PriceOverride) string { return o.Model }},
-	{title: "REVISION", number: true, cell: func(o client.PriceOverride) string { return strconv.FormatUint(o.Revision, 10) }},
-	{title: "EFFECTIVE", cell: func(o client.PriceOverride) string { return effective(o.EffectiveAt) }},
-	{title: "PRICES", cell: func(o client.PriceOverride) string { return overrideText(o.Prices) }},
+var overrideColumns = []cli.Column[client.PriceOverride]{
+	{Title: "MODEL", Cell: func(o client.PriceOverride) string { return o.Model }},
+	{Title: "REVISION", Number: true, Cell: func(o client.PriceOverride) string { return strconv.FormatUint(o.Revision, 10) }},
+	{Title: "EFFECTIVE", Cell: func(o client.PriceOverride) string { return effective(o.EffectiveAt) }},
+	{Title: "PRICES", Cell: func(o client.PriceOverride) string { return overrideText(o.Prices) }},
 }
 
 // tokenPrices are the keys of a price map that have flags, which take the price of a million tokens.
@@ -72,17 +73,17 @@ func overrideText(prices json.RawMessage) string {
 func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	given, err := c.prices()
 	if err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		entry := map[string]any{}
-		if !replaces(k) && c.AliasOf == "" {
+		if !cli.Replaces(k) && c.AliasOf == "" {
 			if entry, err = c.keptPrices(ctx, s, given); err != nil {
 				return err
 			}
 		}
 		if len(entry) == 0 && len(given) == len(c.Fact) && c.AliasOf == "" {
-			return UsageError{message.New("The model would have no price. Add --in and --out, in dollars per million tokens.")}
+			return cli.UsageError{Err: message.New("The model would have no price. Add --in and --out, in dollars per million tokens.")}
 		}
 		for key, value := range given {
 			setKey(entry, key, value)
@@ -91,12 +92,12 @@ func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		return table(s, overrideColumns).one(s.PutPriceOverride(ctx, c.Model, body, c.EffectiveAt.Time))
+		return cli.Table(s, overrideColumns).One(s.PutPriceOverride(ctx, c.Model, body, c.EffectiveAt.Time))
 	})
 }
 
 // keptPrices returns the model's current entry, without what --remove names and what would replace the given prices.
-func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string]any) (entry map[string]any, err error) {
+func (c *pricesSetCmd) keptPrices(ctx context.Context, s *cli.Conn, given map[string]any) (entry map[string]any, err error) {
 	entry = map[string]any{}
 	book, err := s.Prices(ctx, client.PricesFilter{Model: c.Model})
 	if err == nil {
@@ -117,7 +118,7 @@ func (c *pricesSetCmd) keptPrices(ctx context.Context, s *Conn, given map[string
 			key = cmp.Or(keysOfFlags[text], text)
 		}
 		if !deleteKey(entry, key) {
-			return nil, UsageError{message.New("--remove %s matches none of the model's prices. Write it like --remove cached or --remove price=output_cost_per_image. To see the model's prices, run bursar prices show MODEL.", text)}
+			return nil, cli.UsageError{Err: message.New("--remove %s matches none of the model's prices. Write it like --remove cached or --remove price=output_cost_per_image. To see the model's prices, run bursar prices show MODEL.", text)}
 		}
 		unschedule(entry, map[string]any{key: nil})
 	}
@@ -227,9 +228,9 @@ func setKey(entry map[string]any, key string, value any) {
 
 type pricesUnsetCmd struct {
 	Model string `arg:"" help:"Name of the model, exactly as it was given to bursar prices set."`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *pricesUnsetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeletePriceOverride(ctx, c.Model) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeletePriceOverride(ctx, c.Model) })
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -39,7 +40,7 @@ type reconcileCmd struct {
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"Output format: table, json or csv." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
-	TokenFlags
+	cli.TokenFlags
 }
 
 // Help is shown below the flags' summary.
@@ -62,10 +63,10 @@ func (d *date) UnmarshalText(b []byte) (err error) {
 func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
 	rc, err := c.prepare()
 	if err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
-	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
-		rc.Conn, rc.progress = s, NewProgress(k.Stderr)
+	return cli.WithAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *cli.Conn) error {
+		rc.Conn, rc.progress = s, cli.NewProgress(k.Stderr)
 		defer rc.progress.Done()
 		for _, name := range c.ProviderCSV {
 			if err := rc.bill(ctx, name); err != nil {
@@ -75,8 +76,8 @@ func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
 		rc.progress.Done()
 		for _, b := range rc.bills {
 			for _, note := range b.Notes {
-				if c.Output != OutputJSON { // which has them itself
-					fmt.Fprintf(k.Stderr, "%s: %s\n", visible(b.File), visible(note))
+				if c.Output != cli.OutputJSON { // which has them itself
+					fmt.Fprintf(k.Stderr, "%s: %s\n", cli.Visible(b.File), cli.Visible(note))
 				}
 			}
 		}
@@ -93,12 +94,12 @@ func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // comparison is one run of the command.
 type comparison struct {
-	*Conn
+	*cli.Conn
 	cmd *reconcileCmd
 	*bill.Comparison
 	bills    []readBill
 	guessed  map[string]map[string]int // events by basis and capability
-	progress *Progress
+	progress *cli.Progress
 }
 
 // readBill says how a file was read.
@@ -133,7 +134,7 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 	if !c.From.IsZero() && !c.To.IsZero() && rc.Sheet.To <= rc.Sheet.From {
 		return nil, message.New("--to must be after --from.")
 	}
-	if c.Lines < 0 || c.Lines > 0 && c.Output == outputCSV {
+	if c.Lines < 0 || c.Lines > 0 && c.Output == cli.OutputCSV {
 		return nil, message.New("--lines needs a positive number, and table or JSON output. Correct the number or -o, or leave out --lines.")
 	}
 	return rc, nil
@@ -141,7 +142,7 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 
 // bill adds a file to the sheet.
 func (rc *comparison) bill(ctx context.Context, name string) error {
-	in, err := openBytes(name)
+	in, err := cli.OpenBytes(name)
 	if err != nil {
 		return err
 	}
@@ -156,11 +157,11 @@ func (rc *comparison) bill(ctx context.Context, name string) error {
 		return rc.Sheet.Bill(row, columns)
 	})
 	if err != nil {
-		return UsageError{fmt.Errorf("%s: %w", name, err)}
+		return cli.UsageError{Err: fmt.Errorf("%s: %w", name, err)}
 	}
 	for _, earlier := range rc.bills {
 		if err := read.CheckOverlap(earlier.summary, earlier.File, &rc.Sheet.Days); err != nil {
-			return UsageError{fmt.Errorf("%s: %w", name, err)}
+			return cli.UsageError{Err: fmt.Errorf("%s: %w", name, err)}
 		}
 	}
 	rc.bills = append(rc.bills, readBill{File: name, Format: read.Format, Rows: rows, Notes: read.Notes, summary: read})
@@ -174,14 +175,14 @@ func (rc *comparison) ours(ctx context.Context) error {
 		return err
 	}
 	if _, _, ok := rc.Sheet.Span(); !ok {
-		return UsageError{message.New("The bill has no rows to compare. Check that the file has data, and that any --from and --to dates cover the bill's period.")}
+		return cli.UsageError{Err: message.New("The bill has no rows to compare. Check that the file has data, and that any --from and --to dates cover the bill's period.")}
 	}
-	if err := rc.Sheet.AddLedger(ctx, remoteLedger{rc}, accountZone(account)); err != nil {
+	if err := rc.Sheet.AddLedger(ctx, remoteLedger{rc}, cli.AccountZone(account)); err != nil {
 		return err
 	}
 	rc.progress.Done()
 	for _, note := range rc.Sheet.ProviderNotes() {
-		fmt.Fprintf(rc.warnings, "warning: %s\n", note)
+		fmt.Fprintf(rc.Warnings, "warning: %s\n", note)
 	}
 	return nil
 }

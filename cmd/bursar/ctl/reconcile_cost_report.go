@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -29,14 +30,14 @@ type costReportCmd struct {
 	Clear  billClearCmd  `cmd:"" help:"Reverse the imported costs of a vendor's bill for a range of days."`
 }
 
-var costReportColumns = []column[client.CostReport]{
-	{title: "COST REPORT", cell: func(r client.CostReport) string { return r.ID }},
-	{title: "KIND", cell: func(r client.CostReport) string { return r.Kind }},
-	{title: "PROVIDERS", cell: func(r client.CostReport) string { return strings.Join(r.Providers, ",") }},
-	{title: "MODELS", cell: func(r client.CostReport) string { return strings.Join(r.Models, ",") }},
-	{title: "TOLERANCE", number: true, cell: func(r client.CostReport) string { return r.Tolerance }},
-	{title: "STATUS", cell: func(r client.CostReport) string { return r.Status }},
-	{title: "LAST RUN", cell: func(r client.CostReport) string { return at(r.LastRunAt) }},
+var costReportColumns = []cli.Column[client.CostReport]{
+	{Title: "COST REPORT", Cell: func(r client.CostReport) string { return r.ID }},
+	{Title: "KIND", Cell: func(r client.CostReport) string { return r.Kind }},
+	{Title: "PROVIDERS", Cell: func(r client.CostReport) string { return strings.Join(r.Providers, ",") }},
+	{Title: "MODELS", Cell: func(r client.CostReport) string { return strings.Join(r.Models, ",") }},
+	{Title: "TOLERANCE", Number: true, Cell: func(r client.CostReport) string { return r.Tolerance }},
+	{Title: "STATUS", Cell: func(r client.CostReport) string { return r.Status }},
+	{Title: "LAST RUN", Cell: func(r client.CostReport) string { return cli.FormatTime(r.LastRunAt) }},
 }
 
 // costReportName is the arguments that name a cost report.
@@ -53,72 +54,72 @@ type costReportSetCmd struct {
 	Providers    []string       `help:"IDs of the providers whose calls are compared with the cost report. If you omit both this flag and --models, the report's ID is used as the provider ID." placeholder:"ID"`
 	Models       []string       `help:"Also compare calls that were reported to Bursar without going through a gateway. Give the models to include, such as gpt-*." placeholder:"PATTERN"`
 	Tolerance    string         `help:"Allowed difference between the ledger's and the report's totals for one day, in dollars. Default: 1.00." placeholder:"USD"`
-	AdminFlags
-	changeFlags[client.CostReport]
+	cli.AdminFlags
+	cli.ChangeFlags[client.CostReport]
 }
 
 func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	key, err := readSecret("--admin-key-file", c.AdminKeyFile)
+	key, err := cli.ReadSecret("--admin-key-file", c.AdminKeyFile)
 	if err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error {
-		return table(s, costReportColumns).one(s.PutCostReport(ctx, c.Name.Account, copyFlags(k, client.CostReport{ID: c.Name.ID, AdminKey: key})))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, costReportColumns).One(s.PutCostReport(ctx, c.Name.Account, cli.CopyFlags(k, client.CostReport{ID: c.Name.ID, AdminKey: key})))
 	})
 }
 
 type costReportListCmd struct {
 	Account string `help:"List this account's cost reports. Default: the reports for the providers that all accounts share." placeholder:"ID"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *costReportListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, costReportColumns).all(s.CostReports(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, costReportColumns).All(s.CostReports(ctx, c.Account)) })
 }
 
 type costReportDeleteCmd struct {
 	Name costReportName `embed:""`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *costReportDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return s.DeleteCostReport(ctx, c.Name.Account, c.Name.ID) })
+	return c.With(k, func(s *cli.Conn) error { return s.DeleteCostReport(ctx, c.Name.Account, c.Name.ID) })
 }
 
 type costReportHistoryCmd struct {
 	Name costReportName `embed:""`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *costReportHistoryCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, []column[client.CostReportRun]{
-			{title: "RUN", number: true, cell: func(r client.CostReportRun) string { return fmt.Sprint(r.Number) }},
-			{title: "AT", cell: func(r client.CostReportRun) string { return at(&r.At) }},
-			{title: "STATUS", cell: func(r client.CostReportRun) string { return r.Status }},
-			{title: "UNRECORDED", number: true, cell: func(r client.CostReportRun) string { return r.Unrecorded }},
-			{title: "ERROR", cell: func(r client.CostReportRun) string { return r.Error }},
-		}).all(s.CostReportRuns(ctx, c.Name.Account, c.Name.ID))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, []cli.Column[client.CostReportRun]{
+			{Title: "RUN", Number: true, Cell: func(r client.CostReportRun) string { return fmt.Sprint(r.Number) }},
+			{Title: "AT", Cell: func(r client.CostReportRun) string { return cli.FormatTime(&r.At) }},
+			{Title: "STATUS", Cell: func(r client.CostReportRun) string { return r.Status }},
+			{Title: "UNRECORDED", Number: true, Cell: func(r client.CostReportRun) string { return r.Unrecorded }},
+			{Title: "ERROR", Cell: func(r client.CostReportRun) string { return r.Error }},
+		}).All(s.CostReportRuns(ctx, c.Name.Account, c.Name.ID))
 	})
 }
 
 type costReportShowCmd struct {
 	Name   costReportName `embed:""`
 	Number uint64         `name:"run" help:"Number of the run. Default: the last." placeholder:"N"`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *costReportShowCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return c.Name.show(ctx, s, c.Number) })
+	return c.With(k, func(s *cli.Conn) error { return c.Name.show(ctx, s, c.Number) })
 }
 
 type costReportRunCmd struct {
 	Name costReportName `embed:""`
-	AdminFlags
+	cli.AdminFlags
 }
 
 func (c *costReportRunCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
+	return c.With(k, func(s *cli.Conn) error {
 		r, err := s.RunCostReport(ctx, c.Name.Account, c.Name.ID)
 		for err == nil && r.Status == "pending" {
 			select {
@@ -139,7 +140,7 @@ func (c *costReportRunCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // show prints a run; number 0: the last.
-func (n costReportName) show(ctx context.Context, s *Conn, number uint64) error {
+func (n costReportName) show(ctx context.Context, s *cli.Conn, number uint64) error {
 	runs, err := client.Collect(s.CostReportRuns(ctx, n.Account, n.ID))
 	if err != nil {
 		return err
@@ -149,11 +150,11 @@ func (n costReportName) show(ctx context.Context, s *Conn, number uint64) error 
 		return message.New("There is no such run. To see the stored runs, use bursar cost-report history.")
 	}
 	run := runs[i]
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, run)
+	if s.Format == cli.OutputJSON {
+		return cli.WriteJSON(s.Out, run)
 	}
 	if run.Error != "" {
-		_, err := fmt.Fprintf(s.Out, "Run %d failed: %s\n", run.Number, visible(run.Error))
+		_, err := fmt.Fprintf(s.Out, "Run %d failed: %s\n", run.Number, cli.Visible(run.Error))
 		return err
 	}
 	var rows [][]string
@@ -163,11 +164,11 @@ func (n costReportName) show(ctx context.Context, s *Conn, number uint64) error 
 			rows = append(rows, []string{d.Day, m.Model, m.Amounts.Ours, m.Amounts.Theirs, m.Amounts.Difference, ""})
 		}
 	}
-	var columns []column[[]string]
+	var columns []cli.Column[[]string]
 	for j, title := range []string{"DAY", "MODEL", "OURS", "THEIRS", "DIFFERENCE", "STATUS"} {
-		columns = append(columns, column[[]string]{title: title, number: j >= 2 && j <= 4, cell: func(row []string) string { return row[j] }})
+		columns = append(columns, cli.Column[[]string]{Title: title, Number: j >= 2 && j <= 4, Cell: func(row []string) string { return row[j] }})
 	}
-	if err := writeTable(s.Out, columns, rows); err != nil {
+	if err := cli.WriteTable(s.Out, columns, rows); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(s.Out, "\nBilled but not in the ledger: %s USD\n", run.Unrecorded)

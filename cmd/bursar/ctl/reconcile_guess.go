@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -48,7 +49,7 @@ func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
 		if !rc.Sheet.Compares(capability) {
 			continue
 		}
-		known, err := rc.capability(ctx, capability)
+		known, err := rc.CapabilityByID(ctx, capability)
 		if err != nil {
 			return err
 		}
@@ -89,6 +90,6 @@ func (rc *comparison) writeGuesses(all []guessedDoc) {
 			fmt.Fprintln(rc.Out, "\nEstimated, because the provider reported no usage:")
 		}
 		fmt.Fprintf(rc.Out, "  %s: %s of the ledger's total is an estimate. Usage was estimated for %s, and the reserved amount was charged for %s. For the days and models that include estimates, the ledger differs from the bill by %s.\n",
-			g.Capability, g.Amount, Count(g.Counted, "call"), Count(g.Held, "other call"), g.Difference)
+			g.Capability, g.Amount, cli.Count(g.Counted, "call"), cli.Count(g.Held, "other call"), g.Difference)
 	}
 }

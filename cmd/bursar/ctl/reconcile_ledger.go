@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -24,7 +25,7 @@ func (l remoteLedger) Hours(ctx context.Context, from, to int64, byProvider bool
 			return err
 		}
 		u := bill.Usage{At: sum.Bucket.UnixMilli(), Events: sum.Events, Amounts: sum.Usage}
-		u.Provider, u.Model = text(sum.Group["provider"]), text(sum.Group["model"])
+		u.Provider, u.Model = cli.TextOf(sum.Group["provider"]), cli.TextOf(sum.Group["model"])
 		if err := visit(u); err != nil {
 			return err
 		}
@@ -58,7 +59,7 @@ func (l remoteLedger) DroppedUntil(ctx context.Context) (int64, error) {
 }
 
 func (l remoteLedger) Decimals(ctx context.Context, capability string) (int, error) {
-	known, err := l.capability(ctx, capability)
+	known, err := l.CapabilityByID(ctx, capability)
 	return known.Decimals, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
 	"github.com/bursar-dev/bursar/internal/input"
@@ -53,14 +54,14 @@ type comparedLine struct {
 	Lines      []client.LedgerLine `json:"lines,omitempty"`
 }
 
-var comparedColumns = []column[comparedLine]{
-	{title: "DAY", cell: func(l comparedLine) string { return l.Day }},
-	{title: "MODEL", cell: func(l comparedLine) string { return text(l.Model) }},
-	{title: "METRIC", cell: func(l comparedLine) string { return l.Capability }},
-	{title: "OURS", number: true, cell: func(l comparedLine) string { return l.Ours }},
-	{title: "THEIRS", number: true, cell: func(l comparedLine) string { return l.Theirs }},
-	{title: "DIFFERENCE", number: true, cell: func(l comparedLine) string { return l.Difference }},
-	{title: "NOTE", cell: func(l comparedLine) string { return l.Note }},
+var comparedColumns = []cli.Column[comparedLine]{
+	{Title: "DAY", Cell: func(l comparedLine) string { return l.Day }},
+	{Title: "MODEL", Cell: func(l comparedLine) string { return cli.TextOf(l.Model) }},
+	{Title: "METRIC", Cell: func(l comparedLine) string { return l.Capability }},
+	{Title: "OURS", Number: true, Cell: func(l comparedLine) string { return l.Ours }},
+	{Title: "THEIRS", Number: true, Cell: func(l comparedLine) string { return l.Theirs }},
+	{Title: "DIFFERENCE", Number: true, Cell: func(l comparedLine) string { return l.Difference }},
+	{Title: "NOTE", Cell: func(l comparedLine) string { return l.Note }},
 }
 
 // print writes the comparison. It returns an error, and so the exit code 1, if a row is beyond the tolerance.
@@ -68,7 +69,7 @@ func (rc *comparison) print(ctx context.Context) error {
 	lines, totals := rc.Sheet.Lines(&rc.Allowed)
 	left := rc.Sheet.LeftOut()
 	doc := ComparedDoc{
-		Account: rc.cmd.Account, Entity: nonEmpty(rc.cmd.Entity), Timezone: rc.cmd.Timezone, Bills: rc.bills,
+		Account: rc.cmd.Account, Entity: cli.NonEmpty(rc.cmd.Entity), Timezone: rc.cmd.Timezone, Bills: rc.bills,
 		LeftOut: leftOut{left.Rows, left.Cost.Text(amount.MoneyDecimals)}, Items: []comparedLine{}, Totals: []comparedLine{}, Guessed: []guessedDoc{},
 	}
 	shown := ""
@@ -112,19 +113,20 @@ func (rc *comparison) print(ctx context.Context) error {
 
 func (rc *comparison) write(ctx context.Context, doc *ComparedDoc) error {
 	switch rc.Format {
-	case OutputJSON:
+	case cli.OutputJSON:
 		for i := range doc.Totals {
 			doc.Totals[i].Day = ""
 		}
-		return WriteJSON(rc.Out, doc)
-	case outputCSV:
+		return cli.WriteJSON(rc.Out, doc)
+	case cli.OutputCSV:
 		return writeComparedCSV(rc.Out, slices.Concat(doc.Items, doc.Totals))
 	}
-	if err := writeTable(rc.Out, comparedColumns, slices.Concat(doc.Items, doc.Totals)); err != nil {
+	if err := cli.WriteTable(rc.Out, comparedColumns, slices.Concat(doc.Items, doc.Totals)); err != nil {
 		return err
 	}
 	if doc.LeftOut.Rows > 0 {
-		fmt.Fprintf(rc.Out, "\n--only, --from or --to excluded %s of the bill (%s USD) from the comparison.\n", Count(doc.LeftOut.Rows, "row"), doc.LeftOut.USD)
+		fmt.Fprintf(rc.Out, "\n--only, --from or --to excluded %s of the bill (%s USD) from the comparison.\n", cli.Count(doc.LeftOut.Rows, "row"),
+			doc.LeftOut.USD)
 	}
 	rc.writeGuesses(doc.Guessed)
 	return rc.writeBehind(ctx, doc.Items)
@@ -135,7 +137,7 @@ func (rc *comparison) write(ctx context.Context, doc *ComparedDoc) error {
 func (rc *comparison) writeBehind(ctx context.Context, items []comparedLine) error {
 	shown := ""
 	for _, l := range items {
-		heading := l.Day + " " + visible(text(l.Model))
+		heading := l.Day + " " + cli.Visible(cli.TextOf(l.Model))
 		if len(l.Ledger) == 0 || heading == shown {
 			continue
 		}
@@ -144,10 +146,10 @@ func (rc *comparison) writeBehind(ctx context.Context, items []comparedLine) err
 		if len(l.Lines) == 0 {
 			continue
 		}
-		rows := mapped(l.Lines, func(l client.LedgerLine) ledgerRow {
+		rows := cli.Mapped(l.Lines, func(l client.LedgerLine) ledgerRow {
 			return ledgerRow{LedgerLine: l, usage: usageText(ctx, rc.Conn, l.Usage)}
 		})
-		if err := writeTable(rc.Out, ledgerColumns, rows); err != nil {
+		if err := cli.WriteTable(rc.Out, ledgerColumns, rows); err != nil {
 			return err
 		}
 	}
@@ -157,7 +159,7 @@ func (rc *comparison) writeBehind(ctx context.Context, items []comparedLine) err
 // line states a comparison.
 func (rc *comparison) line(ctx context.Context, l *bill.Line) comparedLine {
 	from, to := time.UnixMilli(l.Day).UTC(), time.UnixMilli(l.End).UTC()
-	out := comparedLine{Day: rc.Sheet.Days.Label(l.Day), From: &from, To: &to, Model: nonEmpty(l.Model), Capability: l.Capability}
+	out := comparedLine{Day: rc.Sheet.Days.Label(l.Day), From: &from, To: &to, Model: cli.NonEmpty(l.Model), Capability: l.Capability}
 	rc.amounts(ctx, &out, &l.Ours, &l.Theirs, &l.Difference)
 	if l.Guessed.Sign() != 0 {
 		out.Guessed = l.Guessed.Text(decimalsOf(l.Capability))
@@ -222,7 +224,7 @@ func (rc *comparison) behind(ctx context.Context, l *bill.Line) (lines []client.
 			if len(lines) == rc.cmd.Lines {
 				return lines, nil
 			}
-			if text(line.Model) == name && rc.compares(&line) {
+			if cli.TextOf(line.Model) == name && rc.compares(&line) {
 				lines = append(lines, line)
 			}
 		}
@@ -235,7 +237,10 @@ func writeComparedCSV(w io.Writer, lines []comparedLine) error {
 	out := csv.NewWriter(w)
 	out.Write([]string{"day", "model", "capability", "ours", "theirs", "difference", "note", "guessed"})
 	for _, l := range lines {
-		out.Write([]string{l.Day, statement.Inert(text(l.Model)), statement.Inert(l.Capability), l.Ours, l.Theirs, l.Difference, statement.Inert(l.Note), statement.Inert(l.Guessed)})
+		out.Write([]string{
+			l.Day, statement.Inert(cli.TextOf(l.Model)), statement.Inert(l.Capability), l.Ours, l.Theirs, l.Difference, statement.Inert(l.Note),
+			statement.Inert(l.Guessed),
+		})
 	}
 	out.Flush()
 	return out.Error()

@@ -17,6 +17,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
@@ -36,11 +37,6 @@ const (
 	exitSignal    = 128 // plus the signal's number
 )
 
-// ExitStatus ends the program with a status and without a message.
-type ExitStatus int
-
-func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
-
 type runCmd struct {
 	Budget string        `help:"Spending limit for the run, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
 	Name   string        `help:"Name of the temporary API key that is created for this run. Default: the command's name." env:"-"`
@@ -54,15 +50,15 @@ type runCmd struct {
 func (c *runCmd) child() (client.ChildKey, error) {
 	budget := client.Budget{Capability: schema.CapUSD, Cadence: client.Cadence{Every: string(schema.EveryNever)}}
 	if c.Budget != "" {
-		limit, err := parseAmount(c.Budget, usdDecimals)
+		limit, err := cli.ParseAmount(c.Budget, usdDecimals)
 		if err != nil {
-			return client.ChildKey{}, UsageError{fmt.Errorf("--budget: %w", err)}
+			return client.ChildKey{}, cli.UsageError{Err: fmt.Errorf("--budget: %w", err)}
 		}
 		budget.Limit = &limit
 	}
 	name := c.Name
 	if name == "" {
-		name = "run " + visible(filepath.Base(c.Command[0]))
+		name = "run " + cli.Visible(filepath.Base(c.Command[0]))
 	}
 	return client.ChildKey{Name: name, Budgets: []client.Budget{budget}, TTL: c.TTL.Milliseconds()}, checkChildTTL(c.TTL)
 }
@@ -72,14 +68,14 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 		c.Command = c.Command[1:]
 	}
 	if len(c.Command) == 0 {
-		return UsageError{message.New("The command to run is missing. Give it after --, as in: bursar run --budget 5 -- claude")}
+		return cli.UsageError{Err: message.New("The command to run is missing. Give it after --, as in: bursar run --budget 5 -- claude")}
 	}
 	if err := checkMCPServers(c.MCP, c.Command[0]); err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
 	command, settings, err := cutClaudeSettings(c.Command)
 	if err != nil {
-		return UsageError{err}
+		return cli.UsageError{Err: err}
 	}
 	want, err := c.child()
 	if err != nil {
@@ -152,9 +148,9 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 func cannotRun(k *kong.Context, err error) error {
 	fmt.Fprintf(k.Stderr, "bursar: error: %v\n", err)
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		return ExitStatus(exitNotFound)
+		return cli.ExitStatus(exitNotFound)
 	}
-	return ExitStatus(exitCannotRun)
+	return cli.ExitStatus(exitCannotRun)
 }
 
 // wait passes signals on until the command ends, and returns its ExitStatus unless that is 0.
@@ -174,9 +170,9 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal) error {
 				return err
 			}
 			if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-				return ExitStatus(exitSignal + int(status.Signal()))
+				return cli.ExitStatus(exitSignal + int(status.Signal()))
 			}
-			return ExitStatus(exit.ExitCode())
+			return cli.ExitStatus(exit.ExitCode())
 		}
 	}
 }
@@ -188,7 +184,8 @@ func finish(ctx context.Context, h *client.Holder, key client.ChildKey) string {
 	defer cancel()
 	note := ""
 	if err := h.RevokeChild(revoke, key.ID); err != nil && !errors.Is(err, client.ErrUnauthorized) {
-		note = fmt.Sprintf("\nbursar: this run's temporary API key could not be revoked, so it stays valid until %s. Cause: %v", at(key.ExpiresAt), err)
+		note = fmt.Sprintf("\nbursar: this run's temporary API key could not be revoked, so it stays valid until %s. Cause: %v",
+			cli.FormatTime(key.ExpiresAt), err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, settleWait)
 	defer cancel()
@@ -262,5 +259,6 @@ func waitingFor(r *client.PendingRequest) string {
 	if r.Call != nil {
 		call += " " + client.FormatAmount(r.Capability, r.Call.Amount, r.Decimals) + ","
 	}
-	return visible(fmt.Sprintf("%s more than the budget of %s has left. Waiting for %s to approve %s more.", call, r.BudgetName, who, client.FormatAmount(r.Capability, r.Amount, r.Decimals)))
+	return cli.Visible(fmt.Sprintf("%s more than the budget of %s has left. Waiting for %s to approve %s more.", call, r.BudgetName, who,
+		client.FormatAmount(r.Capability, r.Amount, r.Decimals)))
 }

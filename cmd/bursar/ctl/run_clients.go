@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
@@ -52,7 +53,7 @@ type runTarget struct {
 func pointAt(to runTarget, command []string, env map[string]string) (args, environ []string) {
 	gateway, key, servers := to.gateway, to.key, to.servers
 	maps.Copy(env, map[string]string{
-		envKey: key, "BURSAR_GATEWAY_URL": gateway, "BURSAR_IN_RUN": "true",
+		cli.EnvKey: key, "BURSAR_GATEWAY_URL": gateway, "BURSAR_IN_RUN": "true",
 		"OPENAI_API_KEY": key, "OPENAI_BASE_URL": gateway + "/v1", "OPENAI_API_BASE": gateway + "/v1",
 		"ANTHROPIC_API_KEY": key, "ANTHROPIC_AUTH_TOKEN": key, "ANTHROPIC_BASE_URL": gateway,
 		"GEMINI_API_KEY": key, "GOOGLE_GEMINI_BASE_URL": gateway,
@@ -65,13 +66,16 @@ func pointAt(to runTarget, command []string, env map[string]string) (args, envir
 		delete(env, "ANTHROPIC_AUTH_TOKEN")
 		options = []string{claudeSettingsFlag, compact(claudeSettings(to, env))}
 		if len(servers) > 0 { // the option takes all arguments up to the next one
-			options = append([]string{"--mcp-config", compact(map[string]any{"mcpServers": mcpEntries(gateway, servers, "http", "${"+envKey+"}")})}, options...)
+			options = append([]string{
+				"--mcp-config", compact(map[string]any{"mcpServers": mcpEntries(gateway, servers, "http", "${"+cli.EnvKey+"}")}),
+			}, options...)
 		}
 	case "codex": // it does not read OPENAI_BASE_URL
 		options = []string{"-c", `model_provider="bursar_run"`,
-			"-c", fmt.Sprintf(`model_providers.bursar_run={name="Bursar",base_url=%s,env_key=%q}`, compact(gateway+"/v1"), envKey)}
+			"-c", fmt.Sprintf(`model_providers.bursar_run={name="Bursar",base_url=%s,env_key=%q}`, compact(gateway+"/v1"), cli.EnvKey)}
 		for _, id := range servers {
-			options = append(options, "-c", fmt.Sprintf(`mcp_servers.%s={url=%s,bearer_token_env_var=%q}`, mcpName(id), compact(mcpURL(gateway, id)), envKey))
+			options = append(options, "-c",
+				fmt.Sprintf(`mcp_servers.%s={url=%s,bearer_token_env_var=%q}`, mcpName(id), compact(mcpURL(gateway, id)), cli.EnvKey))
 		}
 	case "opencode":
 		pointOpencodeAt(to, env)
@@ -98,9 +102,9 @@ func keyHelper(system, program string) string {
 }
 
 func printKeyOfRun(out io.Writer) error {
-	key := os.Getenv(envKey)
+	key := os.Getenv(cli.EnvKey)
 	if key == "" || os.Getenv("BURSAR_IN_RUN") == "" {
-		return UsageError{message.New("--of-run works only inside bursar run. To print the token of your own login, leave out --of-run.")}
+		return cli.UsageError{Err: message.New("--of-run works only inside bursar run. To print the token of your own login, leave out --of-run.")}
 	}
 	_, err := fmt.Fprintln(out, key)
 	return err
@@ -116,7 +120,7 @@ func checkMCPServers(servers []string, program string) error {
 		return message.New("--mcp %q is not the ID of an MCP server. To see the IDs, run bursar mcp-server list.", servers[i])
 	}
 	if len(servers) > 0 && !slices.Contains([]string{"claude", "codex", "opencode"}, programName(program)) {
-		return message.New("--mcp works only with claude, codex and opencode. Leave out --mcp, and configure %s yourself: the MCP server's URL is $BURSAR_GATEWAY_URL/mcp/%s, and the bearer token is $%s.", visible(programName(program)), servers[0], envKey)
+		return message.New("--mcp works only with claude, codex and opencode. Leave out --mcp, and configure %s yourself: the MCP server's URL is $BURSAR_GATEWAY_URL/mcp/%s, and the bearer token is $%s.", cli.Visible(programName(program)), servers[0], cli.EnvKey)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
@@ -58,7 +59,7 @@ func TestARunsAgentGetsTheGatewaysMCPServers(t *testing.T) {
 
 func TestOnesOwnSecretInTheEnvironmentFiltersNothing(t *testing.T) {
 	for value, want := range map[string]string{access.NewSecret([32]byte{1}): "", "key_1": "key_1"} {
-		t.Setenv(envKey, value)
+		t.Setenv(cli.EnvKey, value)
 		if got := keyID(value); got != want {
 			t.Errorf("--key is %q, want %q", got, want)
 		}

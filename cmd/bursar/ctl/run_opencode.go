@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 // The hazard: opencode turns on each provider whose key is in the environment, at the vendor's own address, and chooses
@@ -119,7 +121,7 @@ func fetchModelAPIs(ctx context.Context, to runTarget) (map[string][]string, err
 
 // pointOpencodeAt puts opencode's settings into an environment. They win over its files.
 func pointOpencodeAt(to runTarget, env map[string]string) {
-	const variable, key = "OPENCODE_CONFIG_CONTENT", "{env:" + envKey + "}"
+	const variable, key = "OPENCODE_CONFIG_CONTENT", "{env:" + cli.EnvKey + "}"
 	var config map[string]any
 	_ = json.Unmarshal([]byte(env[variable]), &config) // the rest of it stays, if there is any
 	for name, entry := range mcpEntries(to.gateway, to.servers, "remote", key) {

@@ -17,6 +17,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/apply"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/durable"
@@ -33,22 +35,22 @@ type statementCmd struct {
 	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set the name and address that an organization is billed under in statements."`
 }
 
-var statementColumns = []column[client.StatementHead]{
-	{title: "STATEMENT", cell: func(s client.StatementHead) string { return text(s.ID) }},
-	{title: "NUMBER", cell: func(s client.StatementHead) string { return text(s.Invoice.Number) }},
-	{title: "FINALIZED", cell: func(s client.StatementHead) string { return at(s.FinalizedAt) }},
-	{title: "LINES", number: true, cell: func(s client.StatementHead) string { return strconv.FormatUint(s.Lines.Count, 10) }},
-	{title: "TOTAL", number: true, cell: func(s client.StatementHead) string {
+var statementColumns = []cli.Column[client.StatementHead]{
+	{Title: "STATEMENT", Cell: func(s client.StatementHead) string { return cli.TextOf(s.ID) }},
+	{Title: "NUMBER", Cell: func(s client.StatementHead) string { return cli.TextOf(s.Invoice.Number) }},
+	{Title: "FINALIZED", Cell: func(s client.StatementHead) string { return cli.FormatTime(s.FinalizedAt) }},
+	{Title: "LINES", Number: true, Cell: func(s client.StatementHead) string { return strconv.FormatUint(s.Lines.Count, 10) }},
+	{Title: "TOTAL", Number: true, Cell: func(s client.StatementHead) string {
 		return amountDue(&s.Invoice)
 	}},
-	{title: "HASH", cell: func(s client.StatementHead) string { return s.Lines.Hash[:min(len(s.Lines.Hash), 12)] }},
+	{Title: "HASH", Cell: func(s client.StatementHead) string { return s.Lines.Hash[:min(len(s.Lines.Hash), 12)] }},
 }
 
 type statementListCmd struct{ accountArg }
 
 func (c *statementListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, statementColumns).all(s.Statements(ctx, c.Account))
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, statementColumns).All(s.Statements(ctx, c.Account))
 	})
 }
 
@@ -58,26 +60,26 @@ type documentFlags struct {
 	Out    string   `short:"o" help:"File to write; standard output if omitted." placeholder:"FILE"`
 	Force  bool     `env:"-" help:"Overwrite the file if it exists."`
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	TokenFlags
+	cli.TokenFlags
 }
 
 // documentTypes are the content types of the formats that the server writes.
 var documentTypes = map[string]string{"json": client.PlainJSON, "csv": client.CSV, "html": client.HTML, "pdf": client.PDF, "focus": client.FOCUS}
 
 // write asks for a statement in the chosen format and writes it. It writes the whole file, or none.
-func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType string, w io.Writer) error) error {
+func (f *documentFlags) write(k *kong.Context, ask func(s *cli.Conn, contentType string, w io.Writer) error) error {
 	if f.Format == "pdf" && f.Out == "" && node.IsTerminal(k.Stdout) {
-		return UsageError{message.New("A PDF cannot be written to a terminal. Name a file with -o, or redirect standard output.")}
+		return cli.UsageError{Err: message.New("A PDF cannot be written to a terminal. Name a file with -o, or redirect standard output.")}
 	}
 	if f.Format == "table" && documentTypes[f.Out] != "" { // other commands take the format from -o
-		return UsageError{message.New("For this command, -o names the output file. To choose the format, use --format %s. To write a file with that name, use -o ./%[1]s.", f.Out)}
+		return cli.UsageError{Err: message.New("For this command, -o names the output file. To choose the format, use --format %s. To write a file with that name, use -o ./%[1]s.", f.Out)}
 	}
 	if f.Out != "" {
-		if err := NotThere(f.Out, f.Force); err != nil {
+		if err := cli.NotThere(f.Out, f.Force); err != nil {
 			return err
 		}
 	}
-	return withAdmin(f.Admin, &f.TokenFlags, f.Format, k, func(s *Conn) error {
+	return cli.WithAdmin(f.Admin, &f.TokenFlags, f.Format, k, func(s *cli.Conn) error {
 		if f.Out == "" {
 			return f.into(k.Stdout, s, ask)
 		}
@@ -85,7 +87,7 @@ func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType str
 	})
 }
 
-func (f *documentFlags) into(w io.Writer, s *Conn, ask func(s *Conn, contentType string, w io.Writer) error) error {
+func (f *documentFlags) into(w io.Writer, s *cli.Conn, ask func(s *cli.Conn, contentType string, w io.Writer) error) error {
 	if contentType := documentTypes[f.Format]; contentType != "" {
 		return ask(s, contentType, w)
 	}
@@ -97,17 +99,17 @@ func (f *documentFlags) into(w io.Writer, s *Conn, ask func(s *Conn, contentType
 	if err := json.Unmarshal(answer.Bytes(), &decoded); err != nil {
 		return err
 	}
-	zone, _ := s.zoneOf(context.Background(), decoded.Account) // a time says its offset, so other rules are right, too
+	zone, _ := s.ZoneOf(context.Background(), decoded.Account) // a time says its offset, so other rules are right, too
 	return printStatement(w, &decoded, zone)
 }
 
-var statementTotalColumns = []column[client.StatementTotal]{
-	{title: "METRIC", cell: func(t client.StatementTotal) string { return t.Capability }},
-	{title: "OPENING", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Opening, t.Decimals) }},
-	{title: "USAGE", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Usage, t.Decimals) }},
-	{title: "ADJUSTMENTS", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Adjustments, t.Decimals) }},
-	{title: "TOTAL", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Total, t.Decimals) }},
-	{title: "CLOSING", number: true, cell: func(t client.StatementTotal) string { return formatAmount(t.Closing, t.Decimals) }},
+var statementTotalColumns = []cli.Column[client.StatementTotal]{
+	{Title: "METRIC", Cell: func(t client.StatementTotal) string { return t.Capability }},
+	{Title: "OPENING", Number: true, Cell: func(t client.StatementTotal) string { return cli.FormatAmount(t.Opening, t.Decimals) }},
+	{Title: "USAGE", Number: true, Cell: func(t client.StatementTotal) string { return cli.FormatAmount(t.Usage, t.Decimals) }},
+	{Title: "ADJUSTMENTS", Number: true, Cell: func(t client.StatementTotal) string { return cli.FormatAmount(t.Adjustments, t.Decimals) }},
+	{Title: "TOTAL", Number: true, Cell: func(t client.StatementTotal) string { return cli.FormatAmount(t.Total, t.Decimals) }},
+	{Title: "CLOSING", Number: true, Cell: func(t client.StatementTotal) string { return cli.FormatAmount(t.Closing, t.Decimals) }},
 }
 
 // statementRow is a row of usage or adjustments.
@@ -116,13 +118,13 @@ type statementRow struct {
 	events                     int64
 }
 
-func statementRowColumns(currency string) []column[statementRow] {
-	return []column[statementRow]{
-		{title: "KIND", cell: func(r statementRow) string { return r.kind }},
-		{title: "ENTITY", cell: func(r statementRow) string { return r.entity }},
-		{title: "MODEL", cell: func(r statementRow) string { return r.model }},
-		{title: "EVENTS", number: true, cell: func(r statementRow) string { return strconv.FormatInt(r.events, 10) }},
-		{title: currency, number: true, cell: func(r statementRow) string { return r.money }},
+func statementRowColumns(currency string) []cli.Column[statementRow] {
+	return []cli.Column[statementRow]{
+		{Title: "KIND", Cell: func(r statementRow) string { return r.kind }},
+		{Title: "ENTITY", Cell: func(r statementRow) string { return r.entity }},
+		{Title: "MODEL", Cell: func(r statementRow) string { return r.model }},
+		{Title: "EVENTS", Number: true, Cell: func(r statementRow) string { return strconv.FormatInt(r.events, 10) }},
+		{Title: currency, Number: true, Cell: func(r statementRow) string { return r.money }},
 	}
 }
 
@@ -130,14 +132,14 @@ func statementRowColumns(currency string) []column[statementRow] {
 func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	what := "Preview"
 	if s.Final {
-		what = "Statement " + text(s.ID)
+		what = "Statement " + cli.TextOf(s.ID)
 	}
 	if s.Invoice.Number != nil {
 		what += ", invoice " + *s.Invoice.Number
 	}
 	local := func(t time.Time) string { return t.In(zone.Rules.Zone(s.Timezone).Location()).Format(time.RFC3339) }
 	fmt.Fprintf(w, "%s of %s, %s to %s: %s\n\n", what, cmp.Or(s.EntityName, s.Account), local(s.From), local(s.To), amountDue(&s.Invoice))
-	if err := writeTable(w, statementTotalColumns, s.Totals); err != nil {
+	if err := cli.WriteTable(w, statementTotalColumns, s.Totals); err != nil {
 		return err
 	}
 	money := func(usage map[string]int64) string {
@@ -145,23 +147,24 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 		if !ok {
 			return ""
 		}
-		return formatAmount(n, s.Invoice.Decimals)
+		return cli.FormatAmount(n, s.Invoice.Decimals)
 	}
 	var rows []statementRow
 	for _, u := range s.Usage {
-		rows = append(rows, statementRow{"usage", grouped(u.Group, u.Entity), text(u.Model) + markupOf(u.Charge), money(u.Usage), u.Events})
+		rows = append(rows, statementRow{"usage", grouped(u.Group, u.Entity), cli.TextOf(u.Model) + markupOf(u.Charge), money(u.Usage), u.Events})
 	}
 	for _, a := range s.Adjustments {
-		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), text(a.Model) + markupOf(a.Charge), money(a.Usage), a.Events})
+		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), cli.TextOf(a.Model) + markupOf(a.Charge), money(a.Usage), a.Events})
 	}
 	fmt.Fprintln(w)
-	if err := writeTable(w, statementRowColumns(statement.CostUnit(&s.Invoice)), rows); err != nil {
+	if err := cli.WriteTable(w, statementRowColumns(statement.CostUnit(&s.Invoice)), rows); err != nil {
 		return err
 	}
 	if err := printPayable(w, s); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\nLedger records in this statement: %d, read up to line %d. For audits, their SHA-256 checksum is %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
+	_, err := fmt.Fprintf(w, "\nLedger records in this statement: %d, read up to line %d. For audits, their SHA-256 checksum is %s\n%s", s.Lines.Count,
+		s.ThroughSeq, s.Lines.Hash, apply.WriteOffNotes(s.WrittenOff))
 	return err
 }
 
@@ -171,7 +174,7 @@ func amountDue(i *client.Invoice) string {
 	if i.Payable != nil {
 		n = i.Payable.Due
 	}
-	return formatAmount(n, i.Decimals) + " " + i.Currency
+	return cli.FormatAmount(n, i.Decimals) + " " + i.Currency
 }
 
 func markupOf(c *client.RowCharge) string {
@@ -183,9 +186,9 @@ func markupOf(c *client.RowCharge) string {
 
 func grouped(group, entity *string) string {
 	if group == nil {
-		return text(entity)
+		return cli.TextOf(entity)
 	}
-	return text(group) + " / " + text(entity)
+	return cli.TextOf(group) + " / " + cli.TextOf(entity)
 }
 
 // printPayable prints the subtotals, and the lines that lead from them to the amount due.
@@ -194,10 +197,10 @@ func printPayable(w io.Writer, s *client.Statement) error {
 	if p == nil {
 		return nil
 	}
-	money := func(n int64) string { return formatAmount(n, s.Invoice.Decimals) }
+	money := func(n int64) string { return cli.FormatAmount(n, s.Invoice.Decimals) }
 	var rows [][4]string
 	for _, t := range s.Subtotals {
-		rows = append(rows, [4]string{text(t.Group), money(t.Cost), money(t.Markup), money(t.Amount)})
+		rows = append(rows, [4]string{cli.TextOf(t.Group), money(t.Cost), money(t.Markup), money(t.Amount)})
 	}
 	rows = append(rows, [4]string{"Rounding", "", "", money(p.Rounding)}, [4]string{"Net", money(s.Invoice.Total), money(p.Markup), money(p.Net)})
 	if p.TaxRule != nil {
@@ -208,7 +211,7 @@ func printPayable(w io.Writer, s *client.Statement) error {
 		total = "Total of this part"
 	}
 	rows = append(rows, [4]string{total, "", "", money(p.Due)})
-	var columns []column[[4]string]
+	var columns []cli.Column[[4]string]
 	titles := []string{"SUBTOTAL", "COST", "MARKUP", s.Invoice.Currency}
 	if s.Invoice.ExchangeRate != "" {
 		fmt.Fprintf(w, "\nExchange rate: %s\n", statement.ExchangeRate(&s.Invoice))
@@ -216,10 +219,10 @@ func printPayable(w io.Writer, s *client.Statement) error {
 		titles[1], titles[2] = titles[1]+unit, titles[2]+unit
 	}
 	for i, title := range titles {
-		columns = append(columns, column[[4]string]{title: title, number: i > 0, cell: func(r [4]string) string { return r[i] }})
+		columns = append(columns, cli.Column[[4]string]{Title: title, Number: i > 0, Cell: func(r [4]string) string { return r[i] }})
 	}
 	fmt.Fprintln(w)
-	return writeTable(w, columns, rows)
+	return cli.WriteTable(w, columns, rows)
 }
 
 type statementShowCmd struct {
@@ -230,7 +233,7 @@ type statementShowCmd struct {
 }
 
 func (c *statementShowCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
+	return c.write(k, func(s *cli.Conn, contentType string, w io.Writer) error {
 		return s.WriteStatementPart(ctx, c.Account, c.Statement, c.Entity, contentType, w)
 	})
 }
@@ -244,11 +247,11 @@ type layoutFlags struct {
 }
 
 // layout returns the account's saved layout with what the flags change. It is nil if they change nothing.
-func (f *layoutFlags) layout(ctx context.Context, s *Conn, account string, of client.StatementPreview) (*client.StatementLayout, error) {
+func (f *layoutFlags) layout(ctx context.Context, s *cli.Conn, account string, of client.StatementPreview) (*client.StatementLayout, error) {
 	if *f == (layoutFlags{}) {
 		return nil, nil
 	}
-	layout, err := s.savedLayout(ctx, account, of)
+	layout, err := savedLayout(ctx, s, account, of)
 	if f.EntityType != "" || f.Depth != nil {
 		layout.EntityType = f.EntityType
 		layout.Depth = f.Depth
@@ -259,9 +262,9 @@ func (f *layoutFlags) layout(ctx context.Context, s *Conn, account string, of cl
 }
 
 // savedLayout returns the layout of an account's settings. Somebody who reads only a part finds it in that part.
-func (s *Conn) savedLayout(ctx context.Context, account string, part client.StatementPreview) (client.StatementLayout, error) {
+func savedLayout(ctx context.Context, s *cli.Conn, account string, part client.StatementPreview) (client.StatementLayout, error) {
 	settings, err := s.InvoiceSettings(ctx, account)
-	if isHidden(err) && part.Entity != "" {
+	if cli.IsHidden(err) && part.Entity != "" {
 		var text bytes.Buffer
 		var statement client.Statement
 		if err = s.WritePreview(ctx, account, part, "application/json", &text); err == nil {
@@ -273,18 +276,18 @@ func (s *Conn) savedLayout(ctx context.Context, account string, part client.Stat
 }
 
 type statementPreviewCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	Month   string `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
-	From    moment `help:"Start time of a custom period to preview. Use this instead of giving a month." placeholder:"TIME"`
-	To      moment `help:"With --from: preview up to this time, exclusive." placeholder:"TIME"`
-	Entity  string `help:"Preview only the part of the statement that is charged to this entity, such as an organization or a project." placeholder:"ENTITY"`
+	Account string     `arg:"" help:"ID of the account."`
+	Month   string     `arg:"" optional:"" help:"The month, such as 2026-10. Default: the next month to be finalized."`
+	From    cli.Moment `help:"Start time of a custom period to preview. Use this instead of giving a month." placeholder:"TIME"`
+	To      cli.Moment `help:"With --from: preview up to this time, exclusive." placeholder:"TIME"`
+	Entity  string     `help:"Preview only the part of the statement that is charged to this entity, such as an organization or a project." placeholder:"ENTITY"`
 	layoutFlags
 	documentFlags
 }
 
 func (c *statementPreviewCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
-		s.warnOfInvoiceSettings(ctx, c.Account)
+	return c.write(k, func(s *cli.Conn, contentType string, w io.Writer) error {
+		warnOfInvoiceSettings(ctx, s, c.Account)
 		p := client.StatementPreview{Month: c.Month, From: c.From.Time, To: c.To.Time, Entity: c.Entity}
 		layout, err := c.layout(ctx, s, c.Account, p)
 		if err != nil {
@@ -296,10 +299,10 @@ func (c *statementPreviewCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 // warnOfInvoiceSettings prints the warnings of an account's invoice settings.
-func (s *Conn) warnOfInvoiceSettings(ctx context.Context, account string) {
+func warnOfInvoiceSettings(ctx context.Context, s *cli.Conn, account string) {
 	settings, _ := s.InvoiceSettings(ctx, account) // an org's admin may read a part, but not the settings
 	for _, w := range settings.Warnings {
-		fmt.Fprintln(s.warnings, "warning:", visible(w))
+		fmt.Fprintln(s.Warnings, "warning:", cli.Visible(w))
 	}
 }
 
@@ -321,7 +324,7 @@ Months must be finalized in order. If a month is already finalized, the command 
 }
 
 func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
+	return c.write(k, func(s *cli.Conn, contentType string, w io.Writer) error {
 		layout, err := c.layout(ctx, s, c.Account, client.StatementPreview{})
 		if err != nil {
 			return err
@@ -331,9 +334,9 @@ func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := s.WriteStatement(ctx, c.Account, text(done.ID), contentType, w); err != nil {
-			show := input.Command("statement show %s %s", c.Account, text(done.ID))
-			fmt.Fprintf(s.warnings, "%s is finalized. Get it with `%s`.\n", visible(text(done.ID)), show)
+		if err := s.WriteStatement(ctx, c.Account, cli.TextOf(done.ID), contentType, w); err != nil {
+			show := input.Command("statement show %s %s", c.Account, cli.TextOf(done.ID))
+			fmt.Fprintf(s.Warnings, "%s is finalized. Get it with `%s`.\n", cli.Visible(cli.TextOf(done.ID)), show)
 			return err
 		}
 		return nil
@@ -344,8 +347,8 @@ type statementSettingsCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	File    string   `arg:"" optional:"" help:"YAML or JSON file with the settings to change, or - for standard input. Omit the file to print the current settings in the same format." placeholder:"FILE"`
 	Admin   []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	TokenFlags
-	changeFlags[client.InvoiceSettings]
+	cli.TokenFlags
+	cli.ChangeFlags[client.InvoiceSettings]
 }
 
 // maxSettings is more bytes than any settings have.
@@ -354,24 +357,24 @@ const maxSettings = 1 << 20
 func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	var settings client.InvoiceSettings
 	var named []string
-	if c.File == "" && replaces(k) {
-		return UsageError{message.New("You gave --replace without a settings file. Name the file that has the new settings, or leave out --replace.")}
+	if c.File == "" && cli.Replaces(k) {
+		return cli.UsageError{Err: message.New("You gave --replace without a settings file. Name the file that has the new settings, or leave out --replace.")}
 	}
 	if c.File != "" {
 		var err error
 		if settings, named, err = readInvoiceSettings(c.File); err != nil {
-			return inFile(c.File, err)
+			return cli.InFile(c.File, err)
 		}
 	}
-	return withAdmin(c.Admin, &c.TokenFlags, OutputJSON, k, func(s *Conn) error {
+	return cli.WithAdmin(c.Admin, &c.TokenFlags, cli.OutputJSON, k, func(s *cli.Conn) error {
 		var err error
 		if c.File == "" && len(c.Remove) == 0 {
 			settings, err = s.InvoiceSettings(ctx, c.Account)
 		} else {
-			e := s.changes.edit
-			e.named = named
-			e.inspect = func(stored change.Object) error {
-				e.named = append(e.named, outdatedSettings(stored, settings, named)...)
+			e := s.Changes.Edit
+			e.Named = named
+			e.Inspect = func(stored change.Object) error {
+				e.Named = append(e.Named, outdatedSettings(stored, settings, named)...)
 				return nil
 			}
 			settings, err = s.PutInvoiceSettings(ctx, c.Account, settings)
@@ -379,7 +382,7 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		return WriteJSON(s.Out, settings)
+		return cli.WriteJSON(s.Out, settings)
 	})
 }
 
@@ -398,11 +401,11 @@ func outdatedSettings(stored change.Object, given client.InvoiceSettings, named 
 
 // readInvoiceSettings also returns the fields that the file names.
 func readInvoiceSettings(path string) (s client.InvoiceSettings, named []string, err error) {
-	text, err := readInput(path, maxSettings)
+	text, err := cli.ReadInput(path, maxSettings)
 	if err != nil {
 		return s, nil, err
 	}
 	var fields change.Object
 	err = cmp.Or(input.YAMLAsJSON(text, &s), input.YAML(text, &fields))
-	return s, fieldsInFile(change.Of[client.InvoiceSettings](), fields), err
+	return s, cli.FieldsInFile(change.Of[client.InvoiceSettings](), fields), err
 }

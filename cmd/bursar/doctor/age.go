@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/notice"
 )
 
@@ -19,7 +19,7 @@ const (
 // age reports how old some data is, and warns beyond a limit.
 func (c Check) age(what string, published time.Time, limit time.Duration, fix string) {
 	age := max(0, time.Since(published))
-	message := fmt.Sprintf("%s are from %s, and are %s old.", what, published.UTC().Format(time.DateOnly), ctl.Count(int(age/day), "day"))
+	message := fmt.Sprintf("%s are from %s, and are %s old.", what, published.UTC().Format(time.DateOnly), cli.Count(int(age/day), "day"))
 	if age > limit {
 		c.Warn(message, fix)
 		return

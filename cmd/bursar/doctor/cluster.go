@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/enforcer"
 )
 
@@ -114,14 +114,15 @@ func checkRestore(r *Report, cluster client.Cluster) {
 		r.Check("drill", "").Warn("This cluster was restored with --drill, as a test. It does not write to the archive, and sends no backups, alerts, emails or logs.", "Do not send real traffic to this cluster. For production, restore without --drill.")
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
-		r.Check("secrets", "").Fail(fmt.Sprintf("Restoring the cluster from a backup discarded %s, such as %s.", ctl.Count(len(left), "secret"), left[0]), "Run `bursar cluster status` to list them, and enter each one again.")
+		r.Check("secrets", "").Fail(fmt.Sprintf("Restoring the cluster from a backup discarded %s, such as %s.", cli.Count(len(left), "secret"), left[0]),
+			"Run `bursar cluster status` to list them, and enter each one again.")
 	}
 	if until := cluster.PeriodsHeldUntil; until != nil && !cluster.Drill {
 		r.Check("periods", "").Warn("The cluster was restored from a backup, so no customer's billing period closes until "+until.Format(time.RFC3339)+".",
 			"Resend the usage events that are newer than the backup, then run `bursar cluster resume-periods`.")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
-		r.Check("retention", "").Warn(fmt.Sprintf("Since the restore from a backup, old usage records are no longer deleted automatically in %s, such as %s.", ctl.Count(len(paused), "account"), paused[0]), "Run `bursar cluster status` to list the affected accounts. To resume deletion, run `bursar retention set` for each one.")
+		r.Check("retention", "").Warn(fmt.Sprintf("Since the restore from a backup, old usage records are no longer deleted automatically in %s, such as %s.", cli.Count(len(paused), "account"), paused[0]), "Run `bursar cluster status` to list the affected accounts. To resume deletion, run `bursar retention set` for each one.")
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -40,7 +40,8 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			c.Warn(x.String(), x.fix(id))
 		}
 		if len(twins) > maxTwinsNamed {
-			c.Warn(fmt.Sprintf("The account has %s in all.", ctl.Count(len(twins), "duplicate budget")), "Fix the budgets listed above, and run `bursar doctor` again.")
+			c.Warn(fmt.Sprintf("The account has %s in all.", cli.Count(len(twins), "duplicate budget")),
+				"Fix the budgets listed above, and run `bursar doctor` again.")
 		}
 		if !complete {
 			c.Skip(fmt.Sprintf("This account has too many budgets to check them all. Only the first %d were checked for duplicates and lost credits.", maxBudgetsChecked), "")

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -42,7 +42,7 @@ func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account 
 			c.unread(err)
 			return
 		}
-		owed := ctl.AmountArgument(*b.Overdraft, decimals[b.Capability])
+		owed := cli.AmountArgument(*b.Overdraft, decimals[b.Capability])
 		c.Warn(fmt.Sprintf("%s still owes %s %s from a plan that has ended. That amount was never billed as overage.", b.Entity, owed, b.Capability),
 			fmt.Sprintf("Invoice or waive the amount, then run `%s`.", input.Command("credit grant %s %s %s --id INVOICE --price PRICE", account, b.Assignment, owed)))
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -47,7 +47,7 @@ func checkForfeited(ctx context.Context, c Check, admin *client.Admin, account s
 			c.Warn("There are more budgets that lost credits when a node failed, but too many to list.", "Return the credits listed above, and run `bursar doctor` again.")
 			return
 		}
-		amount := ctl.AmountArgument(owed.amount, decimals[b.Capability])
+		amount := cli.AmountArgument(owed.amount, decimals[b.Capability])
 		pattern := "credit grant %s %s %s --id %s"
 		values := []string{account, b.Assignment, amount, fmt.Sprintf("%s-%d", returnPrefix, owed.amount)}
 		if owed.until != nil {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
@@ -29,7 +29,7 @@ var renewals = map[string]string{
 // Certificate judges when a certificate ends. use is peer, peer_ca or https.
 func (r *Report) Certificate(subject, use string, end time.Time) {
 	c, left := r.Check("certificates", subject), time.Until(end)
-	message := fmt.Sprintf("The %s certificate expires on %s, in %s.", use, end.UTC().Format(time.DateOnly), ctl.Count(int(left/day), "day"))
+	message := fmt.Sprintf("The %s certificate expires on %s, in %s.", use, end.UTC().Format(time.DateOnly), cli.Count(int(left/day), "day"))
 	switch {
 	case left <= 0:
 		c.Fail(fmt.Sprintf("The %s certificate expired on %s.", use, end.UTC().Format(time.DateOnly)), renewals[use])

@@ -9,7 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/input"
 )
@@ -146,7 +146,7 @@ func checkQuorum(r *Report, leader *string, voters, live int) {
 	case voters%2 == 0:
 		c.Warn(fmt.Sprintf("A cluster of %d voting nodes survives no more failures than a cluster of %d.", voters, voters-1), "Add a node, or remove one.")
 	default:
-		c.OK("The cluster keeps working if " + ctl.Count(spare, "node") + " should fail.")
+		c.OK("The cluster keeps working if " + cli.Count(spare, "node") + " should fail.")
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -26,7 +26,7 @@ func checkObserving(ctx context.Context, r *Report, admin *client.Admin, account
 			days := int(max(0, time.Since(*e.ObserveSince)) / day)
 			report := input.Command("usage %s --by subject:would_refuse", id)
 			enforce := input.Command("entity set %s %s --enforce", id, e.ID)
-			message := fmt.Sprintf(format, e.ID, e.ObserveSince.UTC().Format(time.DateOnly), ctl.Count(days, "day"))
+			message := fmt.Sprintf(format, e.ID, e.ObserveSince.UTC().Format(time.DateOnly), cli.Count(days, "day"))
 			c.Warn(message, fmt.Sprintf("See who would be refused with `%s`. To enforce the limits, run `%s`.", report, enforce))
 		}
 		if len(observing) > maxObservingNamed {

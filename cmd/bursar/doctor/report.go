@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
 // Status is the outcome of a check.
@@ -83,7 +83,7 @@ func (r *Report) Print(w io.Writer) error {
 			fmt.Fprintf(&b, "%20sFix: %s\n", "", printable(f.Fix))
 		}
 	}
-	fmt.Fprintf(&b, "\n%s, %s\n", ctl.Count(r.Failures, "failure"), ctl.Count(r.Warnings, "warning"))
+	fmt.Fprintf(&b, "\n%s, %s\n", cli.Count(r.Failures, "failure"), cli.Count(r.Warnings, "warning"))
 	_, err := io.WriteString(w, b.String())
 	return err
 }

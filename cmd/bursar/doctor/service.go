@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/seller"
@@ -109,7 +109,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 	}
 	checkMarkedLines(ctx, c, admin, accounts)
 	if layers.UnknownImports > 0 {
-		c.Warn("The daily refresh does not update "+ctl.Count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown.",
+		c.Warn("The daily refresh does not update "+cli.Count(layers.UnknownImports, "imported model")+", because the source of those prices is unknown.",
 			"First import any contract prices for these models again, so that they are not overwritten. Then run `bursar prices refresh --take-over unknown` to include the remaining models in the daily refresh.")
 	}
 	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
@@ -137,10 +137,11 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []s
 		for _, m := range unpriced[:min(len(unpriced), maxModelsNamed)] {
 			names = append(names, fmt.Sprintf("%q in %s", m.Model, m.Account))
 		}
-		c.Warn(fmt.Sprintf("In the last day, %s had no price: %s.", atLeast+ctl.Count(len(unpriced), "model"), strings.Join(names, ", ")),
+		c.Warn(fmt.Sprintf("In the last day, %s had no price: %s.", atLeast+cli.Count(len(unpriced), "model"), strings.Join(names, ", ")),
 			"Run `bursar prices set MODEL`, then `bursar ledger reprice ACCOUNT --model MODEL`.")
 	case uncertain.Events > 0:
-		c.Warn("The cost of "+atLeast+ctl.Count(int(uncertain.Events), "call")+" in the last day may differ from the provider's bill.", "List those calls with `bursar ledger list ACCOUNT --uncertain`.")
+		c.Warn("The cost of "+atLeast+cli.Count(int(uncertain.Events), "call")+" in the last day may differ from the provider's bill.",
+			"List those calls with `bursar ledger list ACCOUNT --uncertain`.")
 	default:
 		c.OK("Every call in the last day had a price.")
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -76,5 +76,5 @@ func findUnknownCalls(ctx context.Context, admin *client.Admin, account string) 
 
 func (u unknownCalls) String() string {
 	const format = "At least %s in the last %d days could not be charged to any customer or team. None of the IDs that were sent, such as %s, exist in this account."
-	return fmt.Sprintf(format, ctl.Count(u.calls, "call"), unattributedDays, strings.Join(u.names, ", "))
+	return fmt.Sprintf(format, cli.Count(u.calls, "call"), unattributedDays, strings.Join(u.names, ", "))
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
@@ -36,7 +36,7 @@ func checkWebhooks(ctx context.Context, r *Report, admin *client.Admin, accounts
 func checkWebhook(ctx context.Context, c Check, admin *client.Admin, account string, channel *client.Channel) {
 	fix := fmt.Sprintf("Fix the endpoint that receives these webhooks. If you use them to invoice overage, find the billing periods that you missed with `%s`.", input.Command("entity periods %s --since TIME", account))
 	if at := channel.DroppedAt; at != nil && time.Since(*at) < lostWebhookAge {
-		c.Warn(fmt.Sprintf("This channel failed to deliver %s, most recently at %s.", ctl.Count(int(channel.Dropped), "webhook"), at.Format(time.RFC3339)), fix)
+		c.Warn(fmt.Sprintf("This channel failed to deliver %s, most recently at %s.", cli.Count(int(channel.Dropped), "webhook"), at.Format(time.RFC3339)), fix)
 	}
 	ctx, cancel := context.WithTimeout(ctx, budgetsTimeout)
 	defer cancel()
@@ -55,7 +55,7 @@ func checkWebhook(ctx context.Context, c Check, admin *client.Admin, account str
 		}
 	}
 	if dead > 0 {
-		c.Warn(fmt.Sprintf("%s could not be delivered after all retries.", ctl.Count(dead, "webhook")), fix)
+		c.Warn(fmt.Sprintf("%s could not be delivered after all retries.", cli.Count(dead, "webhook")), fix)
 	}
 }
 

@@ -40,7 +40,8 @@ func TestOnlyReplayKnowsOldClusterVersions(t *testing.T) {
 	floor := oldestServingVersion(t)
 	for _, s := range sources(t) {
 		isReplay := s.folder == "fsm" && strings.HasPrefix(path.Base(s.path), "replay_")
-		if s.test || isReplay || s.path == versionsFile {
+		definesVersions := s.path == versionsFile || s.path == "fsm/command_version.go"
+		if s.test || isReplay || definesVersions {
 			continue
 		}
 		ast.Inspect(s.ast, func(n ast.Node) bool {

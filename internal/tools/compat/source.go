@@ -274,7 +274,7 @@ func describeApplyFiles(s surface, p *types.Package) {
 		}
 	}
 	for name, kind := range applyDocuments {
-		if o := p.Scope().Lookup(name); o != nil && below(p.Path()) == "cmd/bursar/ctl" {
+		if o := p.Scope().Lookup(name); o != nil && below(p.Path()) == "cmd/bursar/apply" {
 			walk(kind, "", o.Type())
 		}
 	}

@@ -5,8 +5,8 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: an entity that the file lacks is pruned",
 		breaks: "one team's file removes another's limits",
-		file:   "cmd/bursar/ctl/apply_prune_rules.go",
-		old:    `if k.place != "" && !isListed {`,
+		file:   "cmd/bursar/apply/prune_rules.go",
+		old:    `if k.Place != "" && !isListed {`,
 		new:    `if false {`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
 		in:     "cmd/bursar/e2e/files",
@@ -14,7 +14,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: a budget with credits is pruned",
 		breaks: "paid credits are lost",
-		file:   "cmd/bursar/ctl/apply_prune_rules.go",
+		file:   "cmd/bursar/apply/prune_rules.go",
 		old:    `v.hasCredits(ctx, "budget", a.ID)`,
 		new:    `false`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
@@ -23,7 +23,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: a customer's budget is pruned",
 		breaks: "a vendor's file removes what customers have set",
-		file:   "cmd/bursar/ctl/apply_prune_rules.go",
+		file:   "cmd/bursar/apply/prune_rules.go",
 		old:    `if a.CustomerManaged {`,
 		new:    `if false {`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
@@ -32,7 +32,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: a customer's default is pruned",
 		breaks: "a vendor's file removes what customers have set",
-		file:   "cmd/bursar/ctl/apply_prune_rules.go",
+		file:   "cmd/bursar/apply/prune_rules.go",
 		old:    `if d.CustomerManaged {`,
 		new:    `if false {`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
@@ -41,8 +41,8 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: a kind is pruned without being named",
 		breaks: "alerts stop unasked",
-		file:   "cmd/bursar/ctl/apply_prune_rules.go",
-		old:    `if k.place == "" && !slices.Contains(v.named, k.plural()) {`,
+		file:   "cmd/bursar/apply/prune_rules.go",
+		old:    `if k.Place == "" && !slices.Contains(v.named, k.plural()) {`,
 		new:    `if false {`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
 		in:     "cmd/bursar/e2e/files",
@@ -50,7 +50,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: the setup's binding is pruned",
 		breaks: "keys may spend other teams' budgets",
-		file:   "cmd/bursar/ctl/apply_prune_rules.go",
+		file:   "cmd/bursar/apply/prune_rules.go",
 		old:    `case v.isOfSetup(policy):`,
 		new:    `case false:`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
@@ -59,7 +59,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: an omitted list counts as empty",
 		breaks: "a file without keys revokes all",
-		file:   "cmd/bursar/ctl/apply_others.go",
+		file:   "cmd/bursar/apply/others.go",
 		old:    `return s.hasList(k) })`,
 		new:    `return s.allows(k) })`,
 		test:   "TestPruneRemovesOnlyWhatIsTheFiles",
@@ -68,7 +68,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: nobody is asked",
 		breaks: "keys are revoked without a confirmation",
-		file:   "cmd/bursar/ctl/apply_prune.go",
+		file:   "cmd/bursar/apply/prune.go",
 		old:    `c.Yes || len(removals) == 0`,
 		new:    `true`,
 		test:   "TestPruneAsksAndAddsBeforeItRemoves",
@@ -77,7 +77,7 @@ var pruneBugs = []bug{
 	{
 		name:   "prune: an entity is unbound before its next policy is written",
 		breaks: "it is unlimited in between",
-		file:   "cmd/bursar/ctl/apply_access.go",
+		file:   "cmd/bursar/apply/access.go",
 		old:    `w.bind(ctx, p, w.done.pruning != nil)`,
 		new:    `w.bind(ctx, p, false)`,
 		test:   "TestPruneAsksAndAddsBeforeItRemoves",
@@ -86,7 +86,7 @@ var pruneBugs = []bug{
 	{
 		name:   "surprise: a key in use is revoked",
 		breaks: "a renamed key is lost for good",
-		file:   "cmd/bursar/ctl/apply_others.go",
+		file:   "cmd/bursar/apply/others.go",
 		old:    `< recentCall`,
 		new:    `> recentCall`,
 		test:   "TestPruneEndsNothingUnmeant",
@@ -95,7 +95,7 @@ var pruneBugs = []bug{
 	{
 		name:   "surprise: an export overwrites a customer's limit",
 		breaks: "the customer is locked out of it",
-		file:   "cmd/bursar/ctl/apply_marks.go",
+		file:   "cmd/bursar/apply/marks.go",
 		old:    `exists[name(x)] = true`,
 		new:    `exists[name(x)] = false`,
 		test:   "TestAnOwnExportUndoesNothingOfCustomers",

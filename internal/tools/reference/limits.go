@@ -104,8 +104,8 @@ var limits = []struct {
 		{"Its combinations of spender and period", "admin/whatif", "MaxSums", count},
 	}},
 	{"Files of the command line", []limit{
-		{"A YAML or JSON file of `bursar apply`", "cmd/bursar/ctl", "maxConfiguration", size},
-		{"A line of an NDJSON file of `bursar apply`, which may have any number", "cmd/bursar/ctl", "maxConfigurationLine", size},
+		{"A YAML or JSON file of `bursar apply`", "cmd/bursar/apply", "MaxConfiguration", size},
+		{"A line of an NDJSON file of `bursar apply`, which may have any number", "cmd/bursar/apply", "maxConfigurationLine", size},
 		{"Values that the aliases of a YAML file stand for", "internal/input", "MaxAliased", count},
 		{"A line of an exported ledger that is verified", "cmd/bursar/ctl", "maxExportLine", size},
 		{"A vendor's usage file", "cmd/bursar/ctl", "maxVendorFileBytes", size},

@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
@@ -81,16 +82,16 @@ func (s site) run(args ...string) (stdout, stderr string, status int) {
 	parser := kong.Must(new(ctl.Commands), ctl.Vars(), kong.Writers(&out, &bad), withContext)
 	k, err := parser.Parse(append(args, "--admin", cmp.Or(s.proxy, "http://"+s.Nodes[0].Admin), "--token", s.Token))
 	if err != nil {
-		return "", err.Error(), ctl.ExitUsage
+		return "", err.Error(), cli.ExitUsage
 	}
 	if err = k.Run(); err != nil {
 		status = 1
 		fmt.Fprintln(&bad, err)
 	}
-	if own, ok := errors.AsType[ctl.ExitStatus](err); ok {
+	if own, ok := errors.AsType[cli.ExitStatus](err); ok {
 		status = int(own)
-	} else if _, ok := errors.AsType[ctl.UsageError](err); ok {
-		status = ctl.ExitUsage
+	} else if _, ok := errors.AsType[cli.UsageError](err); ok {
+		status = cli.ExitUsage
 	}
 	return out.String(), bad.String(), status
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
@@ -39,7 +40,7 @@ func startSetter(t *testing.T) *setter {
 	})}
 	withContext := kong.BindTo(t.Context(), (*context.Context)(nil))
 	withLogLevel := kong.Bind(ctl.LogLevel(""))
-	s.parser = kong.Must(new(ctl.Commands), ctl.Vars(), ctl.Durations(), kong.Writers(&s.output, &s.warnings), withContext, withLogLevel)
+	s.parser = kong.Must(new(ctl.Commands), ctl.Vars(), cli.Durations(), kong.Writers(&s.output, &s.warnings), withContext, withLogLevel)
 	words := []string{"DIR", dir, "HOST", "http://127.0.0.1:1", "ISSUER1", e2e.Issuer(t), "ISSUER2", e2e.Issuer(t)}
 	s.words = strings.NewReplacer(words...)
 	s.must(t, setPreparations...)

@@ -13,11 +13,10 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
@@ -315,11 +314,11 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 		{"no such file", restore(filepath.Join(dir, "none"), target("g")...), e2e.ExitFailed, []string{"no such file"}},
 		{"directory of a running node", restore(file, "--node-id", "node-1", "--data-dir", c.Nodes[0].Dir), e2e.ExitFailed, []string{"in use by another bursar process"}},
 		{"directory with something in it", restore(file, "--node-id", "node-1", "--data-dir", dir), e2e.ExitFailed, []string{"empty directory"}},
-		{"no node id", restore(file, "--data-dir", filepath.Join(dir, "h")), ctl.ExitUsage, []string{"--node-id"}},
-		{"unknown fate", append(restore(file, target("i")...), "--in-doubt", "maybe"), ctl.ExitUsage, []string{"--in-doubt"}},
+		{"no node id", restore(file, "--data-dir", filepath.Join(dir, "h")), cli.ExitUsage, []string{"--node-id"}},
+		{"unknown fate", append(restore(file, target("i")...), "--in-doubt", "maybe"), cli.ExitUsage, []string{"--in-doubt"}},
 		{"checked", restore(file, "--check"), e2e.ExitDone, []string{"a complete backup as of index"}},
 		{"checked and damaged", restore(filepath.Join(dir, "flipped"), "--check"), e2e.ExitFailed, []string{"not a complete backup"}},
-		{"backup over a file", []string{"backup", file, "--admin", c.Nodes[0].Admin}, ctl.ExitUsage, []string{"--force"}},
+		{"backup over a file", []string{"backup", file, "--admin", c.Nodes[0].Admin}, cli.ExitUsage, []string{"--force"}},
 		{"backup with an admin's token", []string{"backup", filepath.Join(dir, "j"), "--admin", c.Nodes[0].Admin, "--token", auditor.Token}, e2e.ExitFailed, []string{"an access token with the role backup or root"}},
 		{"backup of nobody", []string{"backup", filepath.Join(dir, "k"), "--admin", e2e.Loopback(1)}, e2e.ExitFailed, []string{e2e.Loopback(1)}},
 	} {

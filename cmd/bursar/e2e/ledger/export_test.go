@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	ledger "github.com/bursar-dev/bursar/client/parquet"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
@@ -66,7 +67,8 @@ func checkExports(c *e2e.Cluster, admin string, want int64) {
 		c.T.Errorf("(-usage +file)\n%s", d)
 	}
 	// A file is whole or not there, and none is written over unasked.
-	if code, out := c.Command("ledger", "export", e2e.Account, file, "--admin", admin); code != ctl.ExitUsage || !strings.Contains(out, "To replace it, add --force.") {
+	if code, out := c.Command("ledger", "export", e2e.Account, file, "--admin", admin); code != cli.ExitUsage ||
+		!strings.Contains(out, "To replace it, add --force.") {
 		c.T.Errorf("exit code %d: %s", code, out)
 	}
 	if code, out := c.Command("ledger", "export", "nobody", filepath.Join(dir, "no.parquet"), "--admin", admin); code != e2e.ExitFailed {

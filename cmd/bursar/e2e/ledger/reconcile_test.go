@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/fsm/period"
@@ -207,7 +208,8 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	}
 	run(e2e.ExitDone, "--provider-csv", file, "--tolerance", "0.000000001")
 	run(e2e.ExitDone, "--provider-csv", file, "--only", "o3*,gpt*", "--from", nextDay(wrong[0]))
-	if out := run(ctl.ExitUsage, "--provider-csv", written(t, "bad.csv", "start_time,end_time,amount_value,amount_currency,line_item\n1759622400,,x,usd,m\n")); !strings.Contains(out,
+	if out := run(cli.ExitUsage, "--provider-csv",
+		written(t, "bad.csv", "start_time,end_time,amount_value,amount_currency,line_item\n1759622400,,x,usd,m\n")); !strings.Contains(out,
 		`bad.csv: Line 2, column "amount_value": The value "x" cannot be used. A number is needed here`) {
 		t.Error(out)
 	}

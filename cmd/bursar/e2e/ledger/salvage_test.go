@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
@@ -55,7 +55,7 @@ func TestOneDiskOfThreeBecomesANewCluster(t *testing.T) {
 	}
 	old.Nodes[0].Kill()
 	t.Log(strings.TrimSpace(old.Must(salvage...)))
-	if code, output := old.Command(salvage...); code != ctl.ExitUsage || !strings.Contains(output, "--force") {
+	if code, output := old.Command(salvage...); code != cli.ExitUsage || !strings.Contains(output, "--force") {
 		t.Errorf("over a file: exit code %d\n%s", code, output)
 	}
 	old.Must(append(salvage, "--force", "--data-dir", old.Nodes[1].Dir, "--data-dir", old.Nodes[2].Dir)...)

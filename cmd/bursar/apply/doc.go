@@ -1,0 +1,37 @@
+// Package apply applies a configuration file to a cluster, and exports an account as such files.
+//
+//	access.go
+//	apply.go
+//	assumed.go
+//	budget.go
+//	budget_default.go
+//	check.go
+//	diff.go
+//	dryrun.go
+//	effects.go
+//	entity_tree.go
+//	export.go
+//	export_credits.go
+//	export_kinds.go
+//	export_ledger.go
+//	export_parts.go
+//	export_spec.go
+//	file.go
+//	kind.go
+//	kinds.go
+//	lines.go
+//	marks.go
+//	member_roles.go
+//	members.go
+//	others.go
+//	prices.go
+//	prune.go
+//	prune_rules.go
+//	report.go
+//	secrets.go
+//	services.go
+//	stored.go
+//	trust.go
+//	unchanged.go
+//	write.go
+package apply

@@ -1,0 +1,76 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+)
+
+// entityTree reads an account's entities as they are needed.
+type entityTree struct {
+	s       *cli.Conn
+	account string
+	known   map[string]client.Entity
+	asked   int
+	Err     error // the first
+}
+
+func NewEntityTree(s *cli.Conn, account string) *entityTree {
+	return &entityTree{s: s, account: account, known: map[string]client.Entity{account: {ID: account}}}
+}
+
+// get returns an entity. It is empty if the caller cannot read it.
+func (t *entityTree) get(ctx context.Context, id string) client.Entity {
+	if e, ok := t.known[id]; ok || t.asked > maxAsked {
+		return e
+	}
+	var err error
+	t.asked++
+	bound := t.s.MaxListed
+	if t.s.Lists.HasWhole(t.account, "entities") { // which costs no request
+		t.asked = maxAsked + 1
+		bound = 0
+	}
+	if t.asked <= maxAsked {
+		t.known[id], err = t.s.Entity(ctx, t.account, id)
+	} else {
+		var all []any
+		all, err = storedObjects(ctx, t.s, kindOf("entities"), t.account, bound)
+		t.setAll(valuesOf[client.Entity](all))
+	}
+	if t.Err == nil && !cli.IsHidden(err) {
+		t.Err = err
+	}
+	return t.known[id]
+}
+
+func (t *entityTree) setAll(all []client.Entity) {
+	t.asked = maxAsked + 1
+	for _, e := range all {
+		t.known[e.ID] = e
+	}
+}
+
+// Chain returns the ids of an entity and of those above it.
+func (t *entityTree) Chain(ctx context.Context, id string) (ids []string) {
+	for id != "" && !slices.Contains(ids, id) { // moves between two reads can make a circle
+		ids = append(ids, id)
+		id = cli.TextOf(t.get(ctx, id).Parent)
+	}
+	return ids
+}
+
+// Fault says why a reference has no effect, or returns "".
+func (t *entityTree) Fault(ctx context.Context, r change.Reference) string {
+	chain := t.Chain(ctx, r.ID)
+	switch {
+	case slices.ContainsFunc(chain, func(id string) bool { return t.known[id].Archived }):
+		return "archived"
+	case r.Below != "" && r.Below != t.account && !slices.Contains(chain, r.Below):
+		return "no longer below " + r.Below
+	}
+	return ""
+}

@@ -1,0 +1,73 @@
+package apply
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+)
+
+// WriteLedger writes an account's ledger as CSV or NDJSON, exactly as the node sends it, and counts the lines.
+func WriteLedger(
+	ctx context.Context, s *cli.Conn, account string, filter client.LedgerFilter, format string, f io.Writer, shown *cli.Progress,
+) (n int64, err error) {
+	types := map[string]string{cli.OutputCSV: client.CSV, cli.OutputNDJSON: client.NDJSON}
+	out := bufio.NewWriter(f)
+	counted := &countedRecords{progress: cli.Transferred{Shown: shown, What: "exporting"}, csv: format == cli.OutputCSV}
+	err = s.ExportLedger(ctx, account, filter, types[format], io.MultiWriter(out, counted))
+	return counted.records(), errors.Join(err, out.Flush())
+}
+
+// countedRecords counts the records that pass: line ends outside of quotes.
+type countedRecords struct {
+	progress cli.Transferred
+	csv      bool // it has a header, and quotes
+	quoted   bool
+	ends     int64
+}
+
+// Write implements io.Writer.
+func (c *countedRecords) Write(b []byte) (int, error) {
+	for _, x := range b {
+		switch {
+		case x == '"' && c.csv:
+			c.quoted = !c.quoted
+		case x == '\n' && !c.quoted:
+			c.ends++
+		}
+	}
+	return c.progress.Write(b)
+}
+
+func (c *countedRecords) records() int64 {
+	if c.csv {
+		return max(0, c.ends-1)
+	}
+	return c.ends
+}
+
+// WriteOffNotes returns a line for each write-off.
+func WriteOffNotes(all []client.WriteOff) string {
+	var notes strings.Builder
+	for _, w := range all {
+		fmt.Fprintf(&notes, "Some usage from %[3]s to %[4]s is not included, because its records were lost and written off (ledger lines %[1]d to %[2]d).\n",
+			w.FromSeq, w.ThroughSeq, w.FirstAt.UTC().Format(time.RFC3339), w.LastAt.UTC().Format(time.RFC3339))
+	}
+	return notes.String()
+}
+
+// NoteWriteOffs states the write-offs in a filter's time.
+func NoteWriteOffs(ctx context.Context, s *cli.Conn, w io.Writer, account string, f client.LedgerFilter) {
+	all, _ := s.WriteOffs(ctx, account) // a caller may be allowed only a part of the account
+	for i, x := range all {
+		if !x.LastAt.Before(f.From) && (f.To.IsZero() || x.FirstAt.Before(f.To)) {
+			fmt.Fprint(w, WriteOffNotes(all[i:i+1]))
+		}
+	}
+}

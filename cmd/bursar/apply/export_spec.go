@@ -1,0 +1,292 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
+)
+
+// An export's configuration is written in the form that apply reads; see fileForm. The result is then compared with the
+// account, as by apply --dry-run, and each difference is reported.
+
+// maxTreeInYAML is how many entities and budgets go into account.yaml, which apply reads whole. More go into tree.ndjson.
+const maxTreeInYAML = 50_000
+
+// fileObject is an object of apply's file.
+type fileObject map[string]any
+
+// set sets a field, or removes it if the value is empty.
+func (o fileObject) set(name string, value any) {
+	v := reflect.ValueOf(value)
+	isList := v.Kind() == reflect.Slice || v.Kind() == reflect.Map
+	if o[name] = value; value == nil || v.IsZero() || isList && v.Len() == 0 {
+		delete(o, name)
+	}
+}
+
+func (o fileObject) list(name string) []fileObject {
+	all, _ := o[name].([]fileObject)
+	return all
+}
+
+// MarshalYAML puts what names the object first.
+func (o fileObject) MarshalYAML() (any, error) {
+	first := []string{partOfExport, "entity_types", "capabilities", "id", "name", "type", "parent", "entity", "capability", "timezone", "entities", "assignments"}
+	rank := func(name string) uint { return uint(slices.Index(first, name)) } // the others come last
+	out := &yaml.Node{Kind: yaml.MappingNode}
+	for _, name := range slices.SortedFunc(maps.Keys(o), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) }) {
+		value, err := nodeOf(o[name])
+		if err != nil {
+			return nil, err
+		}
+		out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, value)
+	}
+	return out, nil
+}
+
+// nodeOf encodes a value. Node.Encode writes and parses a text, so it is spared the long lists.
+func nodeOf(value any) (*yaml.Node, error) {
+	objects, isList := value.([]fileObject)
+	if !isList {
+		n := new(yaml.Node)
+		return n, n.Encode(value)
+	}
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for _, o := range objects {
+		item, err := o.MarshalYAML()
+		if err != nil {
+			return nil, err
+		}
+		list.Content = append(list.Content, item.(*yaml.Node))
+	}
+	return list, nil
+}
+
+// specBuilder turns an account into apply's file. After an error its methods do nothing of use, and err has the first.
+type specBuilder struct {
+	*accountExport
+	form fileForm
+	err  error
+
+	allCapabilities map[string]client.Capability
+	capabilities    map[string]bool     // that the file refers to
+	types           map[string]bool     // the same
+	parentTypes     map[string][]string // of the types of its entities, as the tree has them
+	depth           map[string]int      // of the entities that the file has
+	keyNames        map[string]string   // ENTITY/NAME of the keys that the file has, by id
+	variables       map[string]bool     // that stand for secrets
+	ofCustomers     map[string]bool     // the names of the budgets that customers manage
+	tree            *entityTree
+	leftMembers     int
+	isOfCluster     bool // cluster.yaml is being written
+}
+
+func (b *specBuilder) fail(err error) { b.err = cmp.Or(b.err, err) }
+
+func (e *accountExport) writeConfiguration(ctx context.Context, account client.Account) error {
+	b := &specBuilder{
+		accountExport: e, allCapabilities: map[string]client.Capability{}, capabilities: map[string]bool{}, types: map[string]bool{},
+		parentTypes: map[string][]string{}, depth: map[string]int{}, keyNames: map[string]string{},
+		variables: map[string]bool{}, ofCustomers: map[string]bool{}, tree: NewEntityTree(e.s, account.ID),
+	}
+	for c, err := range e.s.Capabilities(ctx) {
+		b.fail(err)
+		b.allCapabilities[c.ID] = c
+	}
+	noteAlignment(e.s, account)
+	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{}) // left out, a new account would get pseudonyms
+	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
+	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
+	own, services := parts[exportConfiguration], parts[exportServices]
+	maps.Copy(own, objectIn(b.form, account))
+	own["pseudonymize"] = *account.Pseudonymize
+	b.creditGrants(ctx)
+	file := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
+	file["accounts"] = []fileObject{own}
+	if b.err != nil {
+		return b.err
+	}
+
+	if entities, budgets := own.list("entities"), own.list("assignments"); len(entities)+len(budgets) > maxTreeInYAML {
+		delete(own, "entities")
+		isMarked := func(o fileObject) bool { return o[createOnly] != nil } // a file of lines has no marks
+		own.set("assignments", slices.DeleteFunc(slices.Clone(budgets), func(o fileObject) bool { return !isMarked(o) }))
+		budgets = slices.DeleteFunc(budgets, isMarked)
+		types, capabilities := file.list("entity_types"), file.list("capabilities")
+		head := []fileObject{{"id": account.ID, "name": account.Name, "timezone": account.Timezone, "pseudonymize": own["pseudonymize"]}}
+		b.fail(e.write(exportTree, func(w io.Writer) error {
+			return errors.Join(writeJSONLines(w, "entity_type", types), writeJSONLines(w, "capability", capabilities), writeJSONLines(w, "account", head),
+				writeJSONLines(w, "entity", entities), writeJSONLines(w, "assignment", budgets))
+		}))
+		e.notApplied("entities and budgets, because there are too many for one YAML file; apply %s first", exportTree)
+	}
+	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
+		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // it creates the account
+		guardrails["pseudonymize"] = own["pseudonymize"]
+		b.writePart(exportGuardrails, guardrails, "guardrails that have secrets; to restore them, set the environment variables used in %s, then apply that file before account.yaml")
+	}
+	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")
+	b.writePart(exportServices, services, "the settings in %s ("+apart+"); to restore them, set the environment variables used in that file, then apply the file")
+	b.writePart(exportMembers, parts[exportMembers], "members and their roles: apply %s to invite them")
+	if b.leftMembers > 0 {
+		e.notApplied("members (%d) who are suspended, or who have roles only through groups or in archived teams", b.leftMembers)
+	}
+	if e.withCluster {
+		b.isOfCluster = true
+		shared := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
+		b.writeForApply(exportCluster, shared)
+	}
+	e.s.KeepLists()
+	for _, text := range b.writeForApply(exportConfiguration, file) {
+		b.fail(e.noteDifferences(ctx, text))
+	}
+	return b.err
+}
+
+// writePart writes a file that is applied beside account.yaml, unless it is empty. advice has a %s for its name.
+func (b *specBuilder) writePart(name string, part fileObject, advice string) {
+	if len(part) > 0 {
+		part["id"] = b.Account
+		b.writeForApply(name, fileObject{"accounts": []fileObject{part}})
+		b.notApplied(advice, name)
+	}
+}
+
+// section returns the lists of the account or of the cluster, by the file that they go into.
+func (b *specBuilder) section(ctx context.Context, part section) map[string]fileObject {
+	files := map[string]fileObject{exportConfiguration: {}, exportGuardrails: {}, exportServices: {}, exportMembers: {}}
+	for _, k := range Kinds() {
+		// Of the cluster's, a customer gets only the types and metrics that arrange finds in use.
+		isOperators := part.entry == nil && k.arrange == nil
+		isWanted := b.isOfCluster || !isOperators
+		if !part.allows(k) || !isWanted || b.err != nil {
+			continue
+		}
+		stored := b.read(ctx, k, part.account)
+		if k.arrange != nil {
+			files[exportConfiguration].set(k.key, k.arrange(b, ctx, stored))
+			continue
+		}
+		for _, x := range slices.DeleteFunc(stored, k.isOmitted) {
+			for name, o := range b.entries(ctx, k, x) {
+				if k.isSingle {
+					files[name][k.key] = o
+				} else {
+					files[name][k.key] = append(files[name].list(k.key), o)
+				}
+			}
+		}
+	}
+	return files
+}
+
+// read lists a kind, and writes its records.
+func (b *specBuilder) read(ctx context.Context, k *kind, account string) []any {
+	if k.List == nil {
+		return nil
+	}
+	stored, err := k.List(b.s, ctx, account)
+	if err != nil {
+		b.fail(fmt.Errorf("%s: %w", change.Noun(k.plural()), err))
+		return nil
+	}
+	for _, x := range stored {
+		maskURLs(x)
+	}
+	if k.record != "" && account != "" {
+		b.fail(writeRecords(b.accountExport, k.record, stored))
+	}
+	return stored
+}
+
+// entries returns a stored object as files have it, by their names.
+func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[string]fileObject {
+	setting, o := k.Declare(), change.ObjectOf(stored)
+	if !b.dropReferences(ctx, setting, o) {
+		b.notApplied("%s %s, because the entity that it belongs to is not exported", k.Noun,
+			k.NameOf(b.Account, stored))
+		return nil
+	}
+	var out fileObject
+	if k.export == nil {
+		out = b.form.object(setting, o, "")
+	} else {
+		remaining := reflect.New(setting.Type).Interface()
+		b.fail(json.Unmarshal(change.Encode(o), remaining))
+		out = k.export(b, ctx, remaining)
+	}
+	if out == nil {
+		return nil
+	}
+	complete := maps.Clone(out)
+	hasSecrets := b.addVariables(k, complete, o)
+	switch {
+	case b.isOfCluster:
+		return map[string]fileObject{exportConfiguration: complete}
+	case hasMask(stored) && k.file == "": // the file for git keeps the stored secrets, and a restore gives them
+		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
+	case hasSecrets && slices.Contains(marksFor(stored), updateOnly):
+		out[updateOnly] = true
+		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
+	case hasSecrets:
+		return map[string]fileObject{k.fileOfSecrets(): complete}
+	}
+	return map[string]fileObject{cmp.Or(k.file, exportConfiguration): out}
+}
+
+// dropReferences removes what names an entity that the file lacks, or one that has moved away.
+func (b *specBuilder) dropReferences(ctx context.Context, s *change.Setting, o change.Object) (stays bool) {
+	return s.DropReferences(o, func(r change.Reference) bool { return !b.has(r.ID) || b.tree.Fault(ctx, r) != "" })
+}
+
+func writeYAML(w io.Writer, file fileObject) error {
+	out := yaml.NewEncoder(w)
+	out.SetIndent(2)
+	return errors.Join(out.Encode(file), out.Close())
+}
+
+// noteDifferences reports each setting that the file would not give an empty cluster as the account has it.
+func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error {
+	quiet := *e.s
+	quiet.Warnings = io.Discard
+	var file *configuration
+	doc, err := input.Tree(text)
+	if err == nil {
+		file, err = DecodeConfiguration(ctx, &quiet, doc)
+	}
+	if err != nil {
+		return message.New("The exported %s cannot be applied as it is. Correct the file before you use it. Cause: %w", exportConfiguration, err)
+	}
+	result, err := compareWrites(ctx, &quiet,
+		func(s *cli.Conn, done *applied) error { return file.apply(ctx, s, done) })
+	if err != nil {
+		return message.New("The exported %s could not be compared with the account: %w", exportConfiguration, err)
+	}
+	for _, c := range result.changes {
+		for _, f := range c.Fields {
+			e.notApplied("the current settings of %s %s: %s is %s in the account, but %s in the file", c.Kind, c.Name, f.Field, cmp.Or(f.From, "the default"), cmp.Or(f.To, "the default"))
+		}
+	}
+	return nil
+}
+
+// decimals returns those of a capability, which the file then defines.
+func (b *specBuilder) decimals(capability string) int {
+	b.capabilities[capability] = true
+	return b.allCapabilities[capability].Decimals
+}

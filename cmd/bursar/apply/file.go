@@ -1,0 +1,353 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
+)
+
+// A file of apply has the API's own objects, so a new setting needs no code here. It differs only in spelling: amounts
+// are decimals, a time may be a date, and a budget, a rate limit and a period may be a text as their flags take it.
+// fileReader reads that spelling, and fileForm writes it.
+
+// fileKey returns a setting's key in a file, or "" if a file cannot have it.
+func fileKey(s *change.Setting) string {
+	switch key := s.Tag("file"); {
+	case key == "-":
+		return ""
+	case key != "":
+		return key
+	case s.ReadOnly && s.Name != "id":
+		return ""
+	}
+	return s.Name
+}
+
+// fileReader fills wire types from a file. It goes on after a mistake, so that one run names all.
+type fileReader struct {
+	*cli.Conn
+	line     int        // of a file of lines, whose objects do not know it; 0: it is a whole file
+	marks    entryMarks // nil: the file can have none
+	problems []string
+	failure  error // of the cluster, which is no mistake of the file
+}
+
+// place is where a value is, and what it takes from there.
+type place struct {
+	where      string // such as "account acme: policy careful: "
+	capability string
+	isInKey    bool
+}
+
+func (p place) in(name string) place {
+	p.where += name + ": "
+	return p
+}
+
+// readFile reads a document into the value that into points to. declared is its declaration.
+func (r *fileReader) readFile(ctx context.Context, doc *yaml.Node, declared *change.Setting, into any) error {
+	r.problems, r.failure = nil, nil
+	r.read(ctx, doc, declared, reflect.ValueOf(into).Elem(), place{})
+	if r.failure != nil || len(r.problems) == 0 {
+		return r.failure
+	}
+	if r.line > 0 {
+		return errors.New(r.problems[0])
+	}
+	return nothingApplied(r.problems)
+}
+
+// fail notes an error of a value. It may be nil.
+func (r *fileReader) fail(n *yaml.Node, at place, err error) {
+	_, isUsage := errors.AsType[cli.UsageError](err)
+	switch {
+	case err == nil:
+	case !isUsage:
+		r.failure = cmp.Or(r.failure, err)
+	case r.line > 0:
+		r.problems = append(r.problems, at.where+strings.TrimPrefix(err.Error(), "line 1: "))
+	case strings.HasPrefix(err.Error(), "line "):
+		r.problems = append(r.problems, at.where+err.Error())
+	default:
+		r.problems = append(r.problems, fmt.Sprintf("%sline %d: %v", at.where, n.Line, err))
+	}
+}
+
+func usage(err error) error {
+	if err == nil {
+		return nil
+	}
+	return cli.UsageError{Err: err}
+}
+
+// read fills v, which is the setting's value or one item of it.
+func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, v reflect.Value, at place) {
+	isAmount := s.CapabilityOf("any", "any") != ""
+	switch {
+	case isAmount && v.Kind() != reflect.Map:
+		r.fail(n, at, r.amount(ctx, n, v, at.capability))
+	case n.ShortTag() == "!!null":
+	case v.Kind() == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		r.read(ctx, n, s, v.Elem(), at)
+	case v.Type() == reflect.TypeFor[time.Time]():
+		r.fail(n, at, usage(readTime(n, v.Addr().Interface().(*time.Time))))
+	case v.Type() == reflect.TypeFor[json.Number]() && n.Kind == yaml.ScalarNode:
+		r.fail(n, at, usage((*cli.PriceFlag)(v.Addr().Interface().(*json.Number)).UnmarshalText([]byte(n.Value))))
+	case v.Type() == reflect.TypeFor[priceValues]() && n.ShortTag() == "!!map":
+		prices, err := readPrices(n)
+		r.fail(n, at, usage(err))
+		v.Set(reflect.ValueOf(prices))
+	case v.Kind() == reflect.Struct && n.Kind == yaml.ScalarNode:
+		r.fail(n, at, r.shortForm(ctx, n, v.Addr().Interface()))
+	case v.Kind() == reflect.Struct:
+		r.object(ctx, n, s, v, at)
+	case v.Kind() == reflect.Slice && len(s.Fields) > 0 && n.Kind == yaml.SequenceNode:
+		v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
+		for i, item := range n.Content {
+			r.read(ctx, item, s, v.Index(i), at)
+		}
+	case v.Kind() == reflect.Map && (isAmount || len(s.Fields) > 0):
+		members, err := input.Members(n)
+		r.fail(n, at, usage(err))
+		v.Set(reflect.MakeMap(v.Type()))
+		for _, key := range slices.Sorted(maps.Keys(members)) {
+			entry, member := reflect.New(v.Type().Elem()).Elem(), members[key]
+			r.read(ctx, &member, s, entry, place{where: at.in(key).where, capability: s.CapabilityOf("", key)})
+			v.SetMapIndex(reflect.ValueOf(key), entry)
+		}
+	case v.Kind() == reflect.String && n.ShortTag() == "!!str": // most values, of which there may be millions
+		v.SetString(n.Value)
+	default:
+		r.fail(n, at, usage(input.Part(n, v.Addr().Interface())))
+	}
+}
+
+// object reads the fields in the order of their declaration, in which a capability comes before its amounts.
+func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting, v reflect.Value, at place) {
+	members, err := input.Members(n)
+	if err != nil {
+		r.fail(n, at, cli.UsageError{Err: err})
+		return
+	}
+	if name := nameInFile(s, members); name != "" {
+		at = at.in(name)
+	}
+	r.takeMark(members, v.Addr().Interface(), at)
+	_, at.isInKey = v.Addr().Interface().(*client.Key)
+	given := map[string]bool{}
+	for _, f := range s.Fields {
+		member, found := r.take(members, f)
+		given[f.Name] = found && member.ShortTag() != "!!null"
+		if !given[f.Name] && !isRequiredAmount(f) {
+			continue
+		}
+		inner := at
+		if len(f.Fields) == 0 {
+			inner = at.in(f.Name)
+		}
+		if !given[f.Name] {
+			r.fail(n, inner, cli.UsageError{Err: message.New("The amount is missing.")})
+			continue
+		}
+		r.read(ctx, new(member), f, v.FieldByIndex(f.Index), inner)
+		if f.Name == "capability" && f.Shape == change.Value {
+			at.capability = v.FieldByIndex(f.Index).String()
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(members)) {
+		r.fail(new(members[key]), at, cli.UsageError{Err: message.New("There is no field %q here. Check its spelling and indentation.", key)})
+	}
+	switch x := v.Addr().Interface().(type) {
+	case *client.Capability: // the amounts that follow are written so, if the cluster takes it
+		r.KnownCapabilities()[x.ID] = *x
+	case *client.Assignment:
+		x.NoBackfill = given["backfill"] && !x.Backfill
+	}
+}
+
+// isRequiredAmount reports whether leaving a setting out would be read as 0 or as unlimited.
+func isRequiredAmount(f *change.Setting) bool {
+	return f.Tag("unit") == "capability" && !strings.Contains(f.Tag("json"), "omitempty")
+}
+
+// take removes a setting's member from an object. If the object has it under two keys, the other is left to be refused.
+func (r *fileReader) take(members map[string]yaml.Node, f *change.Setting) (member yaml.Node, found bool) {
+	if len(members) == 0 || fileKey(f) == "" {
+		return member, false
+	}
+	keys := []string{fileKey(f), f.Name, cmp.Or(f.Tag("alias"), f.Name)}
+	for key := range members {
+		if r.line > 0 && strings.EqualFold(key, f.Name) { // as JSON's decoder does
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		if member, found = members[key]; found {
+			delete(members, key)
+			break
+		}
+	}
+	return member, found
+}
+
+// nameInFile names an object for errors: policy careful, or usd budget of web. It may be empty.
+func nameInFile(s *change.Setting, members map[string]yaml.Node) string {
+	if id := members["id"].Value; id != "" {
+		return change.Singular(change.Noun(s.Name)) + " " + id
+	}
+	if s.IsBudget() && members["entity"].Value != "" {
+		return cmp.Or(members["capability"].Value, members["metric"].Value) + " budget of " + members["entity"].Value
+	}
+	return ""
+}
+
+// amount reads a decimal, which never becomes a float. An amount that can be nil may be unlimited.
+func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, of string) error {
+	if n.Kind != yaml.ScalarNode {
+		return cli.UsageError{Err: message.New("This must be an amount, such as 250.00.")}
+	}
+	capability, err := r.CapabilityByID(ctx, of)
+	isUnlimited := v.Kind() == reflect.Pointer && n.Value == cli.Unlimited
+	if err != nil || isUnlimited {
+		return err
+	}
+	value, err := cli.ParseAmount(cli.PlainAmount(n.Value, capability.Decimals), capability.Decimals)
+	r.WarnOfThousands(r.lineOf(n), n.Value, capability.Decimals)
+	if v.Kind() == reflect.Pointer {
+		v.Set(reflect.ValueOf(&value))
+	} else {
+		v.SetInt(value)
+	}
+	return usage(err)
+}
+
+func (r *fileReader) lineOf(n *yaml.Node) string { return fmt.Sprint("line ", cmp.Or(r.line, n.Line)) }
+
+// shortForm reads an object from a text.
+func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err error) {
+	switch x := into.(type) {
+	case *client.Cadence:
+		*x = client.ParseCadence(n.Value)
+	case *client.Budget:
+		*x, err = r.ParseBudget(ctx, n.Value, r.lineOf(n))
+	case *client.PlanAllowance:
+		var read *client.PlanAllowance
+		if read, err = r.ParseAllowance(ctx, n.Value, r.lineOf(n)); err == nil {
+			*x = *read
+		}
+	case *client.RateLimit:
+		*x, err = r.ParseRate(ctx, n.Value)
+	default:
+		err = cli.UsageError{Err: message.New("This must be an object with fields, not a single value.")}
+	}
+	return err
+}
+
+// readTime also takes YAML's other forms of a time.
+func readTime(n *yaml.Node, into *time.Time) (err error) {
+	if *into, err = cli.ParseTime(n.Value); err != nil && n.Decode(into) != nil {
+		return message.New("%q is not a date or a time. Write it as 2026-01-31 or 2026-01-31T12:00:00Z.", n.Value)
+	}
+	return nil
+}
+
+// fileForm writes wire types as a file has them.
+type fileForm struct {
+	decimals    func(capability string) int
+	omittedZone string // that a budget without a time zone gets
+}
+
+// objectIn returns the fields of a wire type that a file can have, and that say something.
+func objectIn[T any](form fileForm, wire T) fileObject {
+	return form.object(change.Of[T](), change.ObjectOf(wire), "")
+}
+
+func (form fileForm) object(s *change.Setting, o change.Object, capability string) fileObject {
+	out := fileObject{}
+	capability = cmp.Or(change.Text(o["capability"]), capability)
+	for _, f := range s.Fields {
+		switch key := fileKey(f); {
+		case key == "", f.ReadOnly && f.Name != "id":
+		case f.IsUnlimited(o):
+			out[key] = cli.Unlimited
+		case !f.Says(o[f.Name]):
+		case f.Shape == change.Value:
+			out[key] = form.value(f, o[f.Name], f.CapabilityOf(capability, ""))
+		default:
+			out.set(key, form.value(f, o[f.Name], capability))
+		}
+	}
+	return out
+}
+
+// value writes a setting's value, or one item of it.
+func (form fileForm) value(s *change.Setting, value any, capability string) any {
+	switch value := value.(type) {
+	case []any:
+		return cli.Mapped(value, func(item any) any { return form.value(s, item, s.CapabilityOf(capability, "")) })
+	case change.Object:
+		if len(s.Fields) > 0 {
+			return form.shortest(s, value, capability)
+		}
+		entries := map[string]any{}
+		for key, entry := range value {
+			entries[key] = form.value(s, entry, s.CapabilityOf("", key))
+		}
+		return entries
+	case json.Number: // which YAML would write as a text
+		if s.Type == reflect.TypeFor[priceValues]() {
+			return &yaml.Node{Kind: yaml.ScalarNode, Value: string(value)}
+		}
+		n, err := value.Int64()
+		if err != nil && s.Type == reflect.TypeFor[json.Number]() { // a price must not pass through a float
+			return string(value)
+		}
+		if err != nil {
+			x, _ := value.Float64() // no amount: those are integers
+			return x
+		}
+		if capability != "" {
+			return cli.FormatAmount(n, form.decimals(capability))
+		}
+		return n
+	}
+	return value
+}
+
+// shortest writes a budget or a rate limit as a text, if that says all of it.
+func (form fileForm) shortest(s *change.Setting, o change.Object, capability string) any {
+	whole := form.object(s, o, capability)
+	hasOnly := func(names ...string) bool {
+		return !slices.ContainsFunc(slices.Collect(maps.Keys(whole)), func(name string) bool { return !slices.Contains(names, name) })
+	}
+	switch s.Type {
+	case reflect.TypeFor[[]client.Budget]():
+		b := change.BudgetOf(o)
+		hasUsualZone := cmp.Or(b.Cadence.Timezone, form.omittedZone) == form.omittedZone
+		isPlain := hasUsualZone && b.Cadence.Anchor == nil && o["enforcement"] != "soft"
+		if isPlain && hasOnly("capability", "limit", "cadence", "models", "enforcement") {
+			return WithModels(fmt.Sprint(b.Capability, "=", whole["limit"], "/", b.Cadence.Period()), b.Models)
+		}
+	case reflect.TypeFor[[]client.RateLimit]():
+		if whole["burst"] != nil && hasOnly("capability", "limit", "every", "burst") {
+			return fmt.Sprint(whole["capability"], "=", whole["limit"], "/", whole["every"], ",", whole["burst"])
+		}
+	}
+	return whole
+}

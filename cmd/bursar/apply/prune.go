@@ -1,0 +1,226 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
+)
+
+// exitDrift is the status of --exit-code if the cluster differs from the file.
+const exitDrift cli.ExitStatus = 4
+
+// pruneFlag is --prune, or --prune=KIND,….
+type pruneFlag struct {
+	on    bool
+	kinds []string
+}
+
+// IsBool implements kong.BoolMapperValue: the value is optional.
+func (*pruneFlag) IsBool() bool { return true }
+
+// Decode implements kong.MapperValue.
+func (p *pruneFlag) Decode(ctx *kong.DecodeContext) error {
+	p.on = true
+	next := ctx.Scan.Peek()
+	if next.IsEOL() || !next.IsValue() {
+		return nil
+	}
+	var allowed, further []string
+	for _, k := range Kinds() {
+		if k.remove != nil {
+			allowed = append(allowed, k.plural())
+		}
+		if k.remove != nil && k.Place == "" {
+			further = append(further, k.plural())
+		}
+	}
+	for name := range strings.SplitSeq(ctx.Scan.Pop().String(), ",") {
+		plural := (&kind{key: strings.ReplaceAll(name, "-", "_")}).plural()
+		if !slices.Contains(allowed, plural) {
+			return message.New("%q cannot be pruned. Choose from: %s.", name, strings.Join(further, ", "))
+		}
+		p.kinds = append(p.kinds, plural)
+	}
+	return nil
+}
+
+// pruning is a run with --prune. A nil one stands for a run without.
+//
+// Invariant: nothing is removed before the whole file is written, and nothing that its preview did not show.
+type pruning struct {
+	confirmed map[string]bool         // by unlisted.identity
+	written   map[string]bool         // the kinds and ids of what bulk writes have returned
+	unbinds   map[string]func() error // of the entities that a bind no longer has, by account and policy
+}
+
+func (u unlisted) identity() string { return u.Account + " " + u.Kind + " " + u.ID }
+
+// noteWritten protects an object of the file, even if the cluster spells its name otherwise.
+func (p *pruning) noteWritten(k *kind, id string) {
+	if p != nil {
+		p.written[k.key+" "+id] = true
+	}
+}
+
+// splitOthers returns what --prune removes, and the rest.
+func splitOthers(all []unlisted) (removed, kept []unlisted) {
+	for _, u := range all {
+		if u.Kept == "" {
+			removed = append(removed, u)
+		} else {
+			kept = append(kept, u)
+		}
+	}
+	return removed, kept
+}
+
+func printRemovals(w, warnings io.Writer, all []unlisted) {
+	for _, u := range all {
+		fmt.Fprintf(w, "- %s %s in %s\n", change.Singular(change.Noun(u.Kind)), cli.Visible(u.Name),
+			cmp.Or(u.Account, "the cluster"))
+		if u.Disabled {
+			const format = "warning: key %s was last used at %s and may still be needed, so --prune only disables and renames it. To revoke it, run: %s\n"
+			fmt.Fprintf(warnings, format, cli.Visible(u.Name), cli.FormatTime(u.key.LastUsedAt),
+				input.Command("key revoke %s %s", u.Account, u.ID))
+		}
+	}
+}
+
+// prune shows what would be removed, asks, applies the file, and then removes that.
+func (c *Command) prune(ctx context.Context, k *kong.Context, s *cli.Conn, file *configuration, doc *yaml.Node) error {
+	others, err := c.others(ctx, s, file)
+	if err != nil {
+		return message.New("%w\nNothing was applied.", err)
+	}
+	p := &pruning{confirmed: map[string]bool{}, written: map[string]bool{}, unbinds: map[string]func() error{}}
+	removals, _ := splitOthers(others)
+	for _, u := range removals {
+		p.confirmed[u.identity()] = true
+	}
+	printRemovals(k.Stderr, k.Stderr, removals)
+	c.rehearse(ctx, s, doc, removals)
+	question := fmt.Sprintf("Apply the file, and remove the items listed above (%d in total)?", len(removals))
+	if err := cli.Confirm(k, c.Yes || len(removals) == 0, question); err != nil {
+		return err
+	}
+
+	if len(removals) > 0 { // the question may have been open for long
+		s.Lists.Forget()
+	}
+
+	done := &applied{pruning: p}
+	if err := file.apply(ctx, s, done); err != nil {
+		return done.report(s, message.New("%w\nNothing was pruned.", err))
+	}
+	for _, unbind := range p.unbinds {
+		if err := unbind(); err != nil {
+			return done.report(s, err)
+		}
+	}
+	// While the question was open, a budget may have got credits.
+	if others, err = c.others(ctx, s, file); err != nil {
+		return done.report(s, err)
+	}
+	var due, left []unlisted
+	for _, u := range others {
+		switch {
+		case p.written[u.kind.key+" "+u.ID]:
+		case u.Kept == "" && p.confirmed[u.identity()]:
+			due = append(due, u)
+		default:
+			left = append(left, u)
+		}
+	}
+	done.Others = groupOthers(left)
+	return done.report(s, removeAll(ctx, s, due, done))
+}
+
+// inRemovalOrder has keys before the limits that are over them, and allocations before their pools.
+func inRemovalOrder(all []unlisted) (ordered []unlisted) {
+	for _, k := range slices.Backward(Kinds()) {
+		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
+		slices.SortStableFunc(due, func(a, b unlisted) int { return cmp.Compare(b.depth, a.depth) })
+		ordered = append(ordered, due...)
+	}
+	return ordered
+}
+
+// removeAll stops at the first failure, so that no limit goes while a key below it stays.
+func removeAll(ctx context.Context, s *cli.Conn, all []unlisted, done *applied) (err error) {
+	for _, u := range inRemovalOrder(all) {
+		if u.Disabled {
+			err = retireKey(ctx, s, u.Account, u.key)
+		} else {
+			err = u.kind.remove(s, ctx, u.Account, u.ID)
+		}
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return fmt.Errorf("removing %s %s: %w", u.kind.Noun, u.Name, err)
+		}
+		done.Removed = append(done.Removed, u)
+	}
+	return nil
+}
+
+// removal returns the write that removes an object of a previewed kind.
+func (u unlisted) removal() client.Write {
+	switch {
+	case u.kind.key == "bindings":
+		return unbinding(u.Account, u.ID)
+	case u.Disabled:
+		return client.Write{Method: http.MethodPost, Path: cli.AccountPath(u.Account, u.kind.route, u.ID, "disable")}
+	case u.Account == "":
+		return client.Write{Method: http.MethodDelete, Path: "/v1/" + u.kind.route + "/" + url.PathEscape(u.ID)}
+	}
+	return client.Write{Method: http.MethodDelete, Path: cli.AccountPath(u.Account, u.kind.route, u.ID)}
+}
+
+// recentCall is how long after its last call a key counts as in use. It covers a monthly job.
+const recentCall = 35 * 24 * time.Hour
+
+// retireKey ends a key in a way that can be undone. It frees the name, so that a file which lists it again gets a new key.
+func retireKey(ctx context.Context, s *cli.Conn, account string, k *client.Key) error {
+	const suffix = " (pruned)"
+	name := strings.TrimSuffix(k.Name, suffix)
+	name = strings.ToValidUTF8(name[:min(len(name), schema.MaxNameBytes-len(suffix))], "")
+	_, err := s.Edit(ctx, client.Write{
+		Method: http.MethodPut, Path: cli.AccountPath(account, "keys", k.ID),
+		Only: []string{"name"},
+		Body: change.Encode(change.Object{"name": name + suffix}),
+	})
+	if err == nil {
+		_, err = s.DisableKey(ctx, account, k.ID)
+	}
+	return err
+}
+
+// unbinding returns the edit that removes the binding "POLICY ENTITY", and undoes no other write.
+func unbinding(account, binding string) client.Write {
+	policy, entity, _ := strings.Cut(binding, " ")
+	return client.Write{
+		Method: http.MethodPut, Path: cli.AccountPath(account, "policies", policy, "bindings"),
+		From: change.Encode(change.Object{"entities": []string{entity}}),
+		Body: change.Encode(change.Object{"entities": []string{}}),
+	}
+}
+
+func unbind(s *cli.Conn, ctx context.Context, account, binding string) error {
+	_, err := s.Edit(ctx, unbinding(account, binding))
+	return err
+}

@@ -1,0 +1,162 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/schema"
+)
+
+// resourceIn returns the resource in the body of a command's PUT. bulk is the field that lists it, if the PUT takes a list.
+func (e *Edit) resourceIn(body []byte) (bulk string, resource change.Object) {
+	all := change.Decode(body)
+	takesList := slices.ContainsFunc(e.Setting.Fields, func(f *change.Setting) bool { return f.Identifies })
+	for name, value := range all {
+		if items := change.Objects(value); takesList && len(items) == 1 {
+			return name, items[0]
+		}
+	}
+	return "", all
+}
+
+// stored reads the resource that a PUT would replace, with the PUT's credentials. It returns nil if the caller sees none.
+func (e *Edit) stored(put *http.Request, bulk string, given change.Object) (change.Object, error) {
+	at, id := *put.URL, change.Text(given["id"])
+	at.RawQuery = ""
+	switch {
+	case bulk == "entities":
+		at.RawPath = at.EscapedPath() + "/" + url.PathEscape(id)
+		at.Path += "/" + id
+	case e.Setting.IsBudget():
+		b := change.BudgetOf(given)
+		query := url.Values{"entity": {b.Entity}, "capability": {b.Capability}, "subject": {b.Subject}}
+		maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
+		at.RawQuery = query.Encode()
+	}
+	all, isList, err := readAll(put, at)
+	if failed, ok := errors.AsType[failedRead](err); ok && failed.StatusCode == http.StatusMethodNotAllowed { // it is read with what has it
+		_ = failed.Body.Close()
+		id = path.Base(at.Path)
+		at.Path = path.Dir(at.Path)
+		all, isList, err = readAll(put, at)
+	}
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	i := 0
+	if e.Setting.IsBudget() {
+		all = slices.DeleteFunc(all, func(o change.Object) bool { return o["policy"] != nil }) // it is written with its policy
+		i = e.Setting.Meant(all, given)
+	} else if isList {
+		i = slices.IndexFunc(all, func(o change.Object) bool { return o["id"] == id })
+	}
+	if i < 0 {
+		return nil, nil
+	}
+	maps.DeleteFunc(all[i], func(name string, _ any) bool { return e.Setting.Field(name) == nil })
+	return e.Setting.Writable(all[i]), nil
+}
+
+// failedRead is the cluster's refusal of a read, which then stands for that of the write.
+type failedRead struct{ *http.Response }
+
+func (f failedRead) Error() string { return f.Status }
+
+// readAll returns the resource at a URL, or all items of the list there. It returns none if they are hidden.
+func readAll(put *http.Request, at url.URL) (all []change.Object, isList bool, _ error) {
+	for {
+		r, err := http.NewRequestWithContext(put.Context(), http.MethodGet, at.String(), nil)
+		if err != nil {
+			return nil, false, err
+		}
+		r.Header = put.Header.Clone()
+		resp, err := http.DefaultTransport.RoundTrip(r)
+		if err != nil {
+			return nil, false, err
+		}
+		isHidden := resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusForbidden
+		if resp.StatusCode != http.StatusOK && !isHidden {
+			return nil, false, failedRead{resp}
+		}
+		body, err := io.ReadAll(resp.Body)
+		_ = resp.Body.Close() // it has been read
+		if err != nil || isHidden {
+			return nil, false, err
+		}
+		page := change.Decode(body)
+		if _, isList := page["items"]; !isList {
+			return []change.Object{page}, false, nil
+		}
+		all = append(all, change.Objects(page["items"])...)
+		next := change.Text(page["next"])
+		if next == "" {
+			return all, true, nil
+		}
+		query := at.Query()
+		query.Set("after", next)
+		at.RawQuery = query.Encode()
+	}
+}
+
+// BudgetsToRemove returns the budgets that the items of --remove name, among those of a key or a provider, which are
+// resources of their own. An empty item names all.
+func (s *Conn) BudgetsToRemove(
+	ctx context.Context, account string, of client.AssignmentFilter, items []string,
+) (chosen []client.Assignment, _ error) {
+	if len(items) == 0 {
+		return nil, nil
+	}
+	all, err := s.OwnBudgets(ctx, account, of)
+	if err != nil {
+		return nil, err
+	}
+	names := Mapped(all, func(a client.Assignment) string {
+		a.Entity = ""
+		a.Subject = ""
+		return IdentityOf(&a).Name()
+	})
+	isChosen := map[string]bool{}
+	for _, item := range items {
+		if item == "" && len(all) > 0 {
+			return all, nil
+		}
+		name, err := change.Choose(names, change.WithoutLimit(item))
+		if err != nil {
+			return nil, UsageError{fmt.Errorf("--remove %s: %w", strings.TrimSuffix("budget="+item, "="), err)}
+		}
+		isChosen[name] = true
+	}
+	for i, a := range all {
+		if isChosen[names[i]] {
+			chosen = append(chosen, a)
+		}
+	}
+	return chosen, nil
+}
+
+// OwnBudgets returns the budgets of a key or a provider that come from no default and no policy.
+func (s *Conn) OwnBudgets(
+	ctx context.Context, account string, of client.AssignmentFilter,
+) ([]client.Assignment, error) {
+	all, err := client.Collect(s.Assignments(ctx, account, of))
+	return slices.DeleteFunc(all, func(a client.Assignment) bool {
+		return a.Default != "" || a.Policy != "" || a.Subject != of.Subject
+	}), err
+}
+
+func IdentityOf(a *client.Assignment) change.Budget {
+	return change.Budget{
+		Entity: a.Entity, Subject: schema.FoldedSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
+		Models: schema.NewModels(a.Models), Scope: slices.Sorted(slices.Values(a.Scope)),
+	}
+}

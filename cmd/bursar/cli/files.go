@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/message"
+)
+
+// ToStdio is the file name that means standard output or input.
+const ToStdio = "-"
+
+// OpenInput opens a file that was named on the command line, as input.Text reads it.
+func OpenInput(name string) (io.ReadCloser, error) {
+	f, err := OpenBytes(name)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{input.Text(f), f}, nil
+}
+
+// OpenBytes opens a file that was named on the command line, as it is.
+func OpenBytes(name string) (io.ReadCloser, error) {
+	if name == ToStdio {
+		return io.NopCloser(os.Stdin), nil
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, CannotOpen(name, err)
+	}
+	return f, nil
+}
+
+// openError says that a file cannot be opened, and names it.
+type openError struct{ error }
+
+// CannotOpen words an error of os.Open.
+func CannotOpen(name string, err error) error {
+	if errors.Is(err, os.ErrNotExist) {
+		return UsageError{openError{message.New("There is no file %q.", name)}}
+	}
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		err = failed.Err
+	}
+	return UsageError{openError{message.New("The file %q cannot be opened: %w.", name, err)}}
+}
+
+// InFile puts a file's name, or its flag, before an error, unless that already names the file.
+func InFile(where string, err error) error {
+	if errors.As(err, new(openError)) {
+		return err
+	}
+	return UsageError{fmt.Errorf("%s: %w", where, err)}
+}
+
+// ReadInput returns the text of a file that was named on the command line. It refuses more than
+// limit bytes.
+func ReadInput(name string, limit int) ([]byte, error) {
+	f, err := OpenBytes(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return input.ReadAll(f, limit)
+}
+
+// ReadSecret reads the secret in the file that a flag names. Without a file there is none.
+func ReadSecret(flag, file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	f, err := OpenBytes(file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	defer f.Close()
+	secret, err := input.Secret(f)
+	if err != nil {
+		return "", UsageError{fmt.Errorf("%s %s: %w", flag, file, err)}
+	}
+	return secret, nil
+}
+
+// NotThere refuses to write into a missing folder, or over an existing file unless force is set. It is called before
+// anything is fetched.
+func NotThere(path string, force bool) error {
+	folder := filepath.Dir(path)
+	if _, err := os.Stat(folder); errors.Is(err, os.ErrNotExist) {
+		return UsageError{message.New("There is no folder %q. Create it first.", folder)}
+	}
+	if _, err := os.Lstat(path); err == nil && !force {
+		return UsageError{message.New("%s already exists. To replace it, add --force.", path)}
+	}
+	return nil
+}

@@ -1,0 +1,3 @@
+package cli
+
+import _ "github.com/bursar-dev/bursar/internal/test/seeded"

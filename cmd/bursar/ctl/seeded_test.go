@@ -1,3 +1,0 @@
-package ctl
-
-import _ "github.com/bursar-dev/bursar/internal/test/seeded"
