@@ -138,8 +138,8 @@ func TestRestoreRefusesADamagedBackupAndADirectoryInUse(t *testing.T) {
 			t.Errorf("into a directory that is in use: %v", err)
 		}
 		p.emptyDisk()
-		if _, err := p.restore(backup[:len(backup)-1]); !errors.Is(err, store.ErrSnapshot) {
-			t.Errorf("a backup that lacks its last byte: %v, want %v", err, store.ErrSnapshot)
+		if _, err := p.restore(backup[:len(backup)-1]); !errors.Is(err, store.ErrDamagedSnapshot) {
+			t.Errorf("a backup that lacks its last byte: %v, want %v", err, store.ErrDamagedSnapshot)
 		}
 		p.emptyDisk()
 		p.start() // so that the rig may stop it

@@ -107,7 +107,7 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 					return stale
 				}
 				if d := e.tombstone(it.Event.Account); d != nil { // a gateway reports a call that was under way
-					it.Reject(RejectNoAccount, "%s", d.Gone())
+					it.Reject(RejectNoAccount, "%s", d.DeletedMessage())
 				}
 				it.Reject(RejectKeyUnknown, "The event's key is unknown. Send a key of this account, or its ID.")
 			}

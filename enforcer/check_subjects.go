@@ -102,7 +102,7 @@ func (e *Enforcer) spellEndUser(ap *accountPlans, subjects schema.Subjects) {
 	case ap.capitalized:
 		e.m.SpellEndUser(ap.id, subject)
 	default:
-		schema.LowerEndUser(subject)
+		schema.LowerAddressInPlace(subject)
 	}
 }
 

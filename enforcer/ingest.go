@@ -195,7 +195,7 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 				return stale
 			}
 			if d := e.tombstone(it.Event.Account); d != nil {
-				it.Reject(RejectNoAccount, "%s", d.Gone())
+				it.Reject(RejectNoAccount, "%s", d.DeletedMessage())
 			}
 			it.rejectResolve(err)
 		} else if len(behind) > 0 && e.mayBeKnown(it.Event) {

@@ -14,7 +14,7 @@ func (t *txn) account(id string) (*accountState, *schema.Error) {
 		return tn, nil
 	}
 	if d := t.s.tombstone(id); d != nil {
-		return nil, schema.NotFound("%s", d.Gone())
+		return nil, schema.NotFound("%s", d.DeletedMessage())
 	}
 	return nil, schema.NotFound("There is no account %q. Check the ID, or create the account first.", id)
 }
@@ -31,7 +31,8 @@ func (t *txn) applyPutAccount(c PutAccount) *schema.Error {
 		return err
 	}
 	if d := t.s.tombstone(c.ID); d != nil { // late events of the former account would be charged to the new one
-		return schema.Conflict("%s A deleted account's ID cannot be reused, so choose a different ID.", d.Gone())
+		return schema.Conflict("%s A deleted account's ID cannot be reused, so choose a different ID.",
+			d.DeletedMessage())
 	}
 	tn := t.s.accounts[c.ID]
 	if tn == nil {

@@ -53,11 +53,11 @@ func coreRules() []PurgeRule {
 		DropRows(rows(schema.TableStandIn)),
 		DropRows(rows(schema.TableUnpriced)),
 		DropRows(rows(schema.TableStatement)),
-		DropRows(rows(schema.TableRows)),
+		DropRows(rows(schema.TableStatementRows)),
 		DropRows(rows(schema.TableInvoice)),
 		DropRows(rows(schema.TableAlert)),
 		DropRows(rows(schema.TablePseudonym)), // the audit trail keeps only their numbers
-		DropRows(rows(schema.TableName)),
+		DropRows(rows(schema.TablePseudonymName)),
 		DropRows(rows(schema.TableLastPseudonym)),
 		DropRows(rows(schema.TableRaiseReceipt)),
 		DropRows(rows(schema.TablePlanUsage)),
@@ -65,16 +65,16 @@ func coreRules() []PurgeRule {
 
 		SiftRows(rows(schema.TableToken), purgeToken),
 		PurgeRows(rows(schema.TableAging, 'f', schema.TableRollup), purgeSumsFile), // the other files of rows have the audit trail
-		SiftRows(rows(schema.TableHeld), purgeReservation),
+		SiftRows(rows(schema.TableLiveReservation), purgeReservation),
 		PurgeRows(rows(schema.TableCredits), purgeCredits),
 		PurgeRows(rows(schema.TableAssignmentID), purgeAssignment),
 		RowsGoWithOthers(rows(schema.TableAssignment)),
 		RowsGoWithOthers(rows(schema.TableBudget)),
 		RowsGoWithOthers(rows(schema.TableSuccession)),
 		PurgeInOrder(rows(schema.TableEntity), purgeEntities),
-		{Rows: rows(schema.TableReservation), run: purgeMarkers},
+		{Rows: rows(schema.TableEndedReservation), run: purgeMarkers},
 		SiftRows(rows(schema.TableAging, 'x'), purgeExpiry),
-		SiftRows(rows(schema.TableMemory), purgeRefusal),
+		SiftRows(rows(schema.TableCommandOutcome), purgeRefusal),
 	}
 }
 
@@ -153,8 +153,8 @@ func purgeMarkers(p *Purge, table []byte) (finished bool) {
 		if !found {
 			return true
 		}
-		p.t.delFew(schema.PrefixRange(schema.ReservationKey(hour, marker(p.Account, ""))))
-		lower = schema.ReservationKey(hour+1, "")
+		p.t.delFew(schema.PrefixRange(schema.EndedReservationKey(hour, marker(p.Account, ""))))
+		lower = schema.EndedReservationKey(hour+1, "")
 	}
 }
 
@@ -175,7 +175,7 @@ func purgeRefusal(p *Purge, key string, stored *remembered) bool {
 		r := stored.withoutWords()
 		r.Message = schema.StoredWords(p.t.s.version(), message.New("This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."))
 		p.t.s.memory.add(r)
-		p.t.put(schema.StringKey(schema.TableMemory, key), r)
+		p.t.put(schema.StringKey(schema.TableCommandOutcome, key), r)
 	}
 	return false
 }

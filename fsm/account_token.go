@@ -81,7 +81,7 @@ func (t *txn) applyDeleteToken(c DeleteToken) *schema.Error {
 	if k == nil {
 		return schema.NotFound("There is no access token with the ID %q.", c.ID)
 	}
-	if k.Master(t.s.now) && t.masters() == 1 {
+	if k.IsClusterRoot(t.s.now) && t.masters() == 1 {
 		return schema.Conflict("%s is the cluster's last root token, and without it nobody could administer the cluster. Create another root token first.", message.Token(c.ID))
 	}
 	t.deleteToken(k)
@@ -99,7 +99,7 @@ func (t *txn) deleteToken(k *schema.Token) {
 func (t *txn) masters() int {
 	n := 0
 	for _, k := range t.s.tokenIDs {
-		if k.Master(t.s.now) {
+		if k.IsClusterRoot(t.s.now) {
 			n++
 		}
 	}

@@ -67,7 +67,7 @@ func (m *Machine) listedAlerts(
 				continue
 			}
 			var a schema.Alert
-			if isKept, err := store.Get(st.Db, schema.AlertKey(account, seq), &a); !isKept {
+			if isKept, err := store.Get(st.DB, schema.AlertKey(account, seq), &a); !isKept {
 				return err
 			}
 			if len(items) == limit {

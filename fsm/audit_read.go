@@ -129,7 +129,7 @@ func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 		var e schema.AuditEntry
 		seq := entries + 1
 		sound := schema.DecodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
-		if text := e.Text(); sound {
+		if text := e.HashedText(); sound {
 			want := schema.ChainAuditEntry(before, seq, text)
 			if e.Legacy() {
 				want = e.LegacyHash(before)
@@ -156,7 +156,7 @@ func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 // entries only. The numbers are the account's own.
 func (m *Machine) VerifyAccountAudit(account string) (entries, brokenAt uint64, err error) {
 	m.mu.RLock()
-	last, err := m.s.trailEnd(m.store.Db, account)
+	last, err := m.s.trailEnd(m.store.DB, account)
 	m.mu.RUnlock()
 	if err != nil {
 		return 0, 0, err
@@ -170,7 +170,7 @@ func (m *Machine) VerifyAccountAudit(account string) (entries, brokenAt uint64, 
 			return false, err
 		}
 		sound := err == nil && e.Account == account && e.AccountSeq == seq && binary.BigEndian.Uint64(key[len(lower):]) == seq &&
-			e.Follows(end, e.Text()) && (seq != last.Seq || e.AccountHash == last.Hash)
+			e.Follows(end, e.HashedText()) && (seq != last.Seq || e.AccountHash == last.Hash)
 		if !sound {
 			brokenAt = seq
 			return false, nil

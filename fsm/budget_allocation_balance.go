@@ -188,7 +188,7 @@ func (s *state) unallocatedCredits(tn *accountState, balance *schema.Assignment,
 // had the plan renewed, and the new allowance belongs to the allocations' new periods.
 func (t *txn) presentOf(balance *assignmentRecord) int64 {
 	if p := balance.credits().PlanOrNil(); p != nil && p.Period.Open {
-		return min(max(t.s.now, p.Period.Start), t.s.now+schema.ClockSlack)
+		return min(max(t.s.now, p.Period.Start), t.s.now+schema.ClockSlackMS)
 	}
 	return t.s.now
 }

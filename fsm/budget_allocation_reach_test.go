@@ -212,7 +212,7 @@ func TestAReachDecidesAsTheWholeAccountDoes(t *testing.T) {
 			}
 		}
 	}
-	if outcomes[schema.CodeConflict] == 0 || outcomes[schema.CodeForbid] == 0 {
+	if outcomes[schema.CodeConflict] == 0 || outcomes[schema.CodeForbidden] == 0 {
 		t.Errorf("the refusals %v lack a kind", outcomes)
 	}
 }

@@ -63,7 +63,7 @@ func (t *txn) takeBackfills(tn *accountState, h *schema.SealedLines) *schema.Err
 	}
 	sums := slices.Clone(h.Used)
 	all, names := sumsBySpender(sums), t.names(tn)
-	var packed schema.PackedLine
+	var packed schema.LineDecoder
 	_ = t.Scan(schema.LedgerKey(tn.ID, h.Through+1), schema.LedgerKey(tn.ID, ledger.AllLines), false,
 		func(_, value []byte) (bool, error) { // an error fails the whole Apply call
 			line, err := packed.Decode(value)

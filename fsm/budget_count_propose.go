@@ -226,14 +226,14 @@ func (m *Machine) countUsage(
 	ctx context.Context, account string, sums []schema.BackfillSum, maxLines int,
 ) (h *schema.SealedLines, found []*schema.BackfillSum, err error) {
 	h = &schema.SealedLines{Used: sums}
-	var count *ledger.UsageCount
-	m.View(func(v *View) { count = ledger.NewUsageCount(sums, maxLines, v.s.accounts[account].withinSince) })
+	var count *ledger.BackfillCount
+	m.View(func(v *View) { count = ledger.NewBackfillCount(sums, maxLines, v.s.accounts[account].withinSince) })
 	if m.origin != nil { // a sandbox has no ledger
 		m = m.origin
 	}
 	err = m.ReadLedger(ctx, account, func(l *ledger.Reader) (err error) {
 		names := m.Names(account)
-		if h.Through, err = l.Last(); err != nil {
+		if h.Through, err = l.LastSeq(); err != nil {
 			return err
 		}
 		found, err = count.Run(l, names)

@@ -194,7 +194,7 @@ func (s *state) steps(tn *accountState, sp schema.Spender) (steps []step) {
 // follows reports whether r has the terms of a due with its meter.
 func (r *assignmentRecord) follows(x due) bool {
 	t := r.terms
-	return t.Default == x.from.ID && x.LimitsAs(&schema.Assignment{
+	return t.Default == x.from.ID && x.HasSameTerms(&schema.Assignment{
 		Limit: r.limit, Unlimited: t.Unlimited, Enforcement: t.Enforcement, Thresholds: t.Thresholds, LowBalance: t.LowBalance,
 		CarryMax: t.CarryMax, CarryDebt: t.CarryDebt,
 	})
@@ -207,9 +207,9 @@ func (x due) assignment(sp schema.Spender, old *schema.Assignment, now int64) *s
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = now, now, now
 	if old != nil {
 		a.ID, a.Num, a.BirthFrom, a.CreatedAt, a.Raises = old.ID, old.Num, old.BirthFrom, old.CreatedAt, old.Raises
-		a.KeepCountOf(old)
+		a.KeepBackfillOf(old)
 		if old.SharesCredits {
-			a.KeepDivisionOf(old)
+			a.KeepAllocationSettingsOf(old)
 		}
 	}
 	return &a
@@ -227,7 +227,7 @@ func (t *txn) followSince(tn *accountState, sp schema.Spender, at int64) {
 		switch {
 		case s.r == nil:
 			a := s.to.assignment(sp, nil, t.s.now)
-			a.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
+			a.ID = schema.GeneratedAssignmentID(t.s.now, t.s.nextAssignment)
 			left, changesDay := t.inheritanceIn(tn, steps, a, at)
 			if s.to.backfills && !changesDay {
 				t.createBackfilled(tn, a)

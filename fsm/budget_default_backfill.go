@@ -77,7 +77,7 @@ func (t *txn) recount(tn *accountState, sp schema.Spender, x step) {
 		return
 	}
 	t.deleteAssignment(tn, x.r)
-	a.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
+	a.ID = schema.GeneratedAssignmentID(t.s.now, t.s.nextAssignment)
 	t.createBackfilled(tn, a)
 }
 

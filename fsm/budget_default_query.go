@@ -233,7 +233,7 @@ func (l *loader) defaults() {
 		return
 	}
 	lower, upper := schema.TableRange(schema.TableSubject)
-	l.err = store.Scan(l.st.Db, lower, upper, false, func(key, value []byte) (bool, error) {
+	l.err = store.Scan(l.st.DB, lower, upper, false, func(key, value []byte) (bool, error) {
 		account, sp := schema.SplitSubjectKey(key)
 		tn := l.s.accounts[account]
 		if tn == nil || tn.value(sp) == nil {

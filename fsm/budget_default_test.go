@@ -156,13 +156,13 @@ func TestValuesEndAtMaxAndIdleOnesMakeRoom(t *testing.T) {
 	if r.m.s.auditSeq != audits {
 		t.Error("first calls fill the audit trail")
 	}
-	r.now += 2 * schema.MsPerDay
+	r.now += 2 * schema.DayMS
 	r.spend(endUser("a"), 1)
 	r.reopen()
 
 	var idleFrom int64
 	r.m.View(func(v *View) { idleFrom = v.Value("acme", endUser("b")).IdleFrom })
-	r.now = idleFrom + schema.MsPerDay - 1
+	r.now = idleFrom + schema.DayMS - 1
 	r.must(ForgetValues{Account: "acme", Spenders: []schema.Spender{endUser("b")}})
 	r.shows(endUser("b"), "0/100 users") // a node may have decided a call just before idleFrom
 	r.now++
@@ -188,7 +188,7 @@ func TestAValueIsKeptWhileItsSpendOrItsExceptionCounts(t *testing.T) {
 	exception := requestsPer(schema.EveryNever, 500)[0]
 	exception.ID, exception.Entity, exception.Subject = "asg_vip", "acme", "end_user:vip"
 	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: exception}}})
-	r.now += 400 * schema.MsPerDay
+	r.now += 400 * schema.DayMS
 	r.must(Tick{})
 	r.reopen()
 	r.tidy()

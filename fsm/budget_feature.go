@@ -123,7 +123,7 @@ func (t *txn) ratesOfLine(e *schema.Event, c *schema.Capability, text string) sc
 	isInLine := func(f schema.FeatureRate) bool { return schema.AmountOf(e.Usage, f.Feature) > 0 }
 	rates := slices.DeleteFunc(slices.Clone(c.Features.At(e.At)), isInLine)
 	for field := range strings.FieldsSeq(text) {
-		id, number, _ := strings.Cut(field, schema.RateMark)
+		id, number, _ := strings.Cut(field, schema.FeaturePriceSeparator)
 		rate, isPriced := schema.ParseCostRate(number)
 		if feature := t.s.caps[id]; isPriced && feature != nil {
 			rates = append(rates, schema.FeatureRate{Feature: id, Rate: rate, Decimals: feature.Decimals})

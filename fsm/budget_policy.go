@@ -78,7 +78,7 @@ func (t *txn) transfer(tn *accountState, x Transfer) {
 
 // createUnnamedBudget stores a budget to which no request has given an id.
 func (t *txn) createUnnamedBudget(tn *accountState, a *schema.Assignment) {
-	a.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
+	a.ID = schema.GeneratedAssignmentID(t.s.now, t.s.nextAssignment)
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = t.s.now, t.s.now, t.s.now
 	a.Backfill = a.Backfill || t.s.backfillsGiven(a)
 	t.createAssignment(tn, a, 0)
@@ -112,7 +112,7 @@ func (s *state) policySteps(tn *accountState, sp schema.Spender) (steps []policy
 				steps = append(steps, policyStep{r: r})
 				continue
 			}
-			if !s.assignment(r).LimitsAs(missing[i]) {
+			if !s.assignment(r).HasSameTerms(missing[i]) {
 				steps = append(steps, policyStep{r, missing[i]})
 			}
 			missing = slices.Delete(missing, i, i+1)

@@ -131,7 +131,7 @@ func (s *state) admits(tn *accountState, sp schema.Spender) bool {
 
 // seen notes that a value is in use. It writes once a day, and reads nothing, so events may call it.
 func (t *txn) seen(account, entity string, v *subjectValue) {
-	if today := uint32(t.s.now/schema.MsPerDay) + 1; v.day != today {
+	if today := uint32(t.s.now/schema.DayMS) + 1; v.day != today {
 		v.day = today
 		t.put(schema.SubjectKey(account, schema.Spender{Entity: entity, Subject: v.subject}), today)
 	}
@@ -143,7 +143,7 @@ func (tn *accountState) idleFrom(sp schema.Spender, v *subjectValue) int64 {
 	if days == 0 {
 		return schema.Forever
 	}
-	return (int64(v.day)-1+int64(days))*schema.MsPerDay + idleGrace
+	return (int64(v.day)-1+int64(days))*schema.DayMS + idleGrace
 }
 
 // idleGrace keeps a value that was seen just before midnight from being idle at once, also by a clock that
@@ -154,7 +154,7 @@ const idleGrace = schema.HourMS
 // nothing in a period that goes on, and is in no row. held is heldAssignments, which reads every row.
 func (tn *accountState) forgettable(sp schema.Spender, now int64, held func() map[uint64]bool) bool {
 	v := tn.value(sp)
-	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), schema.MsPerDay) {
+	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), schema.DayMS) {
 		return false
 	}
 	for r := v.first; r != nil; r = r.next {
@@ -280,7 +280,7 @@ func (v *View) Value(account string, sp schema.Spender) Value {
 	x.Values = len(tn.pools[sp.Pool()])
 	x.Max, _ = tn.bounds(sp.Pool())
 	if known := tn.value(sp); known != nil {
-		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*schema.MsPerDay, tn.idleFrom(sp, known)
+		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*schema.DayMS, tn.idleFrom(sp, known)
 	}
 	x.Full = !x.Known && x.Max > 0 && !v.s.admits(tn, sp)
 	return x

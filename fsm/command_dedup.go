@@ -100,7 +100,7 @@ func (t *txn) learn(o Outcome) {
 		slices.SortFunc(r.Numbers, func(a, b number) int { return cmp.Compare(a.Name, b.Name) })
 	}
 	m.add(r)
-	key := schema.MemoryKey(uint16(r.Seq % memorySize))
+	key := schema.CommandOutcomeKey(uint16(r.Seq % memorySize))
 	if t.old(replay.RefusalWordsAreSummed) || o.Err == nil {
 		t.put(key, r)
 		return

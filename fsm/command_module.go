@@ -295,7 +295,7 @@ type moduleReader struct {
 
 func (r moduleReader) Scan(prefix string, f func(key string, value []byte) error) error {
 	lower, upper := schema.PrefixRange(append([]byte{schema.TableModule, r.module}, prefix...))
-	return store.Scan(r.st.Db, lower, upper, false, func(key, value []byte) (bool, error) {
+	return store.Scan(r.st.DB, lower, upper, false, func(key, value []byte) (bool, error) {
 		if err := f(string(key[2:]), value); err != nil {
 			return false, fmt.Errorf("module %d, key %q: %w", r.module, key[2:], err)
 		}
@@ -309,7 +309,7 @@ func (s *state) loadModules(st *store.Store, modules map[uint8]Module) error {
 	lower, upper := schema.TableRange(schema.TableModule)
 	for more := true; more; {
 		more = false
-		err := store.Scan(st.Db, lower, upper, false, func(key, _ []byte) (bool, error) {
+		err := store.Scan(st.DB, lower, upper, false, func(key, _ []byte) (bool, error) {
 			if modules[key[1]] == nil {
 				return false, fmt.Errorf("the state has rows of module %d, which this program does not have: use the version that wrote it, or a later one", key[1])
 			}

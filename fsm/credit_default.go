@@ -112,7 +112,7 @@ func (t *txn) checkStrandsNoCredits(tn *accountState, d *schema.Default) *schema
 		// One that resets is a cap beside the credits, unless it refuses every call.
 		mayLockOut := b.Cadence.Every == schema.EveryNever || b.Limit == 0 && len(b.Models)+len(b.Scope) == 0
 		if t.old(replay.DefaultsMayStrandCredits) || !mayLockOut || !b.Leased() ||
-			tn.defaults.byID[d.ID].GaveAlready(d, b) {
+			tn.defaults.byID[d.ID].HadHardLimitLike(d, b) {
 			continue
 		}
 		var oldest *assignmentRecord

@@ -25,7 +25,7 @@ func (t *txn) isByView() bool {
 }
 
 func forbidden(format string, args ...any) *schema.Error {
-	return schema.Refusal(schema.CodeForbid, format, args...)
+	return schema.Refusal(schema.CodeForbidden, format, args...)
 }
 
 func prepaidIsVendors(entity string) *schema.Error {

@@ -106,7 +106,7 @@ func (x *MoveIndex) add(key, value []byte) error {
 		if err := schema.DecodeValue(value, &stored); err != nil {
 			return err
 		}
-		if e := stored.Current(); e.Action == schema.ActionEntityMove && e.Outcome() == schema.OutcomeOK {
+		if e := stored.InCurrentFormat(); e.Action == schema.ActionEntityMove && e.Outcome() == schema.OutcomeOK {
 			var from, to schema.EntityDocument
 			if err := cmp.Or(json.Unmarshal(e.From, &from), json.Unmarshal(e.To, &to)); err != nil {
 				return err

@@ -142,7 +142,7 @@ func (r *relocation) planOwnLimit(own *schema.Assignment) *schema.Error {
 	}
 	const ofCopy = 1 << 63 // keeps its id apart from those that defaults give
 	r.copies = append(r.copies, AssignmentPut{Assignment: schema.Assignment{
-		ID:     schema.FollowerID(s.now, ofCopy|s.nextAssignment<<16|uint64(len(r.copies))),
+		ID:     schema.GeneratedAssignmentID(s.now, ofCopy|s.nextAssignment<<16|uint64(len(r.copies))),
 		Entity: r.move.To, Subject: r.subject, Capability: copied.Capability, Models: copied.Models, Cadence: copied.Cadence,
 		Limit: copied.Limit, Enforcement: schema.Hard, Thresholds: copied.Thresholds, CarryMax: copied.CarryMax,
 		CarryDebt: copied.CarryDebt,
@@ -156,7 +156,7 @@ func (r *relocation) loweredLimitOf(a *schema.Assignment) (cut loweredLimit, isL
 	start, end := r.t.s.period(a.Cadence, r.t.s.now)
 	cut = loweredLimit{of: a, limit: a.Limit}
 	for _, g := range a.Raises {
-		if g.ID == schema.CarriedUsageID || g.Until <= r.t.s.now {
+		if g.ID == schema.MovedUsageRaiseID || g.Until <= r.t.s.now {
 			continue
 		}
 		cut.limit = saturate.Add(cut.limit, g.Amount)

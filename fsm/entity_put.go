@@ -15,7 +15,7 @@ func (t *txn) applyPutEntities(c PutEntities) *schema.Error {
 		return err
 	}
 	var f schema.Faults
-	f.Size("entities", len(c.Items))
+	f.BulkSize("entities", len(c.Items))
 	if err := f.Err(); err != nil {
 		return err
 	}

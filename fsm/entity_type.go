@@ -11,7 +11,7 @@ import (
 func (t *txn) applyPutEntityTypes(c PutEntityTypes) *schema.Error {
 	const list = "entity_types"
 	var f schema.Faults
-	f.Size(list, len(c.Items))
+	f.BulkSize(list, len(c.Items))
 	if err := f.Err(); err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (t *txn) storeEntityType(e *schema.EntityType) {
 func (t *txn) applyPutCapabilities(c PutCapabilities) *schema.Error {
 	const list = "capabilities"
 	var f schema.Faults
-	f.Size(list, len(c.Items))
+	f.BulkSize(list, len(c.Items))
 	if err := f.Err(); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (t *txn) storeCapability(c *schema.Capability) {
 			c.Before, c.RateSince = old.FromCost, t.s.now
 		}
 		if !t.old(replay.SlicesAreUncapped) {
-			c.FormerSlice = old.FewCalls()
+			c.FormerSlice = old.SliceSize()
 			t.changes.c.Nodes = true // so that nodes derive their slots again
 		}
 	}

@@ -195,7 +195,7 @@ func TestManyEstimatesHideNoMissingPrice(t *testing.T) {
 	d.bill("unpriced", inputOf("new", 1), schema.Billing{})
 	d.bill("both", inputOf("new", 1), schema.Billing{Uncertain: []string{"usage.estimated"}})
 	// As after an account with that many estimates. The part of an hour is read from lines.
-	x := ledger.Doubts{Read: [2]int{ledger.MaxDoubtfulLines, 0}}
+	x := ledger.Doubts{LinesRead: [2]int{ledger.MaxDoubtfulLines, 0}}
 	if err := d.m.AddDoubts(context.Background(), &x, "acme", "acme", testNow+1); err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func TestALineWithoutPartsGrowsByAtMostTwoPercent(t *testing.T) {
 		if b.Reported != nil {
 			e.Key, e.Reservation = "key_01JD3Z8Q4N5V6W7X8Y9Z0A1B2C", "rsv_000100000000000000000000000000000000"
 		}
-		e.Keep()
+		e.ToLedgerForm()
 		old := e
 		old.Billing, old.Pricing = nil, &schema.Pricing{Version: e.Pricing.Version, Model: e.Pricing.Model, Terms: e.Pricing.Terms}
 		if t.Logf("%s line: %d bytes, %d at Version1", name, size(e), size(old)); size(e)*100 > size(old)*102 {

@@ -61,7 +61,7 @@ func (s *state) spellEndUser(account string, subject []byte) {
 	if tn == nil || tn.values[string(subject)] != nil {
 		return
 	}
-	schema.LowerEndUser(subject)
+	schema.LowerAddressInPlace(subject)
 	if stored := tn.capitalized[string(subject)]; len(stored) > 0 && tn.values[string(subject)] == nil {
 		copy(subject, stored[0])
 	}

@@ -220,7 +220,7 @@ func TestSettledReservationIsRememberedForItsLife(t *testing.T) {
 		t.Error("reservations settled long ago are still known")
 	}
 	count := 0
-	lower, upper := schema.TableRange(schema.TableReservation)
+	lower, upper := schema.TableRange(schema.TableEndedReservation)
 	if err := r.m.scan(lower, upper, false, func(_, _ []byte) (bool, error) { count++; return true, nil }); err != nil {
 		t.Fatal(err)
 	}

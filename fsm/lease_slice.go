@@ -13,9 +13,9 @@ func (s *state) sliceCap(r *assignmentRecord, b *cachedBudget) int64 {
 		return schema.MaxAmount
 	}
 	if b.end == schema.Forever {
-		return c.FewCalls()
+		return c.SliceSize()
 	}
-	return max(c.FewCalls(), b.Limit/max(1, (b.end-b.Key.Start)/schema.SliceMS))
+	return max(c.SliceSize(), b.Limit/max(1, (b.end-b.Key.Start)/schema.SliceMS))
 }
 
 // SliceCap returns the most that a node gets of a budget without demand.
@@ -38,6 +38,6 @@ func (s *state) birthSlice(r *assignmentRecord, b *cachedBudget) int64 {
 
 // capSlices ends replay.SlicesAreUncapped, for the periods that no node can have reached without this entry.
 func (t *txn) capSlices(s *schema.Settings) {
-	s.SlicesCappedAfter = t.s.now + s.MaxStalenessMS + schema.ClockSlack
+	s.SlicesCappedAfter = t.s.now + s.MaxStalenessMS + schema.ClockSlackMS
 	t.changes.c.Nodes = true // so that nodes derive their slots again
 }

@@ -29,14 +29,14 @@ func (m *Machine) readHistory(ctx context.Context, account string, f func(*ledge
 func (m *Machine) readSums(accounts []string, f func(*ledger.Snapshot) error) (err error) {
 	var snap *ledger.Snapshot
 	st, err := m.pin(func(s *state) error {
-		snap = s.rollups.buffers.Snapshot(m.store.Db, m.segments, accounts)
+		snap = s.rollups.buffers.Snapshot(m.store.DB, m.segments, accounts)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	defer st.Users.Done()
-	defer store.Guard(&err)
+	defer st.Pins.Done()
+	defer store.RecoverFatal(&err)
 	defer snap.Close()
 	return f(snap)
 }

@@ -38,7 +38,7 @@ func (v *View) CheckBookable(account string, d schema.Days) *schema.Error {
 	}
 	start, _ := zone.Day(first)
 	kept := int64(tn.mark.Retention.Days)
-	if kept > 0 && first < v.s.now-kept*schema.MsPerDay {
+	if kept > 0 && first < v.s.now-kept*schema.DayMS {
 		return schema.Conflict("Nothing can be booked on %s, because the account keeps its ledger for only %d days. Book the amount on a later day.", d.First, kept)
 	}
 	if tn.refusesNew(start) {

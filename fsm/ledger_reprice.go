@@ -90,7 +90,7 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 		r.StandsIn = true
 		return &schema.Pricer{} // without a price, the part keeps its cost
 	}
-	err = pricer.Again(&e)
+	err = pricer.Reprice(&e)
 	if err == nil && e.HasEstimate() {
 		standsIn := r.StandsIn // the line's own usage decides that
 		r.Estimate = pricer.Estimate(&e)

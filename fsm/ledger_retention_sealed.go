@@ -55,7 +55,7 @@ func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq ui
 		s := SealedDrop{After: d.mark.Dropped, LastAt: period.MinTime}
 		return h.Each(&ledger.Filter{}, s.After, through, func(l *schema.Line) error {
 			if !d.isDue(l.Settled, l.Event.At) {
-				return ledger.ErrEnough
+				return ledger.ErrStopScan
 			}
 			s.Hash, s.LastAt, s.LastSettled = l.Hash, max(s.LastAt, l.Event.At), max(s.LastSettled, l.Settled)
 			if l.Kind == schema.KindUsage {
@@ -69,7 +69,7 @@ func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq ui
 			return nil
 		})
 	})
-	if due == nil && !errors.Is(err, ledger.ErrEnough) {
+	if due == nil && !errors.Is(err, ledger.ErrStopScan) {
 		return nil, err
 	}
 	return due, nil

@@ -38,6 +38,6 @@ func (c *rollups) noteLastCalls(s *subtotal) {
 // forgetLastCall deletes the row of a child key that is removed.
 func (t *txn) forgetLastCall(tn *accountState, id string) {
 	key := schema.LastCallKey(tn.ID, id)
-	t.s.rollups.buffers.Forget(key)
+	t.s.rollups.buffers.DiscardUnbuffered(key)
 	t.fail(t.writeBuffer.batch.Delete(key, nil)) // like all rollups, it is outside the checksum
 }

@@ -163,7 +163,7 @@ func (r *breakdownRig) wantSums(by schema.Dimension, place string, from int64) {
 		}
 	}
 	for _, l := range r.lines {
-		l.Event.EachShare(l.Counts(), func(e *schema.Event, events int64) {
+		l.Event.EachShare(l.EventDelta(), func(e *schema.Event, events int64) {
 			day, _ := schema.BucketDay.Period(period.Newest().Zone(breakdownZone), e.At)
 			value := map[schema.Dimension]string{
 				ledger.ByProvider: e.Metadata["provider"], ledger.ByMember: schema.NormalValue(schema.SubjectMember, e.Member),

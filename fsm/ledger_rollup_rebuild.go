@@ -51,7 +51,7 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *schema.Error {
 	if refusal != nil {
 		return refusal
 	}
-	if c.Through != tn.mark.NotBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
+	if c.Through != tn.mark.LastWithoutBreakdown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
 		return schema.Conflict("Bursar could not add ledger lines %d to %d to the usage totals. This is an internal error.", c.From, c.Through)
 	}
 	sums, doubtful, err := c.decode(tn)
@@ -100,7 +100,7 @@ func (v *View) NotBrokenDown(account string) uint64 {
 	if tn == nil {
 		return 0
 	}
-	return tn.mark.NotBrokenDown(tn.ledgerSeq)
+	return tn.mark.LastWithoutBreakdown(tn.ledgerSeq)
 }
 
 // NextBreakDown sums the newest of an account's lines that the breakdowns lack. It returns nil if there are none.
@@ -169,7 +169,7 @@ func (p *rebuildPiece) read(h *ledger.Reader) error {
 }
 
 func (p *rebuildPiece) add(l *schema.Line) {
-	l.Event.EachShare(l.Counts(), p.addShare)
+	l.Event.EachShare(l.EventDelta(), p.addShare)
 	if ledger.IsDoubtful(l) {
 		l.Event.Charges, l.Event.Metadata = nil, nil // doubts need neither
 		value := schema.AppendLedgerLine(nil, &p.packer, l)

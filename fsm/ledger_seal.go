@@ -107,7 +107,7 @@ func (t *txn) applyEvictLines(c EvictLines) *schema.Error {
 
 // deleteIndexRows deletes the index of the lines in (after, through], whose blocks have no filters.
 func (t *txn) deleteIndexRows(tn *accountState, after, through uint64) error {
-	var packed schema.PackedLine
+	var packed schema.LineDecoder
 	var key []byte
 	rows := map[string]struct{}{}
 	err := t.Scan(schema.LedgerKey(tn.ID, after+1), schema.LedgerKey(tn.ID, through+1), false,

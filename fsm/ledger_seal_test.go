@@ -496,7 +496,7 @@ func TestSealedLinesLeaveTheStateAndReturnFromABackup(t *testing.T) {
 	flipped := bytes.Clone(backup.Bytes())
 	flipped[len(flipped)-int(list[1].File.Bytes)/2] ^= 1
 	for name, damaged := range map[string][]byte{"without segments": bare.Bytes(), "cut": backup.Bytes()[:backup.Len()-9], "changed": flipped} {
-		if _, err := store.CheckBackup(bytes.NewReader(damaged)); !errors.Is(err, store.ErrSnapshot) {
+		if _, err := store.CheckBackup(bytes.NewReader(damaged)); !errors.Is(err, store.ErrDamagedSnapshot) {
 			t.Errorf("a backup %s: %v", name, err)
 		}
 	}

@@ -33,7 +33,7 @@ type UnpricedJudge interface {
 func partsWithoutCost(e *schema.Event) []schema.CallPart {
 	parts := slices.Clone(e.Parts())
 	if len(parts) == 0 {
-		parts = []schema.CallPart{e.Whole()}
+		parts = []schema.CallPart{e.AsPart()}
 	}
 	return slices.DeleteFunc(parts, func(p schema.CallPart) bool {
 		return p.Pricing == nil || !p.Pricing.Unpriced || schema.HasCapability(p.Usage, schema.CapUSD)

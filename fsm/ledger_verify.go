@@ -43,22 +43,22 @@ func OpenOffline(dir string, o Options) (*OfflineState, error) {
 	}
 	b.buffers = sync.OnceValues(func() (*ledger.SumBuffers, error) {
 		buffers := &ledger.SumBuffers{}
-		return buffers, buffers.Load(b.store.Db)
+		return buffers, buffers.Load(b.store.DB)
 	})
 	return b, nil
 }
 
 // Close closes the books, also after a read has failed: no background work can hang, and the store's lock must be released.
 func (b *OfflineState) Close() (err error) {
-	defer store.Guard(&err)
-	return b.store.Db.Close()
+	defer store.RecoverFatal(&err)
+	return b.store.DB.Close()
 }
 
 // Accounts returns the ids of all accounts, ascending.
 func (b *OfflineState) Accounts() (ids []string, err error) {
-	defer store.Guard(&err)
+	defer store.RecoverFatal(&err)
 	lower, upper := schema.TableRange(schema.TableAccount)
-	err = store.Scan(b.store.Db, lower, upper, false, func(key, _ []byte) (bool, error) {
+	err = store.Scan(b.store.DB, lower, upper, false, func(key, _ []byte) (bool, error) {
 		ids = append(ids, string(key[1:]))
 		return true, nil
 	})
@@ -69,13 +69,13 @@ func (b *OfflineState) Accounts() (ids []string, err error) {
 func (b *OfflineState) VerifyLedger(
 	ctx context.Context, account string, o verify.Options,
 ) (out *verify.Report, err error) {
-	defer store.Guard(&err)
+	defer store.RecoverFatal(&err)
 	buffers, err := b.buffers()
 	if err != nil {
 		fault := verify.Fault{Kind: verify.FaultUnreadable, Where: "the store", Found: err.Error()}
 		return &verify.Report{Account: account, FaultCount: 1, Faults: []verify.Fault{fault}}, nil
 	}
-	snap := buffers.Snapshot(b.store.Db, b.segments, []string{account})
+	snap := buffers.Snapshot(b.store.DB, b.segments, []string{account})
 	defer snap.Close()
 	return verify.Ledger(ctx, snap, account, o)
 }

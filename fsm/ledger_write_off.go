@@ -52,7 +52,7 @@ func (t *txn) applyWriteOffSegment(c WriteOffSegment) *schema.Error {
 	s.WrittenOff, s.Archive = true, ""
 	t.put(key, &s)
 	if tn := t.s.accounts[c.File.Account]; tn != nil { // a file of rows has none
-		tn.mark.WriteOff(schema.WriteOffOf(&s))
+		tn.mark.AddWriteOff(schema.WriteOffOf(&s))
 		t.putMark(tn)
 	}
 	t.audit(schema.ActionLedgerPrefix+"write_off", c.File.Account, c.File.Name(), nil,
@@ -73,7 +73,7 @@ func (t *accountState) refusesNew(at int64) bool {
 func (v *View) WriteOffs(account string, f *ledger.Filter) (all []schema.WriteOff) {
 	if tn := v.s.accounts[account]; tn != nil {
 		for _, w := range tn.mark.WriteOffs {
-			if f.Touches(w.FirstAt, w.LastAt) {
+			if f.OverlapsTime(w.FirstAt, w.LastAt) {
 				all = append(all, w)
 			}
 		}

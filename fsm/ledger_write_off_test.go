@@ -251,7 +251,7 @@ func TestAnIDThatWasUsedAgainIsNamedAndCorrectedByItsLine(t *testing.T) {
 		return d.do(c)
 	}
 	out, err := d.m.VerifyLedger(t.Context(), "acme", verify.Options{})
-	if err != nil || out.FaultCount != 1 || out.Faults[0].Kind != verify.FaultDouble || out.Faults[0].EventID != again.ID || out.Faults[0].Seq != 131 {
+	if err != nil || out.FaultCount != 1 || out.Faults[0].Kind != verify.FaultDuplicateEvent || out.Faults[0].EventID != again.ID || out.Faults[0].Seq != 131 {
 		t.Errorf("verification finds %+v, %v", out, err)
 	}
 	early := Correction{

@@ -108,7 +108,7 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) 
 			m.fail.Set(fmt.Errorf("apply entry %d: %w", m.Applying().Index, err))
 		}
 	}()
-	defer store.Guard(&err)
+	defer store.RecoverFatal(&err)
 	m.s.runs++
 	for bytes := 0; n < len(entries) && bytes < maxRunBytes; n++ {
 		entry := entries[n]
@@ -268,7 +268,7 @@ func (t *txn) checkBasis() *schema.Error {
 		return nil
 	}
 	if a.Type == ActorToken && t.s.tokenIDs[a.ID] == nil {
-		return schema.Refusal(schema.CodeForbid,
+		return schema.Refusal(schema.CodeForbidden,
 			"The access token was revoked while the request was in progress. Use another token.")
 	}
 	if a.Type != ActorMember && a.Type != ActorEmbed {

@@ -145,7 +145,7 @@ type modelBudget struct {
 
 func newModel(now int64) *model {
 	return &model{
-		now: now, shares: schema.DefaultShares, staleness: schema.DefaultMaxStaleness.Milliseconds(), slack: schema.ClockSlack,
+		now: now, shares: schema.DefaultShares, staleness: schema.DefaultMaxStaleness.Milliseconds(), slack: schema.ClockSlackMS,
 		nodes: map[lease.NodeNum]*modelNode{}, assignments: map[uint64]*modelAssignment{},
 		budgets: map[lease.BudgetKey]*modelBudget{}, events: map[string]bool{}, released: map[modelRelease]bool{},
 		did: map[lease.BudgetKey]*deed{}, rows: map[string]*modelRow{}, ended: map[string]int64{},

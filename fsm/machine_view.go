@@ -163,7 +163,7 @@ func (v *View) budgetOf(r *assignmentRecord, start int64) lease.Budget {
 	b := v.s.derive(r, start)
 	if !v.s.recent(b.end) {
 		var old lease.Budget
-		if ok, _ := store.Get(v.st.Db, schema.BudgetKey(k), &old); ok { // if the read fails, so does the machine at its next entry
+		if ok, _ := store.Get(v.st.DB, schema.BudgetKey(k), &old); ok { // if the read fails, so does the machine at its next entry
 			v.preview(r, &old)
 			return old
 		}
@@ -190,7 +190,7 @@ func (m *Machine) Event(account, id string) (hash [32]byte, seq uint64, ok bool,
 	pinned := sound && !ok && !isNew
 	st := m.store
 	if pinned {
-		st.Users.Add(1)
+		st.Pins.Add(1)
 	}
 	m.mu.RUnlock()
 	switch {

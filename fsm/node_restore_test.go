@@ -185,11 +185,11 @@ func TestCheckBackup(t *testing.T) {
 		t.Errorf("%+v, %v; want index %d and %d bytes", info, err, r.index, len(stream))
 	}
 	for _, n := range []int{0, 7, 30, len(stream) / 2, len(stream) - 1} {
-		if _, err := store.CheckBackup(bytes.NewReader(stream[:n])); !errors.Is(err, store.ErrSnapshot) {
-			t.Errorf("%d bytes of it: %v, want %v", n, err, store.ErrSnapshot)
+		if _, err := store.CheckBackup(bytes.NewReader(stream[:n])); !errors.Is(err, store.ErrDamagedSnapshot) {
+			t.Errorf("%d bytes of it: %v, want %v", n, err, store.ErrDamagedSnapshot)
 		}
 	}
-	if _, err := store.CheckBackup(bytes.NewReader(append(bytes.Clone(stream), 0))); !errors.Is(err, store.ErrSnapshot) {
-		t.Errorf("with a byte more: %v, want %v", err, store.ErrSnapshot)
+	if _, err := store.CheckBackup(bytes.NewReader(append(bytes.Clone(stream), 0))); !errors.Is(err, store.ErrDamagedSnapshot) {
+		t.Errorf("with a byte more: %v, want %v", err, store.ErrDamagedSnapshot)
 	}
 }

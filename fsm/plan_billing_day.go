@@ -236,7 +236,7 @@ func (t *txn) alignGiven(tn *accountState, r *assignmentRecord, at int64) bool {
 
 // replaceBudget replaces a budget by one on another day, as of a time.
 func (t *txn) replaceBudget(tn *accountState, r *assignmentRecord, next *schema.Assignment, at int64) {
-	next.ID = schema.FollowerID(t.s.now, t.s.nextAssignment)
+	next.ID = schema.GeneratedAssignmentID(t.s.now, t.s.nextAssignment)
 	next.BirthFrom, next.CreatedAt, next.UpdatedAt = t.s.now, t.s.now, t.s.now
 	next.Backfill, next.BackfillWithin, next.Raises = false, "", nil
 	t.createSuccessor(tn, next, t.inheritanceOf(r, next.Cadence, at))

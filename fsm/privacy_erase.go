@@ -356,7 +356,7 @@ func (x *Erasure) planPseudonyms(tn *accountState, value string) {
 		if number := schema.PseudonymNumber(names.Pseudonym(subject, value)); number != 0 {
 			x.Remove("pseudonyms", func(t *Txn) {
 				t.t.del(schema.AppendPseudonymKey(nil, tn.ID, subject, value))
-				t.t.del(schema.NameKey(tn.ID, number))
+				t.t.del(schema.PseudonymNameKey(tn.ID, number))
 			})
 		}
 	}
@@ -427,15 +427,15 @@ func (t *txn) forgetRefusals(x *Erasure) {
 		r.Message = "This request was refused earlier, and the reason is no longer stored. Retry the request to see the reason."
 		stored, err := schema.EncodeValue(r)
 		t.fail(err)
-		t.fail(t.writeBuffer.batch.Set(schema.MemoryKey(uint16(r.Seq%memorySize)), stored, nil))
+		t.fail(t.writeBuffer.batch.Set(schema.CommandOutcomeKey(uint16(r.Seq%memorySize)), stored, nil))
 	}
 }
 
 // storeReader reads a pinned store.
 type storeReader struct{ st *store.Store }
 
-func (r storeReader) Get(key []byte, into any) (bool, error) { return store.Get(r.st.Db, key, into) }
+func (r storeReader) Get(key []byte, into any) (bool, error) { return store.Get(r.st.DB, key, into) }
 
 func (r storeReader) Scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
-	return store.Scan(r.st.Db, lower, upper, reverse, f)
+	return store.Scan(r.st.DB, lower, upper, reverse, f)
 }

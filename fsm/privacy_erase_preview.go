@@ -68,14 +68,15 @@ func (x *Erasure) findInStatements() {
 		x.Keep("the invoice settings, and invoices that were finalized with them")
 	}
 	statements := 0
-	eachWithName(x, schema.AccountPrefix(schema.TableRows, x.Account), func(_ []byte, rows *schema.StatementRows) {
-		for _, r := range append(rows.Usage, rows.Adjustments...) {
-			if r.Group == x.Value || x.Mentions(r.Name, r.Group, r.Reason) {
-				statements++
-				return
+	eachWithName(x, schema.AccountPrefix(schema.TableStatementRows, x.Account),
+		func(_ []byte, rows *schema.StatementRows) {
+			for _, r := range append(rows.Usage, rows.Adjustments...) {
+				if r.Group == x.Value || x.Mentions(r.Name, r.Group, r.Reason) {
+					statements++
+					return
+				}
 			}
-		}
-	})
+		})
 	if statements > 0 {
 		x.Keep("finalized statements with the name in a row: %d", statements)
 	}
@@ -164,7 +165,7 @@ func (m *Machine) eachMonthlySum(ctx context.Context, account string, visit func
 // NewPseudonymize returns the change of an account's setting, for a PutAccount.
 func (m *Machine) NewPseudonymize(ctx context.Context, account string, subjects []string) (*Pseudonymize, error) {
 	c := &Pseudonymize{Subjects: subjects}
-	if len(subjects) == 0 || m.Names(account).Used() {
+	if len(subjects) == 0 || m.Names(account).HasPseudonyms() {
 		return c, nil
 	}
 	return c, m.eachMonthlySum(ctx, account,

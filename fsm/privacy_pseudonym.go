@@ -103,7 +103,7 @@ func (t *txn) pseudonym(tn *accountState, subject, value string) string {
 		t.setLastPseudonym(tn, number)
 		t.put(c.key, number)
 		name := subject + ":" + schema.NormalValue(subject, value)
-		t.put(schema.NameKey(tn.ID, number), name)
+		t.put(schema.PseudonymNameKey(tn.ID, number), name)
 		t.s.rollups.spellings.NoteSubject(tn.ID, name)
 	}
 	if c.byKey == nil {

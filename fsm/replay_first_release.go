@@ -61,7 +61,7 @@ func (t *txn) beginLegacy(format byte) {
 	}
 }
 
-// legacyMark is a ledgerMark as the first release stored it.
+// legacyMark is a schema.LedgerMark as the first release stored it.
 type legacyMark struct {
 	ChainFrom         uint64 `msgpack:"c"`
 	schema.LedgerMark `msgpack:",inline"`
@@ -121,7 +121,7 @@ func (t *txn) chainLegacyAudit() {
 			begun[e.Account] = end.Seq > 0
 		}
 		if !begun[e.Account] {
-			t.chainToAccount(&e, e.Text())
+			t.chainToAccount(&e, e.HashedText())
 			t.put(schema.AuditKey(e.Seq), &e)
 		}
 		return t.err == nil, nil

@@ -60,7 +60,7 @@ func (t *txn) carryLimitV7(tn *accountState, own *schema.Assignment, to string) 
 		}
 	}
 	copied := schema.Assignment{
-		ID: schema.FollowerID(t.s.now, t.s.nextAssignment), Entity: to, Subject: own.Subject,
+		ID: schema.GeneratedAssignmentID(t.s.now, t.s.nextAssignment), Entity: to, Subject: own.Subject,
 		Capability: own.Capability, Scope: own.Scope, Models: own.Models,
 		Cadence: own.Cadence, Limit: own.Limit, Enforcement: own.Enforcement, Thresholds: own.Thresholds,
 	}

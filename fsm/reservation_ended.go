@@ -25,11 +25,11 @@ func marker(account, reservation string) string { return account + "/" + reserva
 // markEnded leaves a marker, and forgets those of the hour that is no longer needed.
 func (t *txn) markEnded(account, reservation string) {
 	hour, name := hourOf(t.s.now), marker(account, reservation)
-	t.put(schema.ReservationKey(hour, name), t.s.now)
+	t.put(schema.EndedReservationKey(hour, name), t.s.now)
 	t.writeBuffer.ended[hourMarker{hour, name}] = struct{}{}
 	if hour >= t.s.settledFrom+endedHours {
 		from := hour - endedHours + 1
-		t.delRange([]byte{schema.TableReservation}, schema.ReservationKey(from, ""))
+		t.delRange([]byte{schema.TableEndedReservation}, schema.EndedReservationKey(from, ""))
 		t.s.settledFrom = from
 		t.putCounters()
 	}
@@ -59,7 +59,7 @@ func (t *txn) hasEnded(account, reservation string) bool {
 			return true
 		}
 		var at int64
-		if ok, err := t.Get(schema.ReservationKey(hour, name), &at); ok || err != nil {
+		if ok, err := t.Get(schema.EndedReservationKey(hour, name), &at); ok || err != nil {
 			return true
 		}
 	}
@@ -73,7 +73,7 @@ func (m *Machine) ReservationEnded(account, id string) (bool, error) {
 	m.mu.RUnlock()
 	for _, hour := range hours {
 		var at int64
-		if ok, err := m.get(schema.ReservationKey(hour, marker(account, id)), &at); ok || err != nil {
+		if ok, err := m.get(schema.EndedReservationKey(hour, marker(account, id)), &at); ok || err != nil {
 			return ok, err
 		}
 	}

@@ -84,7 +84,7 @@ func (t *txn) checkInvoice(s *schema.InvoiceSettings) *schema.Error {
 
 func (t *txn) checkLayout(f *schema.Faults, field string, y schema.StatementLayout) {
 	if y.GroupBy != "" {
-		f.Check(schema.FieldBelow(field, "group_by"), schema.GroupFault(y.GroupBy))
+		f.Check(schema.FieldBelow(field, "group_by"), y.GroupBy.GroupFault())
 	}
 	switch {
 	case y.EntityType != "" && y.EntityType != schema.TypeAccount && t.s.types[y.EntityType] == nil:

@@ -59,17 +59,17 @@ func CheckDir(dir string, o Options) (applied uint64, err error) {
 	defer b.Close()
 	var mark store.AppliedMark
 	func() {
-		defer store.Guard(&err)
-		mark, err = store.ReadApplied(b.store.Db)
+		defer store.RecoverFatal(&err)
+		mark, err = store.ReadApplied(b.store.DB)
 	}()
 	return mark.Index, nil
 }
 
 // Claim does what Options.KeepFormat has left undone. Call it before the first Apply.
-func (m *Machine) Claim() error { return m.read((*store.Store).Claim) }
+func (m *Machine) Claim() error { return m.read((*store.Store).ClaimFormat) }
 
 // Unclaim gives the store the format of its cluster version, so that the program which wrote it opens it again.
 func (m *Machine) Unclaim() error {
 	format := store.FormatValue(m.Version())
-	return m.read(func(s *store.Store) error { return s.Db.Set(schema.KeyFormat, format, pebble.Sync) })
+	return m.read(func(s *store.Store) error { return s.DB.Set(schema.KeyFormat, format, pebble.Sync) })
 }

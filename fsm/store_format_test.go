@@ -52,7 +52,7 @@ func storedFormat(t *testing.T, m *Machine) uint32 {
 
 func setFormat(t *testing.T, m *Machine, format uint32) {
 	t.Helper()
-	if err := m.store.Db.Set(schema.KeyFormat, binary.BigEndian.AppendUint32(nil, format), pebble.Sync); err != nil {
+	if err := m.store.DB.Set(schema.KeyFormat, binary.BigEndian.AppendUint32(nil, format), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 }

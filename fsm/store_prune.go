@@ -80,7 +80,7 @@ func (m *Machine) NextPrune(from uint64) (due *PruneRows, next uint64, err error
 			}
 			start, end := v.Period(r.terms.Cadence, now)
 			if before := now - max(schema.KeptPeriodsMS,
-				schema.KeptPeriods*(end-start)) - schema.PruneAllowance; r.created < before {
+				schema.KeptPeriods*(end-start)) - schema.PruneDelayMS; r.created < before {
 				old = append(old, lease.BudgetKey{Assignment: num, Start: before})
 			}
 		}
@@ -98,7 +98,7 @@ func (m *Machine) NextPrune(from uint64) (due *PruneRows, next uint64, err error
 			c.Before = append(c.Before, before)
 		}
 	}
-	expired, err := m.hasRow(schema.ExpiryKey(0, nil), schema.ExpiryKey(max(0, now-schema.PruneAllowance), nil))
+	expired, err := m.hasRow(schema.ExpiryKey(0, nil), schema.ExpiryKey(max(0, now-schema.PruneDelayMS), nil))
 	if err != nil || !expired && len(c.Before) == 0 {
 		return nil, next, err
 	}

@@ -54,7 +54,7 @@ func (m *Machine) InstallSnapshot(r io.Reader) error {
 // buildStore writes the snapshot into a new store in dir and loads its state. If it returns a store
 // with an error, the store is still open.
 func (m *Machine) buildStore(dir string, r io.Reader) (st *store.Store, s *state, err error) {
-	defer store.Guard(&err)
+	defer store.RecoverFatal(&err)
 	if err := m.fs.RemoveAll(dir); err != nil { // may be left from an install that failed
 		return nil, nil, err
 	}
@@ -62,11 +62,11 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store.Store, s *state
 		return nil, nil, err
 	}
 	loading := m.storeOptions()
-	loading.NoLog = true
+	loading.DisableWAL = true
 	if st, err = store.Open(dir, loading); err != nil {
 		return nil, nil, err
 	}
-	h, err := st.Fill(r)
+	h, err := st.LoadSnapshot(r)
 	if err != nil {
 		return st, nil, err
 	}
@@ -82,7 +82,7 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store.Store, s *state
 	if _, err := st.Format(); err != nil {
 		return st, nil, err
 	}
-	if err := st.Claim(); err != nil {
+	if err := st.ClaimFormat(); err != nil {
 		return st, nil, err
 	}
 	if s, err = loadState(st); err != nil {
@@ -119,7 +119,7 @@ func (m *Machine) swap(st *store.Store, s *state) {
 
 // retire closes and deletes a store that is no longer in use.
 func (m *Machine) retire(st *store.Store) {
-	st.Users.Wait()
+	st.Pins.Wait()
 	if err := errors.Join(st.Close(), m.fs.RemoveAll(st.Dir)); err != nil {
 		m.log.Warn("the replaced state could not be deleted; the next start will", "dir", st.Dir, "error", err)
 	}

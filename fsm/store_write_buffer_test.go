@@ -18,7 +18,7 @@ import (
 func stored(t *testing.T, m *Machine) uint64 {
 	t.Helper()
 	s := new(state)
-	if err := s.loadAppliedMark(m.store.Db); err != nil {
+	if err := s.loadAppliedMark(m.store.DB); err != nil {
 		t.Fatal(err)
 	}
 	return s.index

@@ -69,13 +69,13 @@ func newFilter(q *Query, names *ledger.Names) *filter {
 		}
 	}
 	if q.Member != "" {
-		f.equal[byMember] = names.Stored(schema.SubjectMember, q.Member)
+		f.equal[byMember] = names.StoredForms(schema.SubjectMember, q.Member)
 	}
 	if q.Entity != "" && q.Entity != q.Account {
 		f.entity = []byte("\n" + q.Entity + "\n")
 	}
 	if subject, value, ok := strings.Cut(q.Subject, ":"); ok {
-		f.subject, f.values = subject, names.Stored(subject, value)
+		f.subject, f.values = subject, names.StoredForms(subject, value)
 	}
 	return f
 }
@@ -179,7 +179,7 @@ func named(groups map[string]*amounts, by schema.Dimension, names *ledger.Names)
 	if by == ledger.ByMember {
 		subject, hasNames = schema.SubjectMember, true
 	}
-	if !hasNames || !names.Used() {
+	if !hasNames || !names.HasPseudonyms() {
 		return groups
 	}
 	merged := make(map[string]*amounts, len(groups))

@@ -167,7 +167,7 @@ func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *schema.Error {
 }
 
 func forbidden(format string, args ...any) *schema.Error {
-	return schema.Refusal(schema.CodeForbid, format, args...)
+	return schema.Refusal(schema.CodeForbidden, format, args...)
 }
 
 // fixed refuses a change that a child key does not take.

@@ -57,7 +57,7 @@ func TestAChildStopsWithEveryKeyAboveIt(t *testing.T) {
 			if r.now++; r.opens(childDigest(3)) {
 				t.Error("the child still works")
 			}
-			if err := r.apply(newChild(childDigest(3), 4, 0)); err == nil || err.Code != schema.CodeForbid {
+			if err := r.apply(newChild(childDigest(3), 4, 0)); err == nil || err.Code != schema.CodeForbidden {
 				t.Errorf("it makes a child: %v", err)
 			}
 			r.apply(Body(ChangeKey{Account: "acme", ID: "key_1", Disabled: new(false)}))

@@ -82,7 +82,7 @@ func TestOwnKeysStopWithTheirMember(t *testing.T) {
 			r.must(c.leave)
 			r.wantWorking("after she has left", false)
 			for _, parent := range [][32]byte{digest(1), childDigest(1)} {
-				if err := r.apply(newChild(parent, 2, 0)); err == nil || err.Code != schema.CodeForbid {
+				if err := r.apply(newChild(parent, 2, 0)); err == nil || err.Code != schema.CodeForbidden {
 					t.Errorf("making a child key: %v", err)
 				}
 			}

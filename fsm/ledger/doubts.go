@@ -54,7 +54,7 @@ func DoubtsOf(e *schema.Event, confirmed string) (rows []schema.RollupName) {
 	}
 	parts := e.Parts()
 	if len(parts) == 0 {
-		parts = []schema.CallPart{e.Whole()}
+		parts = []schema.CallPart{e.AsPart()}
 	}
 	for _, p := range parts {
 		row := schema.RollupName{Dimension: schema.DimUnpriced, Model: p.Model}
@@ -95,8 +95,8 @@ type Doubts struct {
 	// Truncated is set if events may be missing, because a scan reached MaxDoubtfulLines or lines were written off.
 	Truncated bool
 
-	// Read counts the uncertain lines (index 0) and the unpriced lines (index 1) that were read.
-	Read              [2]int
+	// LinesRead counts the uncertain lines (index 0) and the unpriced lines (index 1) that were read.
+	LinesRead         [2]int
 	reasons, unpriced map[Doubt]*DoubtSum
 }
 
@@ -122,7 +122,7 @@ type DoubtSum struct {
 func (d *Doubts) Add(r *Reader, entity string, from int64) error {
 	// Nobody can review a line that was dropped or written off, so the sums are read only for later hours.
 	_, firstHour := schema.BucketHour.Period(r.zone, max(from-1, r.mark.LostUntil(), period.MinTime))
-	summed, err := r.HasBrokenDown(firstHour)
+	summed, err := r.HasBreakdownsFrom(firstHour)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (d *Doubts) Add(r *Reader, entity string, from int64) error {
 		}
 		f.To = firstHour
 	}
-	touched := func(w schema.WriteOff) bool { return f.Touches(w.FirstAt, w.LastAt) }
+	touched := func(w schema.WriteOff) bool { return f.OverlapsTime(w.FirstAt, w.LastAt) }
 	d.Truncated = d.Truncated || slices.ContainsFunc(r.mark.WriteOffs, touched)
 	return cmp.Or(d.addLines(r, f, schema.DimUncertain), d.addLines(r, f, schema.DimUnpriced))
 }
@@ -175,9 +175,9 @@ func (d *Doubts) addSums(r *Reader, place string, from int64) error {
 // addLines adds either the uncertain or the unpriced lines that pass a filter, newest first.
 func (d *Doubts) addLines(r *Reader, f Filter, dimension byte) error {
 	f.Uncertain, f.Unpriced = dimension == schema.DimUncertain, dimension == schema.DimUnpriced
-	read := &d.Read[0]
+	read := &d.LinesRead[0]
 	if f.Unpriced {
-		read = &d.Read[1]
+		read = &d.LinesRead[1]
 	}
 	// A short page counts as MaxPage lines, because the search for it cost as much as a full page.
 	for after := uint64(0); *read < MaxDoubtfulLines; *read += MaxPage {

@@ -35,7 +35,7 @@ func NewIDSearch(events []schema.Event) *IDSearch {
 		if e.Basis == schema.Held {
 			span.Last = saturate.Add(span.Last, schema.MaxReserveTTL.Milliseconds())
 		}
-		s.span, s.wanted = s.span.With(span), append(s.wanted, wantedID{segment.Key([]byte(e.ID)), span})
+		s.span, s.wanted = s.span.Union(span), append(s.wanted, wantedID{segment.Key([]byte(e.ID)), span})
 		s.found = append(s.found, RecalledEvent{ID: e.ID, Hash: schema.StoredBodyHash(e.Hash)})
 	}
 	return s

@@ -53,8 +53,8 @@ func (f *Filter) Match(e *schema.Event) bool {
 		(f.Basis == "" || f.Basis == e.Basis.String())
 }
 
-// Touches reports whether the filter's time range overlaps [first, last], in Unix milliseconds.
-func (f *Filter) Touches(first, last int64) bool {
+// OverlapsTime reports whether the filter's time range overlaps [first, last], in Unix milliseconds.
+func (f *Filter) OverlapsTime(first, last int64) bool {
 	return (f.From == 0 || last >= f.From) && (f.To == 0 || first < f.To)
 }
 

@@ -43,8 +43,8 @@ func (n *Names) Fail(err error) { n.err = cmp.Or(n.err, err) }
 // Err returns the first error in reading the store. After an error, some pseudonyms may have been left untranslated.
 func (n *Names) Err() error { return n.err }
 
-// Used reports whether the account's stored records may contain pseudonyms. The receiver may be nil.
-func (n *Names) Used() bool { return n != nil && n.setting != nil }
+// HasPseudonyms reports whether the account's stored records may contain pseudonyms. The receiver may be nil.
+func (n *Names) HasPseudonyms() bool { return n != nil && n.setting != nil }
 
 // Mixed reports whether one name may be stored both in plain text and as a pseudonym. Readers must then count the two
 // forms as the same name.
@@ -67,7 +67,7 @@ func (n *Names) lookUp(stored string) (subject, value string) {
 		if n.known == nil || len(n.known) >= maxKnownNames {
 			n.known = map[uint64]string{}
 		}
-		n.read(schema.NameKey(n.account, number), &pair)
+		n.read(schema.PseudonymNameKey(n.account, number), &pair)
 		n.known[number] = pair
 	}
 	subject, value, _ = strings.Cut(pair, ":")
@@ -95,9 +95,9 @@ func (n *Names) Pseudonym(subject, value string) string {
 	return schema.PseudonymOf(number)
 }
 
-// Stored returns, in ascending order, every form in which a name may be stored: the name's spellings and their
-// pseudonyms. Given a pseudonym, Stored returns that pseudonym, so an erased person's usage can still be queried.
-func (n *Names) Stored(subject, value string) []string {
+// StoredForms returns, in ascending order, every form in which a name may be stored: the name's spellings and their
+// pseudonyms. Given a pseudonym, StoredForms returns it, so an erased person's usage can still be queried.
+func (n *Names) StoredForms(subject, value string) []string {
 	var all []string
 	for _, name := range n.spellingsOf(subject, value) {
 		pseudonym := n.Pseudonym(subject, name)
@@ -143,8 +143,8 @@ func (n *Names) HasSeveralForms(subject string) bool {
 // more than one of the returned filters.
 func (n *Names) Filters(f Filter) (all []Filter) {
 	subject, value, _ := strings.Cut(f.Subject, ":")
-	for _, member := range n.Stored(schema.SubjectMember, f.Member) {
-		for _, stored := range n.Stored(subject, value) {
+	for _, member := range n.StoredForms(schema.SubjectMember, f.Member) {
+		for _, stored := range n.StoredForms(subject, value) {
 			each := f
 			if each.Member = member; value != "" {
 				each.Subject = subject + ":" + stored
@@ -157,7 +157,7 @@ func (n *Names) Filters(f Filter) (all []Filter) {
 
 // Reveal replaces the pseudonyms in a line's event with names. Afterwards the line no longer matches its hash.
 func (n *Names) Reveal(e *schema.Event) {
-	if n.Used() {
+	if n.HasPseudonyms() {
 		e.Member, e.Subjects = n.Name(schema.SubjectMember, e.Member), e.Subjects.MapValues(n.Name)
 	}
 }
@@ -167,7 +167,7 @@ var pseudonymInReason = regexp.MustCompile(`\{(` + schema.PseudonymPattern + `)\
 // Reason returns the reason that a line states, with names in place of pseudonyms. An erased name becomes
 // schema.ErasedText.
 func (n *Names) Reason(stored string) string {
-	if !n.Used() {
+	if !n.HasPseudonyms() {
 		return stored
 	}
 	return pseudonymInReason.ReplaceAllStringFunc(stored, func(found string) string {
@@ -178,7 +178,7 @@ func (n *Names) Reason(stored string) string {
 
 // OfEvent maps each pseudonym in a line's event to the name behind it. The result is nil if there are no such names.
 func (n *Names) OfEvent(e *schema.Event) map[string]string {
-	if !n.Used() {
+	if !n.HasPseudonyms() {
 		return nil
 	}
 	var names nameTable
@@ -192,7 +192,7 @@ func (n *Names) OfEvent(e *schema.Event) map[string]string {
 // OfLine maps each pseudonym in a line's event, and in the line's reason, to the name behind it.
 func (n *Names) OfLine(l *schema.Line) map[string]string {
 	names := nameTable(n.OfEvent(&l.Event))
-	if n.Used() && l.Reason != "" {
+	if n.HasPseudonyms() && l.Reason != "" {
 		for _, match := range pseudonymInReason.FindAllStringSubmatch(l.Reason, -1) {
 			_, name := n.lookUp(match[1])
 			names.add(match[1], name)
@@ -203,7 +203,7 @@ func (n *Names) OfLine(l *schema.Line) map[string]string {
 
 // OfEntry maps each pseudonym in an audit entry to the name behind it. The result is nil if there are no such names.
 func (n *Names) OfEntry(e *schema.AuditEntry) map[string]string {
-	if !n.Used() {
+	if !n.HasPseudonyms() {
 		return nil
 	}
 	var names nameTable
@@ -233,7 +233,7 @@ func (n *Names) Alert(a *schema.Alert) *schema.Alert {
 // Statement returns a statement with names in place of the pseudonyms in its groups and in its adjustments' reasons.
 // Rows that are grouped by a subject are sorted again, by name. The given statement is not changed.
 func (n *Names) Statement(s *schema.Statement) *schema.Statement {
-	if !n.Used() {
+	if !n.HasPseudonyms() {
 		return s
 	}
 	named := *s

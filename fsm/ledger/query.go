@@ -107,7 +107,7 @@ type ledgerQuery struct {
 	limit    int
 	// If visit is set, matching lines are passed to visit instead of being added to the page.
 	visit  func(*schema.Line) error
-	packed schema.PackedLine
+	packed schema.LineDecoder
 
 	// first and last are the sequence numbers of the oldest and newest line in the store. last is 0 if there are no
 	// lines.

@@ -17,11 +17,11 @@ import (
 // AllLines is a sequence number above every line's. As the end of a range, it selects the rest of the ledger.
 const AllLines = math.MaxUint64 - 1
 
-// ErrTooManyLines is returned by a read that needs more sealed lines than Reader.Limit allows.
+// ErrTooManyLines is returned by a read that needs more sealed lines than Reader.LimitSealedLines allows.
 var ErrTooManyLines = errors.New("too many sealed lines would be read")
 
-// ErrEnough is the error that a callback returns to end a scan early.
-var ErrEnough = errors.New("enough lines were read")
+// ErrStopScan is the error that a callback returns to end a scan early.
+var ErrStopScan = errors.New("enough lines were read")
 
 // ErrUnreadable means that the store is damaged: a Pebble block has a wrong checksum, or no listed segment holds a line
 // that has left the store.
@@ -94,9 +94,9 @@ func (r *Reader) Billing() (settings schema.InvoiceSettings, latest *schema.Stat
 	return settings, latest, err
 }
 
-// Limit bounds how many sealed lines the reader may read from now on. A read beyond the bound fails with
+// LimitSealedLines bounds how many sealed lines the reader may read from now on. A read beyond the bound fails with
 // ErrTooManyLines. 0 means no bound.
-func (r *Reader) Limit(lines int) { r.sealedRead, r.maxSealedRead = 0, lines }
+func (r *Reader) LimitSealedLines(lines int) { r.sealedRead, r.maxSealedRead = 0, lines }
 
 // PageWork counts the lines that were read and the index steps that were taken to produce pages of stored lines.
 type PageWork struct{ Lines, IndexSteps int }
@@ -112,8 +112,8 @@ func (r *Reader) Scan(lower, upper []byte, reverse bool, f func(key, value []byt
 	return store.Scan(r.snapshot, lower, upper, reverse, f)
 }
 
-// Last returns the sequence number of the account's newest line, even if retention has dropped that line.
-func (r *Reader) Last() (seq uint64, err error) {
+// LastSeq returns the sequence number of the account's newest line, even if retention has dropped that line.
+func (r *Reader) LastSeq() (seq uint64, err error) {
 	seq = r.mark.Dropped
 	err = r.Scan(schema.LedgerKey(r.account, 0), schema.LedgerKey(r.account, math.MaxUint64), true,
 		func(key, _ []byte) (bool, error) {
@@ -192,7 +192,7 @@ func (r *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 	q := &ledgerQuery{snapshot: r.snapshot, account: r.account, filter: &ascending, limit: MaxPage,
 		visit: func(l *schema.Line) error {
 			if beyond = l.Seq > through; beyond {
-				return ErrEnough
+				return ErrStopScan
 			}
 			// The last few written-off lines may still be in the store. They are skipped too, so that a result does not
 			// change when they are evicted.
@@ -225,7 +225,7 @@ func (r *Reader) Walk(
 		if s.File.Through > through {
 			return false, nil
 		}
-		taken := !f.Touches(s.FirstAt, s.LastAt)
+		taken := !f.OverlapsTime(s.FirstAt, s.LastAt)
 		if !taken && s.File.From > after && !s.WrittenOff {
 			taken, err = whole(s)
 		}
@@ -265,7 +265,7 @@ func (r *Reader) Position() (p Position, err error) {
 	}
 	p.Index = applied.Index
 	p.Now = applied.Now
-	p.Last, err = r.Last()
+	p.Last, err = r.LastSeq()
 	return p, err
 }
 
@@ -274,7 +274,7 @@ func (r *Reader) Position() (p Position, err error) {
 type ShareFunc func(e *schema.Event, events int64) error
 
 func (f ShareFunc) lines(l *schema.Line, n int64) (err error) {
-	l.Event.EachShare(n*l.Counts(), func(e *schema.Event, events int64) { err = cmp.Or(err, f(e, events)) })
+	l.Event.EachShare(n*l.EventDelta(), func(e *schema.Event, events int64) { err = cmp.Or(err, f(e, events)) })
 	return err
 }
 

@@ -36,7 +36,7 @@ type sealedScan struct {
 	segments, groups int
 	terms            []uint64
 	texts            [][]byte
-	packed           schema.PackedLine
+	packed           schema.LineDecoder
 }
 
 func newSealedScan(
@@ -92,7 +92,7 @@ func (s *sealedScan) pauses(from, through uint64) bool {
 
 func (s *sealedScan) segment(seg *schema.Segment) (more bool, err error) {
 	r, file := s.reader, &seg.File
-	if !s.filter.Touches(seg.FirstAt, seg.LastAt) {
+	if !s.filter.OverlapsTime(seg.FirstAt, seg.LastAt) {
 		return true, nil
 	}
 	if seg.WrittenOff && s.filter.SkipWrittenOff {
@@ -123,7 +123,7 @@ func (s *sealedScan) segment(seg *schema.Segment) (more bool, err error) {
 		order = slices.All(groups)
 	}
 	for i, g := range order {
-		if g.Through < s.from || g.From > s.through || !s.filter.Touches(g.FirstAt, g.LastAt) ||
+		if g.Through < s.from || g.From > s.through || !s.filter.OverlapsTime(g.FirstAt, g.LastAt) ||
 			filters != nil && !filters[i].MayHave(keys...) {
 			continue
 		}
@@ -160,7 +160,9 @@ func (s *sealedScan) group(file *segment.File, number int, g segment.Group) (mor
 		}
 		l, err := s.packed.Decode(packed)
 		if err != nil || l.Seq != seq {
-			return false, &segment.UnavailableError{File: *file, Err: fmt.Errorf("line %d: %w", seq, schema.ErrLine)}
+			return false, &segment.UnavailableError{
+				File: *file, Err: fmt.Errorf("line %d: %w", seq, schema.ErrDamagedLine),
+			}
 		}
 		if l.Event.ID, l.Hash = string(id), hash; !s.filter.Match(&l.Event) {
 			continue

@@ -91,7 +91,7 @@ func (b *segmentBuilder) write() (err error) {
 	if err := b.digests.open(r, r.zone); err != nil {
 		return err
 	}
-	var packed schema.PackedLine
+	var packed schema.LineDecoder
 	err = r.Scan(schema.LedgerKey(r.account, r.mark.UnsealedAfter()+1), schema.LedgerKey(r.account, math.MaxUint64),
 		false, func(_, value []byte) (bool, error) {
 			l, err := packed.Decode(value)
@@ -118,7 +118,7 @@ func (b *segmentBuilder) add(l *schema.Line) error {
 	s.LastHash, s.FirstAt, s.LastAt = l.Hash, min(s.FirstAt, e.At), max(s.LastAt, e.At)
 	s.FirstSettled, s.LastSettled = min(s.FirstSettled, l.Settled), max(s.LastSettled, l.Settled)
 	b.subtotals.add(l)
-	b.total.AddEvent(e, l.Counts())
+	b.total.AddEvent(e, l.EventDelta())
 	b.terms = b.terms[:0]
 	schema.EachIndexed(e, func(dimension byte, value string) {
 		b.term = append(append(b.term[:0], dimension), value...)
@@ -136,11 +136,11 @@ func (b *segmentBuilder) fillRow(l *schema.Line) {
 		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects),
 		At: e.At, Settled: l.Settled,
 		Chain: e.Chain, Key: e.Key, Member: e.Member, Model: e.Model, Subjects: e.Subjects.Map(),
-		Events: l.Counts(), USD: schema.AmountOf(e.Usage, schema.CapUSD), Usage: usageMap(b.row.Usage, e.Usage),
+		Events: l.EventDelta(), USD: schema.AmountOf(e.Usage, schema.CapUSD), Usage: usageMap(b.row.Usage, e.Usage),
 		Hash: l.Hash, Line: schema.AppendLedgerLine(b.row.Line[:0], &b.packer, &rest),
 	}
 	if len(e.Parts()) > 0 {
-		e.EachShare(l.Counts(), func(share *schema.Event, events int64) {
+		e.EachShare(l.EventDelta(), func(share *schema.Event, events int64) {
 			b.row.Shares = append(b.row.Shares, segment.Share{
 				Model: share.Model, USD: schema.AmountOf(share.Usage, schema.CapUSD), Events: events,
 				Usage: usageMap(nil, share.Usage),
@@ -183,10 +183,10 @@ func (b *segmentBuilder) readBack() error {
 		for i := range l.Event.Usage {
 			l.Event.Usage[i].Amount *= -1
 		}
-		b.total.AddEvent(&l.Event, -n*l.Counts())
+		b.total.AddEvent(&l.Event, -n*l.EventDelta())
 		return nil
 	})
-	if err == nil && (lines != b.lines || !b.total.Cancels()) {
+	if err == nil && (lines != b.lines || !b.total.IsZero()) {
 		return fmt.Errorf("the subtotals of segment %s %w", b.segment.File.Name(), errUnfaithful)
 	}
 	return err

@@ -118,12 +118,12 @@ func (r *Reader) Subtotals(s *schema.Segment, visit func(l *schema.Line, lines i
 	if err != nil {
 		return err
 	}
-	var packed schema.PackedLine
+	var packed schema.LineDecoder
 	for len(b) > 0 {
 		lines, size := binary.Uvarint(b)
 		value, rest, whole := schema.CutUvarint(b[max(size, 0):])
 		if size <= 0 || !whole {
-			return schema.ErrLine
+			return schema.ErrDamagedLine
 		}
 		l, err := packed.Decode(value)
 		if err == nil {

@@ -76,7 +76,7 @@ func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) boo
 		return StandInGroup{}, false
 	}
 	var names []byte
-	for _, p := range append([]schema.CallPart{e.Whole()}, e.Parts()...) {
+	for _, p := range append([]schema.CallPart{e.AsPart()}, e.Parts()...) {
 		if waits(&p) {
 			names = schema.AppendTexts(names, append([]string{p.Model}, p.Conditions.PriceAs...))
 		}

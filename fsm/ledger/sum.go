@@ -64,7 +64,7 @@ func (s *Sum) Merge(o *Sum) { s.rollup.Merge(&o.rollup) }
 func (s *Sum) Subtract(part *Sum) {
 	s.rollup.Events -= part.rollup.Events
 	for _, x := range part.rollup.Sums {
-		left := &s.rollup.Sums[s.rollup.Place(x.Capability)]
+		left := &s.rollup.Sums[s.rollup.IndexOf(x.Capability)]
 		left.Events -= x.Events
 		// Adding the two's complement (all bits inverted, plus one) subtracts the 128-bit amount.
 		left.Add(^x.Hi, ^x.Lo)
@@ -139,7 +139,7 @@ func (it *SumIterator) Next() bool { return it.rows.next() && it.parse() }
 
 func (it *SumIterator) parse() (ok bool) {
 	if it.key.Start, it.key.Value, it.key.Model, ok = schema.SplitRollupRow(it.rows.key[len(it.prefix):]); !ok {
-		it.rows.err = fmt.Errorf("key %q: %w", it.rows.key, schema.ErrRollup)
+		it.rows.err = fmt.Errorf("key %q: %w", it.rows.key, schema.ErrDamagedRollup)
 	}
 	return ok
 }

@@ -67,8 +67,8 @@ const (
 	bufferValueRow = 'v'
 )
 
-// bufferHead holds the account and the starts of the hour, day and month that all sums in one buffer share.
-type bufferHead struct {
+// BufferHead holds the account and the starts of the hour, day and month that all sums in one buffer share.
+type BufferHead struct {
 	Account string              `msgpack:"a"`
 	Starts  schema.BucketStarts `msgpack:"s"`
 	// Folded is the last name whose usage was added to the stored sums. While Folded is nil, the buffer accepts usage.
@@ -77,12 +77,12 @@ type bufferHead struct {
 
 // isOf reports whether a time lies in the buffer's hour. A change of the clocks may end that hour sooner than isOf
 // assumes, which only delays folding the buffer.
-func (h *bufferHead) isOf(now int64) bool {
+func (h *BufferHead) isOf(now int64) bool {
 	return now >= h.Starts[0] && now < h.Starts[0]+schema.HourMS
 }
 
 // appendKey appends the key of the stored sum that a buffered name stands for. bucket is an index into schema.Buckets.
-func (h *bufferHead) appendKey(dst, name []byte, bucket int) []byte {
+func (h *BufferHead) appendKey(dst, name []byte, bucket int) []byte {
 	code, start := schema.Buckets[bucket].Code, h.Starts[bucket]
 	if name[0] == NameOfLastCall {
 		code, start = schema.BucketLastCall, 0
@@ -102,7 +102,7 @@ func rowOfName(name, value []byte) []byte {
 
 // sumBuffer holds usage of one account and hour that is waiting to be added to the stored sums.
 type sumBuffer struct {
-	bufferHead
+	BufferHead
 	number uint64
 	table  *namegroup.Table
 	// addedAt is the log's time when usage was last added, in Unix milliseconds. It is 0 after a restart.
@@ -138,8 +138,8 @@ type SumBuffers struct {
 
 func (c *SumBuffers) fail(err error) { c.err = cmp.Or(c.err, err) }
 
-// Usage is the total of some ledger lines of one account and hour, to be added to SumBuffers.
-type Usage struct {
+// HourUsage is the total of some ledger lines of one account and hour, to be added to SumBuffers.
+type HourUsage struct {
 	Account string
 	// Starts holds the starts of the lines' hour, day and month.
 	Starts schema.BucketStarts
@@ -150,11 +150,11 @@ type Usage struct {
 
 // Add adds usage to each of the named sums, through the buffer of the usage's hour if the account may have one. now is
 // the log's clock, in Unix milliseconds.
-func (c *SumBuffers) Add(s Usage, names namegroup.Group, now int64) {
+func (c *SumBuffers) Add(s HourUsage, names namegroup.Group, now int64) {
 	if len(names) == 0 {
 		return
 	}
-	b := c.open(bufferHead{Account: s.Account, Starts: s.Starts}, now)
+	b := c.open(BufferHead{Account: s.Account, Starts: s.Starts}, now)
 	if b == nil {
 		c.AddUnbuffered(s, names)
 		return
@@ -169,8 +169,8 @@ func (c *SumBuffers) Add(s Usage, names namegroup.Group, now int64) {
 }
 
 // AddUnbuffered adds usage to each of the named sums without a buffer, so the next commit rewrites the stored sums.
-func (c *SumBuffers) AddUnbuffered(s Usage, names namegroup.Group) {
-	head := bufferHead{Account: s.Account, Starts: s.Starts}
+func (c *SumBuffers) AddUnbuffered(s HourUsage, names namegroup.Group) {
+	head := BufferHead{Account: s.Account, Starts: s.Starts}
 	value := slices.Clone(c.valueWith(nil, s))
 	for name := range names.Names() {
 		c.addDeltas(&head, name, value)
@@ -179,7 +179,7 @@ func (c *SumBuffers) AddUnbuffered(s Usage, names namegroup.Group) {
 
 // valueWith adds usage to an encoded buffer value, which may be nil. The result is scratch space, and is valid until
 // the next call of valueWith or sumOf.
-func (c *SumBuffers) valueWith(old []byte, s Usage) []byte {
+func (c *SumBuffers) valueWith(old []byte, s HourUsage) []byte {
 	c.sum.ResetAsScratch()
 	lastCall, size := binary.Varint(old)
 	if size > 0 {
@@ -191,7 +191,7 @@ func (c *SumBuffers) valueWith(old []byte, s Usage) []byte {
 }
 
 // open finds or creates the buffer that accepts an hour's usage. It returns nil if the account has too many buffers.
-func (c *SumBuffers) open(head bufferHead, now int64) *sumBuffer {
+func (c *SumBuffers) open(head BufferHead, now int64) *sumBuffer {
 	buffers := c.accounts[head.Account]
 	for _, b := range buffers {
 		if b.Starts == head.Starts && b.Folded == nil {
@@ -201,7 +201,7 @@ func (c *SumBuffers) open(head bufferHead, now int64) *sumBuffer {
 	if len(buffers) >= MaxAccountBuffers && !head.isOf(now) {
 		return nil
 	}
-	b := &sumBuffer{bufferHead: head, number: c.next, table: &namegroup.Table{}}
+	b := &sumBuffer{BufferHead: head, number: c.next, table: &namegroup.Table{}}
 	c.enqueue(b)
 	return b
 }
@@ -218,7 +218,7 @@ func (c *SumBuffers) enqueue(b *sumBuffer) {
 
 // addDeltas schedules a buffered value to be added to the stored sums that a name stands for. The caller must not
 // change the value afterwards.
-func (c *SumBuffers) addDeltas(head *bufferHead, name, value []byte) {
+func (c *SumBuffers) addDeltas(head *BufferHead, name, value []byte) {
 	if c.deltas == nil {
 		c.deltas = map[string][]byte{}
 	}
@@ -332,7 +332,7 @@ func (c *SumBuffers) writeRows(batch *kv.Batch, b *sumBuffer) (addedNames int) {
 }
 
 func (c *SumBuffers) writeHead(batch *kv.Batch, b *sumBuffer) {
-	value, err := schema.EncodeValue(&b.bufferHead)
+	value, err := schema.EncodeValue(&b.BufferHead)
 	c.fail(err)
 	c.fail(batch.Set(b.rowKey(nil, bufferHeadRow, 0), value, nil))
 }
@@ -345,7 +345,7 @@ func (c *SumBuffers) fold(b *sumBuffer, names int) (left int) {
 		if names <= 0 && !bytes.Equal(it.Name(), b.Folded) {
 			return 0
 		}
-		c.addDeltas(&b.bufferHead, it.Name(), it.Value())
+		c.addDeltas(&b.BufferHead, it.Name(), it.Value())
 		b.Folded = it.Name()
 		names--
 	}
@@ -426,13 +426,13 @@ func (c *SumBuffers) Drop(batch *kv.Batch, account string) {
 	}
 }
 
-// Forget discards the unbuffered usage that the next commit would add to the stored sum with the given key.
-func (c *SumBuffers) Forget(key []byte) { delete(c.deltas, string(key)) }
+// DiscardUnbuffered discards the unbuffered usage that the next commit would add to the stored sum with the given key.
+func (c *SumBuffers) DiscardUnbuffered(key []byte) { delete(c.deltas, string(key)) }
 
 // Heads returns the account, the hour and the progress of folding for each buffer, oldest buffer first.
-func (c *SumBuffers) Heads() (heads []bufferHead) {
+func (c *SumBuffers) Heads() (heads []BufferHead) {
 	for _, b := range c.queue {
-		heads = append(heads, b.bufferHead)
+		heads = append(heads, b.BufferHead)
 	}
 	return heads
 }
@@ -449,14 +449,14 @@ func (c *SumBuffers) Load(r kv.Reader) error {
 	lower, upper := schema.TableRange(schema.TableSumBuffer)
 	err := store.Scan(r, lower, upper, false, func(key, value []byte) (bool, error) {
 		if len(key) != keyBytes {
-			return false, fmt.Errorf("key %q: %w", key, schema.ErrRollup)
+			return false, fmt.Errorf("key %q: %w", key, schema.ErrDamagedRollup)
 		}
 		if number := binary.BigEndian.Uint64(key[1:]); len(all) == 0 || all[len(all)-1].number != number {
 			all = append(all, &storedBuffer{number: number})
 		}
 		switch b := all[len(all)-1]; key[kindAt] {
 		case bufferHeadRow:
-			return true, schema.DecodeValue(value, &b.bufferHead)
+			return true, schema.DecodeValue(value, &b.BufferHead)
 		case bufferNamesRow:
 			b.names = append(b.names, value...)
 		default:
@@ -469,7 +469,7 @@ func (c *SumBuffers) Load(r kv.Reader) error {
 	}
 	for _, b := range all {
 		if b.table, err = namegroup.Load(b.names, b.values); err != nil || b.Account == "" {
-			return fmt.Errorf("buffer %d of sums: %w", b.number, cmp.Or(err, schema.ErrRollup))
+			return fmt.Errorf("buffer %d of sums: %w", b.number, cmp.Or(err, schema.ErrDamagedRollup))
 		}
 		c.enqueue(new(b.sumBuffer))
 	}

@@ -30,11 +30,11 @@ func (c *SumBuffers) Snapshot(db *kv.DB, files *segment.Dir, accounts []string) 
 
 // bufferView is an unchanging view of a sum buffer as of one commit.
 type bufferView struct {
-	bufferHead
+	BufferHead
 	names namegroup.View
 }
 
-func (b *sumBuffer) view() *bufferView { return &bufferView{b.bufferHead, b.table.View()} }
+func (b *sumBuffer) view() *bufferView { return &bufferView{b.BufferHead, b.table.View()} }
 
 func (b *bufferView) unfolded() *namegroup.Iterator {
 	it := b.names.Iterate()
@@ -46,7 +46,7 @@ func (b *bufferView) unfolded() *namegroup.Iterator {
 // calls each get a cursor, if the buffer has such rows in the range.
 func (b *bufferView) cursors(lower, upper []byte) (all []*bufferCursor) {
 	open := func(kind byte, bucket int) {
-		c := &bufferCursor{head: &b.bufferHead, kind: kind, bucket: bucket}
+		c := &bufferCursor{head: &b.BufferHead, kind: kind, bucket: bucket}
 		isBefore := bytes.Compare(c.keyOf([]byte{kind, 0xff}), lower) < 0
 		isAfter := bytes.Compare(c.keyOf([]byte{kind, 0}), upper) >= 0
 		if isBefore || isAfter {
@@ -67,7 +67,7 @@ func (b *bufferView) cursors(lower, upper []byte) (all []*bufferCursor) {
 // bufferCursor iterates in key order over a buffer's usage for one kind of row: hours, days, months or last calls. The
 // cursor returns a key several times if several buffered values add to the same sum.
 type bufferCursor struct {
-	head *bufferHead
+	head *BufferHead
 	// kind is NameOfLastCall or NameInBuckets, the first byte of the names that the cursor visits.
 	kind   byte
 	bucket int

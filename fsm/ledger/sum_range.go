@@ -94,7 +94,7 @@ func (r *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 		row := it.key[len(prefix):]
 		start, whole := schema.RollupStart(row)
 		if !whole {
-			err = fmt.Errorf("key %q: %w", it.key, schema.ErrRollup)
+			err = fmt.Errorf("key %q: %w", it.key, schema.ErrDamagedRollup)
 			break
 		}
 		switch next := wanted.atOrAfter(it.key, start); {
@@ -118,7 +118,7 @@ func (r *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 	var ok bool
 	if k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row); !ok {
-		return k, fmt.Errorf("row %q: %w", row, schema.ErrRollup)
+		return k, fmt.Errorf("row %q: %w", row, schema.ErrDamagedRollup)
 	}
 	if place != "" {
 		k.Value = k.Value[len(place)+1:]
@@ -173,9 +173,9 @@ func (w *wantedRows) atOrAfter(key []byte, start int64) []byte {
 	return w.firstOf(start + 1)
 }
 
-// HasBrokenDown reports whether the breakdowns (the sums by provider, member and so on within each entity) include
+// HasBreakdownsFrom reports whether the breakdowns (the sums by provider, member and so on within each entity) include
 // every line whose time is at or after from, in Unix milliseconds.
-func (r *Reader) HasBrokenDown(from int64) (bool, error) {
+func (r *Reader) HasBreakdownsFrom(from int64) (bool, error) {
 	mark := &r.mark
 	switch {
 	case mark.Gap != 0 && from <= mark.Gap:
@@ -219,10 +219,10 @@ func (r *Reader) LastCallsOfMembers(place string, visit func(member string, at i
 		})
 }
 
-// EachSpan covers the time range [from, to) with the longest buckets that fit, so that a whole month is read as one sum
-// instead of 720 hourly sums. EachSpan visits hours up to midnight, days up to the first of a month, whole months, and
+// EachBucketRange covers the time range [from, to) with the longest buckets that fit, so that a whole month is read as one sum
+// instead of 720 hourly sums. EachBucketRange visits hours up to midnight, days up to the first of a month, whole months, and
 // then the remaining days and hours.
-func EachSpan(from, to int64, zone period.Zone, visit func(b schema.Bucket, from, to int64)) {
+func EachBucketRange(from, to int64, zone period.Zone, visit func(b schema.Bucket, from, to int64)) {
 	const day, month = schema.EveryDay, schema.EveryMonth
 	next := func(every schema.Every, at int64) int64 {
 		start, end := zone.Period(every, at)

@@ -49,7 +49,7 @@ func (r *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, 
 			return nil, err
 		}
 		for i := range lines {
-			e, events := &lines[i].Event, lines[i].Counts()
+			e, events := &lines[i].Event, lines[i].EventDelta()
 			total.AddEvent(e, events)
 			named := slices.Clone(e.Entities)
 			if len(named) == 0 {
@@ -111,7 +111,7 @@ func (r *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (
 	into := func(k SumKey) (SumTarget, error) {
 		rows++
 		if rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
-			return nil, ErrEnough
+			return nil, ErrStopScan
 		}
 		// An unknown API key was deleted rather than misspelled, so keys are not reported.
 		isKey := strings.HasPrefix(k.Value, schema.KeyIDPrefix)
@@ -130,7 +130,7 @@ func (r *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (
 		}, into)
 		to = day
 	}
-	if err != nil && !errors.Is(err, ErrEnough) {
+	if err != nil && !errors.Is(err, ErrStopScan) {
 		return nil, err
 	}
 	for name, sum := range names {

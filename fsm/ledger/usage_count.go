@@ -21,27 +21,27 @@ const BackfillSlack = 2 * int64(schema.MaxFuture/time.Millisecond)
 // values, one pass over all of the entity's lines is faster.
 const maxIndexedValues = 16
 
-// errLongCount means that a UsageCount would have to read more lines than its bound allows.
+// errLongCount means that a BackfillCount would have to read more lines than its bound allows.
 var errLongCount = errors.New("the count needs too many lines")
 
-// UsageCount computes from an account's ledger the usage with which new budgets start, and writes each amount into a
+// BackfillCount computes from an account's ledger the usage with which new budgets start, and writes each amount into a
 // schema.BackfillSum. The count reads stored sums where they are detailed enough, and otherwise lines:
 //
 //	stored sums   an entity; a member or a provider within any entity but a key; a tag in the whole account
 //	lines         a tag below the account's root; a budget with a scope; the partial hours at a period's ends;
 //	              the time before an entity joined its customer
-type UsageCount struct {
+type BackfillCount struct {
 	counter usageCounter
 	groups  map[sumGroup]SpenderSums
 }
 
-// NewUsageCount marks the given sums as Unfinished, and prepares to compute their amounts. maxLines bounds the lines
+// NewBackfillCount marks the given sums as Unfinished, and prepares to compute their amounts. maxLines bounds the lines
 // that the count reads, and 0 means no bound. withinSince returns a time from which all of an entity's lines belong to
 // the given customer.
-func NewUsageCount(
+func NewBackfillCount(
 	sums []schema.BackfillSum, maxLines int, withinSince func(entity, customer string) int64,
-) *UsageCount {
-	c := &UsageCount{
+) *BackfillCount {
+	c := &BackfillCount{
 		usageCounter{placedAt: map[schema.EntityID]int64{}, maxLines: maxLines}, map[sumGroup]SpenderSums{},
 	}
 	for i := range sums {
@@ -62,7 +62,7 @@ func NewUsageCount(
 
 // Run computes the amounts of the backfill sums. After an error, the incomplete sums stay Unfinished. A sum whose
 // Subject has no value is a template for all values: found then holds a filled copy for each value that has usage.
-func (c *UsageCount) Run(reader *Reader, names *Names) (found []*schema.BackfillSum, err error) {
+func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.BackfillSum, err error) {
 	c.counter.Reader = reader
 	c.counter.names = names
 	for g, members := range c.groups {
@@ -78,7 +78,7 @@ func (c *UsageCount) Run(reader *Reader, names *Names) (found []*schema.Backfill
 	return found, nil
 }
 
-// usageCounter holds the ledger reader and the bound on lines that all groups of a UsageCount share.
+// usageCounter holds the ledger reader and the bound on lines that all groups of a BackfillCount share.
 type usageCounter struct {
 	*Reader
 	names *Names
@@ -167,7 +167,7 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 	isRoot := r.entity == r.account
 	isBrokenDown := false
 	if r.subjectName == schema.SubjectMember || r.subjectName == schema.SubjectProvider {
-		isBrokenDown, err = r.HasBrokenDown(r.Start)
+		isBrokenDown, err = r.HasBreakdownsFrom(r.Start)
 		isBrokenDown = isBrokenDown && schema.HasBreakdowns(r.entity)
 	}
 	switch {
@@ -187,7 +187,7 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 	}
 	for sp := range r.sums {
 		_, value, _ := strings.Cut(sp.Subject, ":")
-		for _, form := range r.names.Stored(r.subjectName, value) {
+		for _, form := range r.names.StoredForms(r.subjectName, value) {
 			stored.Values = append(stored.Values, stored.Prefix+form)
 		}
 	}
@@ -201,7 +201,7 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 func (r *groupReading) eachSum(
 	stored SumRange, hours schema.Interval, into func(subject, model string) SumTarget,
 ) (err error) {
-	EachSpan(hours.Start, hours.End, r.zone, func(bucket schema.Bucket, from, to int64) {
+	EachBucketRange(hours.Start, hours.End, r.zone, func(bucket schema.Bucket, from, to int64) {
 		if err != nil {
 			return
 		}

@@ -175,5 +175,5 @@ func conflict(format string, args ...any) *schema.Error {
 }
 
 func forbidden(format string, args ...any) *schema.Error {
-	return schema.Refusal(schema.CodeForbid, format, args...)
+	return schema.Refusal(schema.CodeForbidden, format, args...)
 }

@@ -44,7 +44,7 @@ func TestNobodyGivesMoreThanHeHolds(t *testing.T) {
 	} {
 		name := strings.ReplaceAll(c.what, " ", "-")
 		err := r.apply(Body(invite(c.by, strings.ReplaceAll(name, "'", ""), Grant{Role: c.role, Entity: c.entity})))
-		if (err == nil) != c.want || err != nil && err.Code != schema.CodeForbid {
+		if (err == nil) != c.want || err != nil && err.Code != schema.CodeForbidden {
 			t.Errorf("%s: %v, want %v", c.what, err, c.want)
 		}
 	}
@@ -296,7 +296,7 @@ func FuzzCommand(f *testing.F) {
 	})
 }
 
-func forbids(err *schema.Error) bool   { return err != nil && err.Code == schema.CodeForbid }
+func forbids(err *schema.Error) bool   { return err != nil && err.Code == schema.CodeForbidden }
 func conflicts(err *schema.Error) bool { return err != nil && err.Code == schema.CodeConflict }
 
 func TestARoleThatNobodyHoldsChangesItsTier(t *testing.T) {

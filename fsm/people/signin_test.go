@@ -98,7 +98,7 @@ func TestWhatWorksOnceIsSpentByTheEntryThatTakesIt(t *testing.T) {
 			c := d.signIn(uint16(100 + 10*i + try))
 			c.Proof = proof
 			err := d.apply(Body(c))
-			if (err == nil) != (try == 0) || err != nil && err.Code != schema.CodeForbid {
+			if (err == nil) != (try == 0) || err != nil && err.Code != schema.CodeForbidden {
 				t.Errorf("%v, try %d: %v", proof.Factors, try+1, err)
 			}
 			if err := d.m.Close(); err != nil { // what was spent stays so after a restart
@@ -249,7 +249,7 @@ func TestWhoConnectsOthersHoldsWhatTheyGive(t *testing.T) {
 		"chooses a provider":    PutProvider{By: clerk, Provider: Provider{Account: "acme", ID: "idp", Issuer: "https://evil.test", Domains: []string{"acme.test"}}},
 		"takes another's token": PutDirectory{By: clerk, Account: "acme", Keep: true, Digest: [32]byte{2}},
 	} {
-		if err := r.apply(Body(c)); err == nil || err.Code != schema.CodeForbid {
+		if err := r.apply(Body(c)); err == nil || err.Code != schema.CodeForbidden {
 			t.Errorf("a clerk %s: %v", name, err)
 		}
 	}

@@ -129,7 +129,7 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 	}
 	err := r.readLedger(ctx, account, func(l *ledger.Reader) error {
 		if needsBreakdowns && len(spans) > 0 {
-			if has, err := l.HasBrokenDown(spans[0].From); err != nil || !has {
+			if has, err := l.HasBreakdownsFrom(spans[0].From); err != nil || !has {
 				return cmp.Or(err, errNotStored)
 			}
 		}
@@ -275,7 +275,7 @@ func (s *storedReader) readSpenders(l *ledger.Reader, all ledger.SumRange) (err 
 		return err
 	}
 	members := s.membersOf(all)
-	for _, form := range s.names.Stored(schema.SubjectMember, one.ID) {
+	for _, form := range s.names.StoredForms(schema.SubjectMember, one.ID) {
 		members.Values = only(form)
 		err = cmp.Or(err, l.AddSums(members, func(k ledger.SumKey) (ledger.SumTarget, error) {
 			k.Value = memberSpender + s.memberName(k.Value)
@@ -291,7 +291,7 @@ func (s *storedReader) readSessions(l *ledger.Reader, all ledger.SumRange) (err 
 		sessions = s.forms
 	}
 	all.Dimension = ledger.SumBySessionOf
-	for _, all.Place = range s.names.Stored(schema.SubjectMember, s.place) {
+	for _, all.Place = range s.names.StoredForms(schema.SubjectMember, s.place) {
 		for _, session := range sessions {
 			all.Values = only(strings.TrimPrefix(session, sessionPrefix))
 			err = cmp.Or(err, l.AddSums(all, func(k ledger.SumKey) (ledger.SumTarget, error) {

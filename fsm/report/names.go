@@ -32,7 +32,7 @@ func (p *plan) storedValues(names *ledger.Names, value string) []string {
 	if subject == "" {
 		return []string{value}
 	}
-	values := names.Stored(subject, name)
+	values := names.StoredForms(subject, name)
 	for i := range values {
 		values[i] = prefix + values[i]
 	}
@@ -66,7 +66,7 @@ func (p *plan) twinsOf(names *ledger.Names, stored string) []string {
 func (p *page) name(names *ledger.Names) {
 	subject := strings.TrimSuffix(p.stem, ":")
 	ignoresCase := p.dimension == ledger.SumByMember || subject == schema.SubjectEndUser
-	mayRename := names.Used() || ignoresCase
+	mayRename := names.HasPseudonyms() || ignoresCase
 	if !mayRename || !p.byValue {
 		return
 	}

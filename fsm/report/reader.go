@@ -253,7 +253,7 @@ func (r *Reader) read(l *ledger.Reader, t *table, f *ledger.Filter) (archived []
 	if t.fitsSubtotals() {
 		return nil, l.Totals(f, t.visit)
 	}
-	l.Limit(r.MaxLines)
+	l.LimitSealedLines(r.MaxLines)
 	lines := uint64(0)
 	err = l.Lines(f, func(s *schema.Segment) bool {
 		suitsEngine := !t.needsMetadata() && t.q.Bucket != edge // an engine keeps no metadata apart, and cuts no bucket

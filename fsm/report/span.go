@@ -21,9 +21,9 @@ const edge schema.Bucket = "edge"
 
 func (s Span) isEdge() bool { return s.Bucket == edge }
 
-// Spans returns the spans of ledger.EachSpan.
+// Spans returns the spans of ledger.EachBucketRange.
 func Spans(from, to int64, zone period.Zone) (spans []Span) {
-	ledger.EachSpan(from, to, zone,
+	ledger.EachBucketRange(from, to, zone,
 		func(b schema.Bucket, from, to int64) { spans = append(spans, Span{Bucket: b, From: from, To: to}) })
 	return spans
 }

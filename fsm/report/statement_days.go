@@ -43,7 +43,7 @@ func (s *StatementSum) addDay(l *schema.Line, lines int64) {
 	if at < s.period.start || at >= s.period.end {
 		s.period.start, s.period.end = schema.BucketDay.Period(s.head.Zone(), at)
 	}
-	l.Event.EachShare(lines*l.Counts(), func(e *schema.Event, events int64) {
+	l.Event.EachShare(lines*l.EventDelta(), func(e *schema.Event, events int64) {
 		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events, lines)
 	})
 }

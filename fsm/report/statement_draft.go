@@ -168,7 +168,7 @@ func (d *draft) span(head *schema.StatementHead, q *fsm.StatementQuery, latest *
 // mayFinalize refuses what applying would refuse, an invoice without its exchange rate, and a chain that would begin with
 // empty months. Applying refuses a draft whose rate has changed since.
 func (d *draft) mayFinalize(head, latest *schema.StatementHead, settings *schema.InvoiceSettings, at int64) error {
-	if err := head.MayFinalize(latest, settings.CloseLagMS, at); err != nil {
+	if err := head.CheckFinalize(latest, settings.CloseLagMS, at); err != nil {
 		return err
 	}
 	if settings.LacksExchangeRate() {

@@ -135,7 +135,7 @@ func partOf(whole *schema.Statement, part *schema.StatementPart) (*schema.Statem
 			t.Unit, t.Decimals = whole.Totals[j].Unit, whole.Totals[j].Decimals
 		}
 	}
-	return out, out.Price()
+	return out, out.ComputePayable()
 }
 
 // address makes a head that of an entity's part.

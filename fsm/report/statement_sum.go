@@ -168,7 +168,7 @@ func (s *StatementSum) addSegment(ledger *ledger.Reader, x *schema.Segment) (add
 
 // addAmounts adds a line to its rows, or a subtotal of so many lines.
 func (s *StatementSum) addAmounts(l *schema.Line, lines int64) {
-	switch e, events := &l.Event, lines*l.Counts(); {
+	switch e, events := &l.Event, lines*l.EventDelta(); {
 	case s.daily:
 		s.addDay(l, lines)
 	case s.opens(e):
@@ -341,7 +341,7 @@ func (s *StatementSum) finish(opening []schema.StatementTotal) (*schema.Statemen
 	if err != nil {
 		return nil, err
 	}
-	return out, out.Price()
+	return out, out.ComputePayable()
 }
 
 func (r *rowSum) row(k rowKey) (schema.StatementRow, error) {

@@ -18,7 +18,7 @@ type Books interface {
 // and each finalized statement is added up again here. step is that of verify.Options, and may be nil.
 func Verify(ctx context.Context, b Books, account string, step func(done, total uint64) error) (*verify.Report, error) {
 	recompute := func(s *schema.Statement) verify.StatementCheck { return RecomputeStatement(s) }
-	return b.VerifyLedger(ctx, account, verify.Options{Step: step, Recompute: recompute})
+	return b.VerifyLedger(ctx, account, verify.Options{Progress: step, Recompute: recompute})
 }
 
 // Check compares the sum with the statement that RecomputeStatement was called with, and with the

@@ -55,8 +55,8 @@ type Token struct {
 // token keeps working, because an application uses it on behalf of other people, like a shared API key.
 func (t *Token) EndsWithMaker() bool { return t.Member != "" && t.Role != RoleService }
 
-// Master reports whether the token is a root token for all accounts that has not expired at the time now.
-func (t *Token) Master(now int64) bool {
+// IsClusterRoot reports whether the token is a root token for all accounts that has not expired at the time now.
+func (t *Token) IsClusterRoot(now int64) bool {
 	return t.Role == RoleRoot && t.Account == "" && (t.ExpiresAt == 0 || t.ExpiresAt > now)
 }
 
@@ -103,9 +103,9 @@ type Deletion struct {
 	GraceMS int64 `msgpack:"g,omitempty"`
 }
 
-// Gone returns the message that tells a user that the account was deleted and cannot be restored. The message applies
+// DeletedMessage returns the message that tells a user that the account was deleted and cannot be restored. The message applies
 // once the purge of the account has begun.
-func (d *Deletion) Gone() *message.Text {
+func (d *Deletion) DeletedMessage() *message.Text {
 	// The day is no longer shown, but remains the second argument for the message's former wording.
 	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly)
 	return message.New("The account %[1]q was deleted on %[3]s, and its data cannot be restored.", d.Account, day, message.Time(d.DeletedAt))

@@ -154,9 +154,6 @@ const (
 	DayMS  = period.DayMS
 )
 
-// MsPerDay is the length of a day in milliseconds.
-const MsPerDay = 24 * HourMS
-
 // Forever is the end time of a period that never ends.
 const Forever = period.Forever
 

@@ -31,9 +31,9 @@ func (a *Assignment) SetGuarantee(on bool) {
 	a.NoGuarantee = !a.Guarantee
 }
 
-// KeepDivisionOf copies the allocation settings from the stored assignment that this assignment replaces. SharesCredits
+// KeepAllocationSettingsOf copies the allocation settings from the stored assignment that this assignment replaces. SharesCredits
 // is always copied. The guarantee is copied only if the new assignment does not turn the guarantee on or off.
-func (a *Assignment) KeepDivisionOf(old *Assignment) {
+func (a *Assignment) KeepAllocationSettingsOf(old *Assignment) {
 	a.SharesCredits = old.SharesCredits
 	if old.HasGuaranteeSetting() && !a.HasGuaranteeSetting() {
 		a.SetGuarantee(old.Guarantee)

@@ -26,8 +26,8 @@ const (
 // IsUnfinished reports whether the budget is still waiting for the sum of the usage from before its creation.
 func (s BackfillState) IsUnfinished() bool { return s == BackfillDue || s == BackfillRunning }
 
-// KeepCountOf copies the backfill's settings and progress from the stored assignment that this assignment replaces.
-func (a *Assignment) KeepCountOf(old *Assignment) {
+// KeepBackfillOf copies the backfill's settings and progress from the stored assignment that this assignment replaces.
+func (a *Assignment) KeepBackfillOf(old *Assignment) {
 	a.Backfill = old.Backfill
 	a.BackfillWithin = old.BackfillWithin
 	a.Count = old.Count

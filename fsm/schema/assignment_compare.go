@@ -61,16 +61,16 @@ func (a *Assignment) HasPeriodsLike(b *Assignment) bool {
 	return a.CountsLike(b) && a.Cadence.Every == b.Cadence.Every && a.Cadence.Count == b.Cadence.Count
 }
 
-// LimitsAs reports whether two assignments have the same limit, enforcement, alerts and carry-over. These are all the
+// HasSameTerms reports whether two assignments have the same limit, enforcement, alerts and carry-over. These are all the
 // terms that a default budget can set.
-func (a *Assignment) LimitsAs(other *Assignment) bool {
+func (a *Assignment) HasSameTerms(other *Assignment) bool {
 	sameLimit := a.Limit == other.Limit && a.Unlimited == other.Unlimited && a.Enforcement == other.Enforcement
 	sameAlerts := slices.Equal(a.Thresholds, other.Thresholds) && a.LowBalance == other.LowBalance
-	return sameLimit && sameAlerts && a.CarriesAs(other)
+	return sameLimit && sameAlerts && a.HasSameCarryOver(other)
 }
 
-// CarriesAs reports whether both assignments have the same rules for carry-over.
-func (a *Assignment) CarriesAs(other *Assignment) bool {
+// HasSameCarryOver reports whether both assignments have the same rules for carry-over.
+func (a *Assignment) HasSameCarryOver(other *Assignment) bool {
 	return a.CarryMax == other.CarryMax && a.CarryDebt == other.CarryDebt
 }
 

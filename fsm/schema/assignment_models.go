@@ -124,7 +124,7 @@ func WithoutProvider(name string) string { return name[strings.LastIndexByte(nam
 // Share returns the event's usage of a capability, counting only the models for which listed returns true. Usage that
 // belongs to none of the call's parts counts under the event's own model.
 func (e *Event) Share(capability string, listed func(model string, c *Conditions) bool) (sum int64) {
-	own, rest := e.Whole(), AmountOf(e.Usage, capability)
+	own, rest := e.AsPart(), AmountOf(e.Usage, capability)
 	if parts := e.Parts(); len(parts) > 0 && parts[0].Model == own.Model {
 		// JoinParts has moved the event's own pricing conditions to the first part.
 		own.Conditions = parts[0].Conditions

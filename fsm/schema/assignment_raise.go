@@ -80,14 +80,14 @@ type RaiseReceipt struct {
 	CreatedAt int64    `msgpack:"c"`
 }
 
-// CarriedUsageID is the ID of the negative raise that deducts, from a member's new budget, the amount that the member
+// MovedUsageRaiseID is the ID of the negative raise that deducts, from a member's new budget, the amount that the member
 // had used before moving to another team.
-const CarriedUsageID = "rse_moved"
+const MovedUsageRaiseID = "rse_moved"
 
 // MovedUsage returns the usage that a member brought from other teams into the period that begins at start.
 func (a *Assignment) MovedUsage(start int64) int64 {
 	for _, raise := range a.Raises {
-		if raise.ID == CarriedUsageID && start < raise.Until {
+		if raise.ID == MovedUsageRaiseID && start < raise.Until {
 			return -raise.Amount
 		}
 	}

@@ -46,12 +46,12 @@ func (e *AuditEntry) Outcome() string {
 	return OutcomeOK
 }
 
-// Text returns the entry's fields as the tail of the JSON array that ChainAuditEntry hashes. The cluster's hash chain
+// HashedText returns the entry's fields as the tail of the JSON array that ChainAuditEntry hashes. The cluster's hash chain
 // and the account's hash chain cover the same text.
-func (e *AuditEntry) Text() []byte {
+func (e *AuditEntry) HashedText() []byte {
 	if e.Legacy() {
-		current := e.Current()
-		return current.Text()
+		current := e.InCurrentFormat()
+		return current.HashedText()
 	}
 	b := make([]byte, 0, 512+len(e.From)+len(e.To))
 	for _, s := range []string{Timestamp(e.At), e.Actor.Type, e.Actor.ID, e.Actor.Name, e.Actor.IP, e.Actor.Agent, e.Action} {
@@ -76,7 +76,7 @@ func (e *AuditEntry) Text() []byte {
 }
 
 // Follows reports whether the audit entry correctly continues its account's hash chain, whose last entry so far is end.
-// The argument text must be the result of AuditEntry.Text.
+// The argument text must be the result of AuditEntry.HashedText.
 func (e *AuditEntry) Follows(end TrailEnd, text []byte) bool {
 	if e.Account == "" {
 		return e.AccountSeq == 0
@@ -128,9 +128,9 @@ func (e *AuditEntry) LegacyHash(before [32]byte) [32]byte {
 	return sha256.Sum256(AppendNumber(AppendText(AppendText(b, e.From), e.To), e.Index))
 }
 
-// Current returns the audit entry in today's format, which the API shows and the account's hash chain covers. An entry
+// InCurrentFormat returns the audit entry in today's format, which the API shows and the account's hash chain covers. An entry
 // of the first release gets a count of 1, and loses the needless escapes in its JSON documents.
-func (e AuditEntry) Current() AuditEntry {
+func (e AuditEntry) InCurrentFormat() AuditEntry {
 	if e.Legacy() {
 		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
 	}

@@ -27,7 +27,7 @@ type Capability struct {
 	// price. In a command, nil keeps the stored prices.
 	Features *FeaturePrices `msgpack:"features,omitempty"`
 
-	// FormerSlice is the result of FewCalls before the capability last changed, and keeps that result from falling. A
+	// FormerSlice is the result of SliceSize before the capability last changed, and keeps that result from falling. A
 	// command never sets this field.
 	FormerSlice int64 `msgpack:"former_slice,omitempty"`
 }
@@ -118,9 +118,9 @@ const (
 	SliceMS = 4_000
 )
 
-// FewCalls returns the amount of the capability that a few large calls use, which sizes the leases that nodes get
+// SliceSize returns the amount of the capability that a few large calls use, which sizes the leases that nodes get
 // without asking. The amount never falls, because nodes may already have spent leases of the earlier size.
-func (c *Capability) FewCalls() int64 {
+func (c *Capability) SliceSize() int64 {
 	var amount int64
 	switch {
 	case c.FromCost != nil:

@@ -121,7 +121,7 @@ func (l LineRates) At(part int) (CostRate, bool) { return ParseCostRate(l.Text(p
 
 // IsGiven reports whether the sender gave a part's amount, so that no rate derived it. Part -1 is the call itself.
 func (l LineRates) IsGiven(part int) bool {
-	return l.Text(part) == "" || strings.HasSuffix(l.Text(part), RateMark)
+	return l.Text(part) == "" || strings.HasSuffix(l.Text(part), FeaturePriceSeparator)
 }
 
 // SetRates records the rates of a derived capability in a copy of the event's metadata, which replaces the original.
@@ -143,7 +143,7 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 	rateOf := func(p *CallPart) CostRate {
 		return c.FromCost.RateOf(func(m Models) bool { return m.Lists(p.Model, &p.Conditions) })
 	}
-	own, parts := e.Whole(), slices.Clone(e.Parts())
+	own, parts := e.AsPart(), slices.Clone(e.Parts())
 	rest, rates := AmountOf(e.Usage, CapUSD), make(LineRates, 1+len(parts))
 	for i := range parts {
 		p := &parts[i]

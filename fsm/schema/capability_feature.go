@@ -25,8 +25,8 @@ import (
 const (
 	// maxFormerRates is how many replaced price lists a capability keeps, for open reservations and late events.
 	maxFormerRates = 32
-	// RateMark separates a feature from its price in a ledger line's metadata. No capability's ID contains the mark.
-	RateMark = "*"
+	// FeaturePriceSeparator separates a feature from its price in a ledger line's metadata. No capability's ID contains the mark.
+	FeaturePriceSeparator = "*"
 )
 
 // FeatureRate is the price of one feature, such as an image, in another capability, such as credits.
@@ -103,9 +103,9 @@ func (all FeatureRates) charge(usage []Quantity, c *Capability) (_ []Quantity, t
 	for _, f := range all.UsedIn(usage) {
 		price = saturate.Add(price, f.Of(AmountOf(usage, f.Feature), c.Decimals))
 		if isGiven {
-			texts = append(texts, f.Feature+RateMark)
+			texts = append(texts, f.Feature+FeaturePriceSeparator)
 		} else {
-			texts = append(texts, f.Feature+RateMark+f.Rate.String())
+			texts = append(texts, f.Feature+FeaturePriceSeparator+f.Rate.String())
 		}
 	}
 	text = strings.Join(texts, " ")
@@ -222,7 +222,7 @@ func (e *Event) PricedFeatures() (features []string) {
 			continue
 		}
 		for text := range strings.FieldsFuncSeq(rates, isSeparator) {
-			if feature, _, ok := strings.Cut(text, RateMark); ok {
+			if feature, _, ok := strings.Cut(text, FeaturePriceSeparator); ok {
 				features = append(features, feature)
 			}
 		}

@@ -79,13 +79,13 @@ func (d *Default) Equal(other *Default) bool {
 		d.IdleDays == other.IdleDays &&
 		slices.Equal(d.ApprovalLimits, other.ApprovalLimits) && slices.Equal(d.TeamLimits, other.TeamLimits) &&
 		slices.EqualFunc(d.Budgets, other.Budgets,
-			func(a, b Assignment) bool { return a.MeasuresSame(&b) && a.LimitsAs(&b) })
+			func(a, b Assignment) bool { return a.MeasuresSame(&b) && a.HasSameTerms(&b) })
 }
 
-// GaveAlready reports whether the stored default already gave the spenders of its replacement, next, a hard limit that
+// HadHardLimitLike reports whether the stored default already gave the spenders of its replacement, next, a hard limit that
 // measures the same usage as budget. If budget has a limit of zero, the stored limit must be zero too. The receiver may
 // be nil.
-func (d *Default) GaveAlready(next *Default, budget *Assignment) bool {
+func (d *Default) HadHardLimitLike(next *Default, budget *Assignment) bool {
 	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
 		return false
 	}

@@ -15,12 +15,12 @@ type Code string
 
 // The codes with which a command can be rejected.
 const (
-	CodeInvalid  Code = "invalid_request" // A field of the request is wrong. Error.Fields says which field.
-	CodeNotFound Code = "not_found"       // A resource that the command names does not exist.
-	CodeConflict Code = "conflict"        // The present state does not allow the command.
-	CodeForbid   Code = "forbidden"       // The caller lacks the permission for the command.
-	CodeTooLarge Code = "too_large"       // The command exceeds a documented size limit.
-	CodeCorrupt  Code = "corrupt"         // The command could not be decoded.
+	CodeInvalid   Code = "invalid_request" // A field of the request is wrong. Error.Fields says which field.
+	CodeNotFound  Code = "not_found"       // A resource that the command names does not exist.
+	CodeConflict  Code = "conflict"        // The present state does not allow the command.
+	CodeForbidden Code = "forbidden"       // The caller lacks the permission for the command.
+	CodeTooLarge  Code = "too_large"       // The command exceeds a documented size limit.
+	CodeCorrupt   Code = "corrupt"         // The command could not be decoded.
 )
 
 // The sentinel errors for errors.Is. Each sentinel matches every rejection with the same code.

@@ -162,8 +162,8 @@ func (e *Event) setParts(parts []CallPart) {
 	}
 }
 
-// Whole returns the event's model, tier, conditions, usage and pricing as one CallPart, for a call that has no parts.
-func (e *Event) Whole() CallPart {
+// AsPart returns the event's model, tier, conditions, usage and pricing as one CallPart, for a call that has no parts.
+func (e *Event) AsPart() CallPart {
 	p := CallPart{Model: e.Model, Tier: e.Tier, Usage: e.Usage, Pricing: e.Pricing}
 	if e.Billing != nil {
 		p.Conditions = e.Billing.Conditions
@@ -208,7 +208,7 @@ func (e *Event) JoinParts() error {
 	if e.Billing = e.Billing.OrNil(); len(e.Parts()) == 0 {
 		return nil
 	}
-	b, own := e.Billing, e.Whole()
+	b, own := e.Billing, e.AsPart()
 	ofCall := func(q Quantity) bool { return q.Capability == CapRequests || b.Stated && q.Capability == CapUSD }
 	own.Usage = slices.DeleteFunc(slices.Clone(e.Usage), ofCall)
 	e.Usage = slices.DeleteFunc(e.Usage, func(q Quantity) bool { return !ofCall(q) })
@@ -236,9 +236,9 @@ func (e *Event) JoinParts() error {
 	return nil
 }
 
-// Keep converts a priced event to the form that a ledger line stores, by dropping the data that only served to find the
+// ToLedgerForm converts a priced event to the form that a ledger line stores, by dropping the data that only served to find the
 // price. Keep copies the Billing and Pricing that it changes, because other events may share them.
-func (e *Event) Keep() {
+func (e *Event) ToLedgerForm() {
 	// An event without a Billing has no PriceAs names, so its Pricing has no names to drop.
 	if e.Billing == nil && !e.Uncertain() {
 		return
@@ -254,7 +254,7 @@ func (e *Event) Keep() {
 	if !uncertain {
 		b.Reported = nil
 	}
-	whole := e.Whole().kept(b.Stated, uncertain)
+	whole := e.AsPart().kept(b.Stated, uncertain)
 	e.Model, e.Pricing, b.Conditions = whole.Model, whole.Pricing, whole.Conditions
 	b.Parts = slices.Clone(b.Parts)
 	for i, p := range b.Parts {

@@ -69,7 +69,7 @@ func (r *Pricer) Estimate(e *Event) EstimatedCosts {
 	r.At = e.At
 	parts := e.Parts()
 	if len(parts) == 0 {
-		parts = []CallPart{e.Whole()}
+		parts = []CallPart{e.AsPart()}
 	}
 	probable := make([][]Quantity, len(parts))
 	readEstimate(e.Metadata[MetadataEstimate], func(part int, capability string, amount int64) {

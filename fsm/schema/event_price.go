@@ -97,7 +97,7 @@ func (r *Pricer) Price(e *Event) error {
 	if len(e.Parts()) > 0 {
 		err = r.priceParts(e, doubts)
 	} else {
-		whole := e.Whole()
+		whole := e.AsPart()
 		err = r.pricePart(&whole, r.Revision == 0 && doubts == nil, doubts)
 		e.Usage, e.Pricing = whole.Usage, whole.Pricing
 	}
@@ -112,16 +112,16 @@ func (r *Pricer) Price(e *Event) error {
 	return err
 }
 
-// Again recomputes the cost of an event that was read from a ledger line, and leaves the event in the ledger's form.
-func (r *Pricer) Again(e *Event) (err error) {
+// Reprice recomputes the cost of an event that was read from a ledger line, and leaves the event in the ledger's form.
+func (r *Pricer) Reprice(e *Event) (err error) {
 	e.Unprice()
 	if r.Revision != 0 || r.pricesTotal(e) {
 		err = r.Price(e)
-		e.Keep()
+		e.ToLedgerForm()
 		return err
 	}
 	// A line without a price revision was priced by the original rule, whatever its capabilities are called.
-	whole := e.Whole()
+	whole := e.AsPart()
 	err = r.pricePart(&whole, true, nil)
 	e.Usage, e.Pricing = whole.Usage, whole.Pricing
 	return err
@@ -339,7 +339,7 @@ func (e *Event) isLongBySum() bool {
 	if e.Billing == nil {
 		return false
 	}
-	main := e.Whole()
+	main := e.AsPart()
 	if len(e.Parts()) > 0 {
 		main = e.Parts()[0]
 	}

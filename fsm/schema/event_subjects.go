@@ -261,13 +261,13 @@ func FoldAddress(address string) string {
 		return address
 	}
 	lower := []byte(address)
-	LowerEndUser(lower)
+	LowerAddressInPlace(lower)
 	return string(lower)
 }
 
-// LowerEndUser lowercases an end user's email address in place. In an account that knows no end user by an address with
+// LowerAddressInPlace lowercases an end user's email address in place. In an account that knows no end user by an address with
 // capitals, the result is the same as that of fsm.Machine.SpellEndUser.
-func LowerEndUser(subject []byte) {
+func LowerAddressInPlace(subject []byte) {
 	for i := 0; i < len(subject); {
 		letter, size := utf8.DecodeRune(subject[i:])
 		if lower := unicode.ToLower(letter); lower != letter && CapitalOf(lower) == letter {

@@ -10,59 +10,59 @@ import (
 // The tables of the store. Each constant is the first byte of the table's keys, which the package comment draws. A new
 // table needs a rule in fsm/account_purge_rules.go that says what deleting an account does to the table.
 const (
-	TableMeta         = 0x01
-	TableSettings     = 's'
-	TableNode         = 'n'
-	TableScrub        = 'X'
-	TableReleases     = 'f'
-	TableAccount      = 'a'
-	TableDeletion     = 'T'
-	TableEntity       = 'e'
-	TableEntityType   = 'y'
-	TableCapability   = 'c'
-	TableAssignment   = 'i'
-	TableAssignmentID = 'j'
-	TableRaiseReceipt = 'P'
-	TablePlanUsage    = 'L'
-	TableBudget       = 'b'
-	TableSuccession   = 'I'
-	TableDefault      = 'D'
-	TableSubject      = 'S'
-	TableToken        = 't'
-	TablePriceVersion = '$'
-	TablePriceMap     = '%'
-	TableRevision     = '&'
-	TableCatalog      = '#'
-	TableAudit        = 'u'
-	TableAccountAudit = 'U'
-	TableLedger       = 'l'
-	TableLedgerMark   = 'h'
-	TableSegment      = 'G'
-	TableAging        = 'H'
-	TableIndex        = 'd'
-	TableFilter       = 'F'
-	TableTimes        = 'z'
-	TableEvent        = 'v'
-	TableReservation  = 'r'
-	TableHeld         = 'R'
-	TableMemory       = 'q'
-	TableRollup       = 'w'
-	TableSumBuffer    = 'B'
-	TableCorrection   = 'x'
-	TableCorrectionID = 'k'
-	TableStandIn      = 'W'
-	TableUnpriced     = 'O'
-	TableStatement    = 'm'
-	TableRows         = 'o'
-	TableInvoice      = 'p'
-	TableAlert        = 'A'
-	TableModule       = 'M'
+	TableMeta             = 0x01
+	TableSettings         = 's'
+	TableNode             = 'n'
+	TableScrub            = 'X'
+	TableReleases         = 'f'
+	TableAccount          = 'a'
+	TableDeletion         = 'T'
+	TableEntity           = 'e'
+	TableEntityType       = 'y'
+	TableCapability       = 'c'
+	TableAssignment       = 'i'
+	TableAssignmentID     = 'j'
+	TableRaiseReceipt     = 'P'
+	TablePlanUsage        = 'L'
+	TableBudget           = 'b'
+	TableSuccession       = 'I'
+	TableDefault          = 'D'
+	TableSubject          = 'S'
+	TableToken            = 't'
+	TablePriceVersion     = '$'
+	TablePriceMap         = '%'
+	TableRevision         = '&'
+	TableCatalog          = '#'
+	TableAudit            = 'u'
+	TableAccountAudit     = 'U'
+	TableLedger           = 'l'
+	TableLedgerMark       = 'h'
+	TableSegment          = 'G'
+	TableAging            = 'H'
+	TableIndex            = 'd'
+	TableFilter           = 'F'
+	TableTimes            = 'z'
+	TableEvent            = 'v'
+	TableEndedReservation = 'r'
+	TableLiveReservation  = 'R'
+	TableCommandOutcome   = 'q'
+	TableRollup           = 'w'
+	TableSumBuffer        = 'B'
+	TableCorrection       = 'x'
+	TableCorrectionID     = 'k'
+	TableStandIn          = 'W'
+	TableUnpriced         = 'O'
+	TableStatement        = 'm'
+	TableStatementRows    = 'o'
+	TableInvoice          = 'p'
+	TableAlert            = 'A'
+	TableModule           = 'M'
 
 	TableCredits       = 'g'
 	TableCreditHistory = 'C'
 
 	TablePseudonym     = '~'
-	TableName          = 'N'
+	TablePseudonymName = 'N'
 	TableLastPseudonym = 'E'
 )
 
@@ -123,8 +123,8 @@ func EntityTypeKey(id string) []byte { return StringKey(TableEntityType, id) }
 // CapabilityKey returns the key of a custom capability. Built-in capabilities are not stored.
 func CapabilityKey(id string) []byte { return StringKey(TableCapability, id) }
 
-// HeldKey returns the key of a live reservation in the replicated state.
-func HeldKey(id string) []byte { return StringKey(TableHeld, id) }
+// LiveReservationKey returns the key of a live reservation in the replicated state.
+func LiveReservationKey(id string) []byte { return StringKey(TableLiveReservation, id) }
 
 // TokenKey returns the key of an access token.
 func TokenKey(id string) []byte { return StringKey(TableToken, id) }
@@ -177,7 +177,7 @@ func StatementKey(account string, from int64) []byte {
 
 // StatementRowsKey returns the key of a monthly statement's rows. from is the month's start in Unix milliseconds.
 func StatementRowsKey(account string, from int64) []byte {
-	return binary.BigEndian.AppendUint64(AccountPrefix(TableRows, account), uint64(from)^(1<<63))
+	return binary.BigEndian.AppendUint64(AccountPrefix(TableStatementRows, account), uint64(from)^(1<<63))
 }
 
 // InvoiceKey returns the key of an account's invoice settings.
@@ -257,16 +257,16 @@ func SplitBudgetKey(key []byte) (num uint64, start int64, err error) {
 	return binary.BigEndian.Uint64(key[1:]), int64(binary.BigEndian.Uint64(key[9:]) ^ (1 << 63)), nil
 }
 
-// ReservationKey returns the key of the marker that says that a reservation has ended. hour is the time of the end, in
+// EndedReservationKey returns the key of the marker that says that a reservation has ended. hour is the time of the end, in
 // hours since 1970, so that old markers can be deleted as one range.
-func ReservationKey(hour uint32, id string) []byte {
-	return append(binary.BigEndian.AppendUint32(append(make([]byte, 0, 5+len(id)), TableReservation), hour), id...)
+func EndedReservationKey(hour uint32, id string) []byte {
+	return append(binary.BigEndian.AppendUint32(append(make([]byte, 0, 5+len(id)), TableEndedReservation), hour), id...)
 }
 
-// MemoryKey returns the key of one slot in the ring of recent command outcomes, by which a repeated command is
+// CommandOutcomeKey returns the key of one slot in the ring of recent command outcomes, by which a repeated command is
 // detected.
-func MemoryKey(slot uint16) []byte {
-	return binary.BigEndian.AppendUint16([]byte{TableMemory}, slot)
+func CommandOutcomeKey(slot uint16) []byte {
+	return binary.BigEndian.AppendUint16([]byte{TableCommandOutcome}, slot)
 }
 
 // ExpiryKey returns a key that schedules the deletion of the record with the given key. at is the time of the deletion,
@@ -286,7 +286,7 @@ const (
 	KeptPeriodsMS = 35 * DayMS
 	// MaxPruned bounds both the assignments that one log entry prunes and the expired records that the entry deletes.
 	MaxPruned = 1024
-	// PruneAllowance is how many milliseconds pruning waits after it is due, so that an assignment is pruned at most
+	// PruneDelayMS is how many milliseconds pruning waits after it is due, so that an assignment is pruned at most
 	// once a day.
-	PruneAllowance = DayMS
+	PruneDelayMS = DayMS
 )

@@ -191,8 +191,8 @@ func ClosingOrderKey(account string, at int64, index, position uint64) []byte {
 	return binary.BigEndian.AppendUint64(key, position)
 }
 
-// SaleKey returns the key of the amount paid for a closed plan period, if that amount was restated after the period's
+// RestatedSaleKey returns the key of the amount paid for a closed plan period, if that amount was restated after the period's
 // end. The amount needs a separate key because a closed period's own record never changes.
-func SaleKey(a *Assignment, seq uint64) []byte {
+func RestatedSaleKey(a *Assignment, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(CreditPrefix(a.Account, a.ID, CreditTotals), seq)
 }

@@ -47,8 +47,8 @@ const (
 	KindReprice = "reprice"
 )
 
-// Counts returns the line's effect on the number of events: 1 for an event, -1 for a void, and otherwise 0.
-func (l *Line) Counts() int64 {
+// EventDelta returns the line's effect on the number of events: 1 for an event, -1 for a void, and otherwise 0.
+func (l *Line) EventDelta() int64 {
 	switch l.Kind {
 	case KindUsage:
 		return 1

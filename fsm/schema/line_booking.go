@@ -101,8 +101,8 @@ type Days struct {
 	Last  string `msgpack:"l"`
 }
 
-// Holds reports whether this range of dates contains the whole of the other range.
-func (d Days) Holds(other Days) bool { return d.First <= other.First && other.Last <= d.Last }
+// Contains reports whether this range of dates contains the whole of the other range.
+func (d Days) Contains(other Days) bool { return d.First <= other.First && other.Last <= d.Last }
 
 // Overlaps reports whether the two ranges of dates have a day in common.
 func (d Days) Overlaps(other Days) bool { return d.First <= other.Last && other.First <= d.Last }
@@ -138,7 +138,7 @@ func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amou
 }
 
 // HoldsAMonth reports whether the period [start, end), in Unix milliseconds, is longer than 27 days, as any month is.
-func HoldsAMonth(start, end int64) bool { return end-27*MsPerDay > start }
+func HoldsAMonth(start, end int64) bool { return end-27*DayMS > start }
 
 // IsDollars reports whether a capability counts providers' costs in dollars: CapUSD, CapBookedUSD or CapExemptUSD.
 func IsDollars(capability string) bool { return IsBookedAs(capability) || capability == CapExemptUSD }

@@ -135,8 +135,8 @@ type TimeSpan struct {
 // NoTimes is the empty TimeSpan. Joining NoTimes with another span yields the other span.
 var NoTimes = TimeSpan{math.MaxInt64, math.MinInt64}
 
-// With returns the smallest TimeSpan that covers both spans.
-func (s TimeSpan) With(other TimeSpan) TimeSpan {
+// Union returns the smallest TimeSpan that covers both spans.
+func (s TimeSpan) Union(other TimeSpan) TimeSpan {
 	return TimeSpan{min(s.First, other.First), max(s.Last, other.Last)}
 }
 

@@ -63,9 +63,9 @@ func (k *LedgerMark) HasFilter(seq uint64) bool { return k.Filtered != 0 && seq 
 // IsBrokenDown reports whether the breakdowns (sums by provider, member and so on) include the given ledger line.
 func (k *LedgerMark) IsBrokenDown(seq uint64) bool { return k.BrokenDown != 0 && seq >= k.BrokenDown }
 
-// NotBrokenDown returns the last ledger line that is not yet summed in the breakdowns, or 0 if they include every line.
+// LastWithoutBreakdown returns the last ledger line that is not yet summed in the breakdowns, or 0 if they include every line.
 // last is the account's last line.
-func (k *LedgerMark) NotBrokenDown(last uint64) uint64 {
+func (k *LedgerMark) LastWithoutBreakdown(last uint64) uint64 {
 	if k.BrokenDown == 0 {
 		return last
 	}
@@ -98,9 +98,9 @@ func (k *LedgerMark) LostUntil() int64 {
 	return until
 }
 
-// WriteOff records that a range of ledger lines is lost, and merges the range with adjacent ranges. It replaces the
+// AddWriteOff records that a range of ledger lines is lost, and merges the range with adjacent ranges. It replaces the
 // mark's slices instead of changing them, because readers hold copies of the mark that share the slices.
-func (k *LedgerMark) WriteOff(w WriteOff) {
+func (k *LedgerMark) AddWriteOff(w WriteOff) {
 	if someForgotten := w.From <= k.Forgotten && w.FirstAt <= k.ForgottenAt; someForgotten {
 		k.Closed = append(slices.Clip(k.Closed), TimeSpan{w.FirstAt, min(w.LastAt, k.ForgottenAt)})
 	}

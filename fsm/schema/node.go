@@ -88,7 +88,7 @@ func (s *Settings) FreesAt(n *Node) int64 {
 	if n.RemovedAt == 0 || s.IsFreed(n) || n.Num < s.FirstNode {
 		return Forever
 	}
-	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlack
+	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlackMS
 }
 
 // IsFreed reports whether a removed node's leases have been freed, as far as the cluster's version frees them.
@@ -99,8 +99,8 @@ func (s *Settings) IsFreed(n *Node) bool {
 	return n.FreedAll
 }
 
-// TimeResetIndexes returns the sequence numbers of the audit entries at which the log's time was set back.
-func (s *Settings) TimeResetIndexes() (all []uint64) {
+// TimeResetAuditSeqs returns the sequence numbers of the audit entries at which the log's time was set back.
+func (s *Settings) TimeResetAuditSeqs() (all []uint64) {
 	for text := range strings.FieldsSeq(s.TimeResets) {
 		// Parsing cannot fail, because only the state machine writes these numbers.
 		seq, _ := strconv.ParseUint(text, 10, 64)
@@ -154,7 +154,7 @@ func (n *Node) BornWith(start, maxStalenessMS int64) bool {
 	if n.Drained || n.Leaving || n.AdmittedAt >= start {
 		return false
 	}
-	if n.DeadAt != 0 && start > n.DeadAt+maxStalenessMS+ClockSlack {
+	if n.DeadAt != 0 && start > n.DeadAt+maxStalenessMS+ClockSlackMS {
 		return false
 	}
 	return n.RemovedAt == 0 || start <= n.RemovedAt+maxStalenessMS

@@ -26,7 +26,7 @@ func unpackValue(v []byte, into any) error {
 	if !ok {
 		return fmt.Errorf("stored value is packed, and %T is not read so", into)
 	}
-	u := &Unpacker{B: v, Pos: 1}
+	u := &Unpacker{Input: v, Pos: 1}
 	if _, numbers := into.(*EventRow); !numbers {
 		u.Text = string(v)
 	}
@@ -41,8 +41,8 @@ func unpackValue(v []byte, into any) error {
 // further read returns zero, so the caller checks for damage only once, with Done. Each length is checked against the
 // remaining input before memory is allocated, so the input's size bounds the memory used.
 type Unpacker struct {
-	// B is the whole input.
-	B []byte
+	// Input is the whole input.
+	Input []byte
 	// Pos is the offset in B of the next byte to read.
 	Pos int
 	// Text holds the same bytes as B. Strings are returned as substrings of Text, which saves an allocation for each.
@@ -54,19 +54,19 @@ type Unpacker struct {
 // fail marks the input as damaged, so that every further read returns zero.
 func (u *Unpacker) fail() {
 	u.bad = true
-	u.Pos = len(u.B)
+	u.Pos = len(u.Input)
 }
 
 // left returns the number of unread bytes.
-func (u *Unpacker) left() int { return len(u.B) - u.Pos }
+func (u *Unpacker) left() int { return len(u.Input) - u.Pos }
 
 func (u *Unpacker) uvarint() uint64 {
 	// Nearly all numbers fit into one byte.
-	if u.Pos < len(u.B) && u.B[u.Pos] < 0x80 {
+	if u.Pos < len(u.Input) && u.Input[u.Pos] < 0x80 {
 		u.Pos++
-		return uint64(u.B[u.Pos-1])
+		return uint64(u.Input[u.Pos-1])
 	}
-	n, size := binary.Uvarint(u.B[u.Pos:])
+	n, size := binary.Uvarint(u.Input[u.Pos:])
 	if size <= 0 || size != uvarintBytes(n) {
 		u.fail()
 		return 0
@@ -85,12 +85,12 @@ func (u *Unpacker) Varint() int64 {
 }
 
 func (u *Unpacker) byte() byte {
-	if u.Pos >= len(u.B) {
+	if u.Pos >= len(u.Input) {
 		u.fail()
 		return 0
 	}
 	u.Pos++
-	return u.B[u.Pos-1]
+	return u.Input[u.Pos-1]
 }
 
 // flags reads a byte of flags, and marks the input as damaged if a flag outside known is set.
@@ -131,7 +131,7 @@ func (u *Unpacker) take(n int) []byte {
 		return nil
 	}
 	u.Pos += n
-	return u.B[u.Pos-n : u.Pos : u.Pos]
+	return u.Input[u.Pos-n : u.Pos : u.Pos]
 }
 
 // cut returns the next n bytes of the input as a substring of Text, without copying them.
@@ -155,13 +155,13 @@ func (u *Unpacker) hash() (h [32]byte) {
 // Within reads a length prefix, skips that many bytes, and returns an Unpacker that reads only the skipped bytes.
 func (u *Unpacker) Within() Unpacker {
 	n := u.Count(1)
-	inner := Unpacker{B: u.B[:u.Pos+n], Pos: u.Pos, Text: u.Text, bad: u.bad}
+	inner := Unpacker{Input: u.Input[:u.Pos+n], Pos: u.Pos, Text: u.Text, bad: u.bad}
 	u.Pos += n
 	return inner
 }
 
-// Must marks the input as damaged unless ok is true.
-func (u *Unpacker) Must(ok bool) {
+// Require marks the input as damaged unless ok is true.
+func (u *Unpacker) Require(ok bool) {
 	if !ok {
 		u.fail()
 	}

@@ -6,9 +6,9 @@ import (
 	"math"
 )
 
-// HotReader is a fast decoder for stored entities and assignments, which a node reads by the million when it starts. It
+// FastDecoder is a fast decoder for stored entities and assignments, which a node reads by the million when it starts. It
 // parses their msgpack without reflection, and shares the strings that many values repeat.
-type HotReader struct {
+type FastDecoder struct {
 	msgpackScanner
 	// Words holds the strings that the decoded values share. It must not be nil.
 	Words InternedWords
@@ -17,17 +17,17 @@ type HotReader struct {
 	// passed allocates the strings that are mostly replaced soon after loading, such as the IDs of parents.
 	passed texts
 
-	// strange is set if the value has a field that HotReader does not know, so that DecodeValue must decode the value.
+	// strange is set if the value has a field that FastDecoder does not know, so that DecodeValue must decode the value.
 	strange bool
 }
 
-// ErrHot is the error for a stored entity or assignment that is damaged.
-var ErrHot = errors.New("the value is damaged")
+// ErrDamagedValue is the error for a stored entity or assignment that is damaged.
+var ErrDamagedValue = errors.New("the value is damaged")
 
-// DecodeHot decodes a stored entity or assignment with read, which is a method of HotReader. It falls back to
+// DecodeFast decodes a stored entity or assignment with read, which is a method of FastDecoder. It falls back to
 // DecodeValue if the value has an unknown field or encoding. A decoded assignment's ID and Entity may share memory with
 // the input.
-func DecodeHot[T any](r *HotReader, value []byte, v *T, read func(*HotReader, *T)) error {
+func DecodeFast[T any](r *FastDecoder, value []byte, v *T, read func(*FastDecoder, *T)) error {
 	*v = *new(T)
 	if len(value) == 0 || value[0] != valueVersion {
 		return DecodeValue(value, v)
@@ -38,13 +38,13 @@ func DecodeHot[T any](r *HotReader, value []byte, v *T, read func(*HotReader, *T
 		return DecodeValue(value, v)
 	}
 	if r.bad || len(r.rest) > 0 {
-		return ErrHot
+		return ErrDamagedValue
 	}
 	return nil
 }
 
 // word reads a string that many values repeat, and returns the interned copy of the string.
-func (r *HotReader) word() string {
+func (r *FastDecoder) word() string {
 	b := r.text()
 	if w, ok := r.Words[string(b)]; ok {
 		return w
@@ -57,14 +57,14 @@ func (r *HotReader) word() string {
 }
 
 // list reads the header of a msgpack array, and calls f once to read each element.
-func (r *HotReader) list(f func()) {
+func (r *FastDecoder) list(f func()) {
 	for n := r.length(0x90, 0xdc); n > 0 && !r.bad && !r.strange; n-- {
 		f()
 	}
 }
 
-// Entity decodes the fields of a stored entity. Pass this method to DecodeHot.
-func (r *HotReader) Entity(e *Entity) {
+// Entity decodes the fields of a stored entity. Pass this method to DecodeFast.
+func (r *FastDecoder) Entity(e *Entity) {
 	for n := r.length(0x80, 0xde); n > 0 && !r.bad; n-- {
 		switch string(r.text()) {
 		case "account":
@@ -104,8 +104,8 @@ func (r *HotReader) Entity(e *Entity) {
 	}
 }
 
-// Assignment decodes the fields of a stored assignment. Pass this method to DecodeHot.
-func (r *HotReader) Assignment(a *Assignment) {
+// Assignment decodes the fields of a stored assignment. Pass this method to DecodeFast.
+func (r *FastDecoder) Assignment(a *Assignment) {
 	for n := r.length(0x80, 0xde); n > 0 && !r.bad; n-- {
 		switch string(r.text()) {
 		case "id":
@@ -175,7 +175,7 @@ func (r *HotReader) Assignment(a *Assignment) {
 	}
 }
 
-func (r *HotReader) cadence(c *Cadence) {
+func (r *FastDecoder) cadence(c *Cadence) {
 	for n := r.length(0x80, 0xde); n > 0 && !r.bad; n-- {
 		switch string(r.text()) {
 		case "e":

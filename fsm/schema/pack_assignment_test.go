@@ -40,12 +40,12 @@ func everyField(t *testing.T, v reflect.Value) {
 }
 
 func TestAHotValueIsReadWithEveryField(t *testing.T) {
-	r := HotReader{Words: InternedWords{}}
-	readsAll(t, &r, (*HotReader).Entity)
-	readsAll(t, &r, (*HotReader).Assignment)
+	r := FastDecoder{Words: InternedWords{}}
+	readsAll(t, &r, (*FastDecoder).Entity)
+	readsAll(t, &r, (*FastDecoder).Assignment)
 }
 
-func readsAll[T any](t *testing.T, r *HotReader, read func(*HotReader, *T)) {
+func readsAll[T any](t *testing.T, r *FastDecoder, read func(*FastDecoder, *T)) {
 	t.Helper()
 	var full, empty T
 	everyField(t, reflect.ValueOf(&full).Elem())
@@ -56,14 +56,14 @@ func readsAll[T any](t *testing.T, r *HotReader, read func(*HotReader, *T)) {
 		}
 		var got T
 		everyField(t, reflect.ValueOf(&got).Elem())
-		if err := DecodeHot(r, value, &got, read); err != nil {
+		if err := DecodeFast(r, value, &got, read); err != nil {
 			t.Fatalf("%T: %v", want, err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%T (-stored +read):\n%s", want, diff)
 		}
 		for n := range value {
-			_ = DecodeHot(r, value[:n], &got, read) // an error, or nothing worse
+			_ = DecodeFast(r, value[:n], &got, read) // an error, or nothing worse
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (x *eventUnpacker) billing() *Billing {
 		}
 	}
 	b.Requested = x.present(flags&billingRequested != 0)
-	x.Must(flags != 0 && flags == b.flags())
+	x.Require(flags != 0 && flags == b.flags())
 	return b
 }
 
@@ -161,7 +161,7 @@ func (x *eventUnpacker) conditions(c *Conditions) {
 	if flags&conditionFactor != 0 {
 		c.Factor = price.Decimal{Coef: x.uvarint(), Scale: x.byte()}
 	}
-	x.Must(flags != 0 && flags == c.flags())
+	x.Require(flags != 0 && flags == c.flags())
 }
 
 func (x *eventUnpacker) callPart(p *CallPart) {

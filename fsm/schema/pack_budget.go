@@ -143,19 +143,19 @@ func UnpackBudget(b *lease.Budget, u *Unpacker) {
 	b.Limit, b.Used, b.Forfeited, b.Raised, b.Carried = u.Varint(), u.Varint(), 0, 0, 0
 	if flags&budgetForfeited != 0 {
 		b.Forfeited = u.Varint()
-		u.Must(b.Forfeited != 0)
+		u.Require(b.Forfeited != 0)
 	}
 	if flags&budgetRaised != 0 {
 		b.Raised = u.Varint()
-		u.Must(b.Raised != 0)
+		u.Require(b.Raised != 0)
 	}
 	if flags&budgetCarried != 0 {
 		b.Carried = u.Varint()
-		u.Must(b.Carried != 0)
+		u.Require(b.Carried != 0)
 	}
 	if b.Allowed = 0; flags&budgetAllowed != 0 {
 		b.Allowed = u.Varint()
-		u.Must(b.Allowed != 0)
+		u.Require(b.Allowed != 0)
 	}
 	b.Avg = u.Varint()
 	b.Holder, b.Gen = lease.NodeNum(u.Number(16)), uint32(u.Number(32))
@@ -176,7 +176,7 @@ func UnpackBudget(b *lease.Budget, u *Unpacker) {
 	}
 	if b.Held, b.TightAt = 0, 0; u.left() > 0 {
 		b.Held, b.TightAt = u.Varint(), u.Varint()
-		u.Must(b.Held != 0 || b.TightAt != 0 || u.left() > 0)
+		u.Require(b.Held != 0 || b.TightAt != 0 || u.left() > 0)
 	}
 	b.Unrelieved = 0
 	b.Booked = 0
@@ -189,13 +189,13 @@ func UnpackBudget(b *lease.Budget, u *Unpacker) {
 		b.Asked = last&1 != 0
 		if last&budgetUnrelieved != 0 {
 			b.Unrelieved = u.Varint()
-			u.Must(b.Unrelieved != 0)
+			u.Require(b.Unrelieved != 0)
 		}
 		if last&budgetBooked != 0 {
 			b.Booked = u.Varint()
-			u.Must(b.Booked != 0)
+			u.Require(b.Booked != 0)
 		}
-		u.Must(HasVersion5Fields(b))
+		u.Require(HasVersion5Fields(b))
 	}
 }
 
@@ -208,7 +208,7 @@ func unpackAlertState(t *lease.AlertState, u *Unpacker) {
 	for i := range t.Limits {
 		t.Limits[i] = u.Varint()
 	}
-	u.Must(t.Pace || t.Peak != 0 || len(t.Limits) > 0)
+	u.Require(t.Pace || t.Peak != 0 || len(t.Limits) > 0)
 }
 
 // packedBudget adds the method unpack to lease.Budget, whose own package knows nothing of the stored form.

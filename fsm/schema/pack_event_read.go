@@ -10,7 +10,7 @@ import (
 
 // DecodeEvents decodes a packed block of events. If the block is damaged, it returns an *Error with CodeCorrupt.
 func DecodeEvents(b []byte) ([]Event, error) {
-	u := &Unpacker{B: b, Text: string(b)}
+	u := &Unpacker{Input: b, Text: string(b)}
 	events := unpackBlock(u, &UnpackMemory{})
 	if !u.Done() {
 		return nil, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no block of events", len(b))}
@@ -23,16 +23,16 @@ func unpackBlock(u *Unpacker, m *UnpackMemory) []Event {
 	x := eventUnpacker{Unpacker: u, mem: m, tabled: true}
 	x.readTables()
 	n := u.Count(minEventBytes)
-	u.Must(n > 0)
+	u.Require(n > 0)
 	events := m.events.Take(n)
 	for i := range events {
 		x.event(&events[i])
 	}
 	for _, used := range m.textUsed {
-		u.Must(used)
+		u.Require(used)
 	}
 	for _, used := range m.budgetUsed {
-		u.Must(used)
+		u.Require(used)
 	}
 	return events
 }
@@ -64,14 +64,14 @@ func (x *eventUnpacker) readTables() {
 	m.text, m.textUsed = sized(m.text, n), sized(m.textUsed, n)
 	for i := range m.text {
 		m.text[i] = x.String()
-		x.Must(i == 0 || m.text[i-1] < m.text[i])
+		x.Require(i == 0 || m.text[i-1] < m.text[i])
 	}
 	n = x.Count(2)
 	m.budget, m.budgetUsed = sized(m.budget, n), sized(m.budgetUsed, n)
 	var last lease.BudgetKey
 	for i := range m.budget {
 		k := lease.BudgetKey{Assignment: last.Assignment + x.uvarint(), Start: last.Start + x.Varint()}
-		x.Must(i == 0 || last.Compare(k) < 0)
+		x.Require(i == 0 || last.Compare(k) < 0)
 		m.budget[i], last = k, k
 	}
 }
@@ -98,7 +98,7 @@ func (x *eventUnpacker) present(announced bool) string {
 		return ""
 	}
 	s := x.repeated()
-	x.Must(s != "")
+	x.Require(s != "")
 	return s
 }
 
@@ -128,7 +128,7 @@ func (x *eventUnpacker) event(e *Event) {
 	var tier byte
 	if flags&eventTier != 0 {
 		tier = x.byte()
-		x.Must(tier != 0)
+		x.Require(tier != 0)
 	}
 	e.Tier, e.Basis = price.Tier(tier&(TierTime-1)), Basis(tier&^(tierBilling|tierSubjects)>>basisShift)
 	e.TimeFlag = tier&TierTime != 0
@@ -141,13 +141,13 @@ func (x *eventUnpacker) event(e *Event) {
 	}
 	if e.Subjects = nil; tier&tierSubjects != 0 {
 		e.Subjects = subjectsIn(x.present(true))
-		x.Must(e.Subjects.Valid())
+		x.Require(e.Subjects.Valid())
 	}
 	e.Usage = x.usage()
 	e.Reservation = ""
 	if flags&eventReservation != 0 {
 		e.Reservation = x.String()
-		x.Must(e.Reservation != "")
+		x.Require(e.Reservation != "")
 	}
 	e.Unattributed = flags&eventUnattributed != 0
 	e.Metadata = nil
@@ -172,15 +172,15 @@ func (x *eventUnpacker) pricing() *Pricing {
 	if flags&pricingRevision != 0 {
 		p.Revision = x.uvarint()
 	}
-	x.Must(p.Revision != 0 || flags <= pricingUnpriced)
+	x.Require(p.Revision != 0 || flags <= pricingUnpriced)
 	p.Model = x.repeated()
 	if flags&pricingNames != 0 {
 		p.Names = x.list()
-		x.Must(len(p.Names) > 0)
+		x.Require(len(p.Names) > 0)
 	}
 	if flags&pricingDoubts != 0 {
 		p.Doubts = x.list()
-		x.Must(len(p.Doubts) > 0)
+		x.Require(len(p.Doubts) > 0)
 	}
 	p.Terms = x.mem.terms.Take(x.Count(minTermBytes))
 	for i := range p.Terms {
@@ -193,13 +193,13 @@ func (x *eventUnpacker) pricing() *Pricing {
 }
 
 func (x *eventUnpacker) metadata() map[string]string {
-	if x.metadataBefore != nil && bytes.HasPrefix(x.B[x.Pos:], x.packedBefore) {
+	if x.metadataBefore != nil && bytes.HasPrefix(x.Input[x.Pos:], x.packedBefore) {
 		x.take(len(x.packedBefore))
 		return x.metadataBefore
 	}
 	from := x.Pos
 	n := x.Count(minMetadataBytes)
-	x.Must(n > 0)
+	x.Require(n > 0)
 	var m map[string]string
 	if !x.passMetadata {
 		m = make(map[string]string, n)
@@ -207,7 +207,7 @@ func (x *eventUnpacker) metadata() map[string]string {
 	var last string
 	for i := range n {
 		name, value := x.repeated(), x.String()
-		x.Must(i == 0 || name > last)
+		x.Require(i == 0 || name > last)
 		if last = name; m != nil {
 			m[name] = value
 		}
@@ -215,7 +215,7 @@ func (x *eventUnpacker) metadata() map[string]string {
 	// Only a block can reuse metadata. In a single event, equal bytes may refer back to different strings.
 	if x.tabled {
 		x.metadataBefore = m
-		x.packedBefore = x.B[from:x.Pos]
+		x.packedBefore = x.Input[from:x.Pos]
 	}
 	return m
 }
@@ -244,7 +244,7 @@ func (x *eventUnpacker) lines(e *Event) {
 			l.Drawn, l.On = 0, 0
 		}
 	}
-	x.Must(draws == drawsOf(e))
+	x.Require(draws == drawsOf(e))
 }
 
 func (x *eventUnpacker) budget() lease.BudgetKey {

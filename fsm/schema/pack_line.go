@@ -49,16 +49,16 @@ func (l *Line) unpackHead(u *Unpacker) {
 	l.Kind = KindUsage
 	if flags&lineOfKind != 0 {
 		l.Kind = u.String()
-		u.Must(l.Kind != KindUsage)
+		u.Require(l.Kind != KindUsage)
 	}
 	l.Seq, l.Index, l.Settled = u.uvarint(), u.uvarint(), u.Varint()
 	if flags&lineCorrect != 0 {
 		l.Corrects, l.Correction, l.Reason = u.uvarint(), u.String(), u.String()
-		u.Must(l.Corrects != 0 || l.Correction != "" || l.Reason != "")
+		u.Require(l.Corrects != 0 || l.Correction != "" || l.Reason != "")
 	}
 	if flags&lineHash != 0 {
 		l.Hash = u.hash()
-		u.Must(l.Hash != [32]byte{})
+		u.Require(l.Hash != [32]byte{})
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// ErrLine is the error for a stored ledger line that cannot be decoded.
-var ErrLine = errors.New("a ledger line is damaged")
+// ErrDamagedLine is the error for a stored ledger line that cannot be decoded.
+var ErrDamagedLine = errors.New("a ledger line is damaged")
 
 // LineReader decodes only those fields of a stored ledger line that a backfill or a query's filter needs, many times
 // faster than a full decoding. Speed matters because log entries wait for a backfill, and a filter discards most lines.
@@ -29,13 +29,13 @@ type LineReader struct {
 
 	Basis Basis
 
-	packed *PackedLine
+	packed *LineDecoder
 }
 
-// Read fills the reader's fields from a stored ledger line. It returns ErrLine if the line is damaged.
+// Read fills the reader's fields from a stored ledger line. It returns ErrDamagedLine if the line is damaged.
 func (l *LineReader) Read(value []byte) error {
 	if len(value) == 0 || value[0] != PackedVersion {
-		return ErrLine
+		return ErrDamagedLine
 	}
 	return l.readPacked(value)
 }
@@ -43,10 +43,10 @@ func (l *LineReader) Read(value []byte) error {
 // readPacked fills the reader's fields from a packed ledger line, without copying strings or building the metadata.
 func (l *LineReader) readPacked(value []byte) error {
 	if l.packed == nil {
-		l.packed = &PackedLine{}
+		l.packed = &LineDecoder{}
 	}
 	p := l.packed
-	p.Unpacker = Unpacker{B: value, Pos: 1, Text: StringView(value)}
+	p.Unpacker = Unpacker{Input: value, Pos: 1, Text: StringView(value)}
 	p.line.unpackHead(&p.Unpacker)
 	p.mem.Reset()
 	p.near.n = 0
@@ -54,7 +54,7 @@ func (l *LineReader) readPacked(value []byte) error {
 	head, e := &p.line, &p.line.Event
 	x.event(e)
 	if !p.Done() {
-		return ErrLine
+		return ErrDamagedLine
 	}
 	l.Settled, l.At, l.Chain, l.Usage = head.Settled, e.At, e.Chain, e.Usage
 	l.Model, l.Key, l.Member, l.Unattributed = e.Model, e.Key, e.Member, e.Unattributed
@@ -73,8 +73,8 @@ func (l *LineReader) Add(target BackfillTarget, used map[int]int64) {
 		AmountInPeriod(l.Usage, target.Capability, target.Start, target.End))
 }
 
-// PackedLine is reusable memory for decoding stored ledger lines, one line at a time.
-type PackedLine struct {
+// LineDecoder is reusable memory for decoding stored ledger lines, one line at a time.
+type LineDecoder struct {
 	Unpacker
 	mem  UnpackMemory
 	near near
@@ -82,19 +82,19 @@ type PackedLine struct {
 }
 
 // Decode decodes a whole stored ledger line. The result is valid only until the next call, but its strings stay valid.
-func (p *PackedLine) Decode(value []byte) (*Line, error) {
+func (p *LineDecoder) Decode(value []byte) (*Line, error) {
 	p.line = Line{}
 	if len(value) == 0 || value[0] != PackedVersion {
-		return nil, ErrLine
+		return nil, ErrDamagedLine
 	}
-	p.Unpacker = Unpacker{B: value, Pos: 1, Text: string(value)}
+	p.Unpacker = Unpacker{Input: value, Pos: 1, Text: string(value)}
 	p.line.unpackHead(&p.Unpacker)
 	p.mem.Reset()
 	p.near.n = 0
 	x := eventUnpacker{Unpacker: &p.Unpacker, mem: &p.mem, near: &p.near}
 	x.event(&p.line.Event)
 	if !p.Done() {
-		return nil, ErrLine
+		return nil, ErrDamagedLine
 	}
 	return &p.line, nil
 }
@@ -134,5 +134,5 @@ func (h *SealedLines) UsedBy(targets map[string][]BackfillTarget) (used map[int]
 // IsBackfilledByDefault reports whether a default budget created the assignment together with its period's earlier
 // usage. That usage is stored as a ResumedUsage.
 func (a *Assignment) IsBackfilledByDefault() bool {
-	return a.Backfill && a.ID == FollowerID(a.CreatedAt, a.Num)
+	return a.Backfill && a.ID == GeneratedAssignmentID(a.CreatedAt, a.Num)
 }

@@ -39,7 +39,7 @@ type PackedPart []byte
 
 // Unpack decodes the whole part. If the part is damaged, it returns an *Error with CodeCorrupt.
 func (b PackedPart) Unpack() (*Part, error) {
-	u := &Unpacker{B: b, Text: string(b)}
+	u := &Unpacker{Input: b, Text: string(b)}
 	p := new(Part)
 	UnpackPart(u, &UnpackMemory{}, p)
 	if !u.Done() {
@@ -51,11 +51,11 @@ func (b PackedPart) Unpack() (*Part, error) {
 // Head decodes only the start of a part. It returns the sending node, whether the part has events, and whether the part
 // is only a heartbeat. If the start is damaged, it returns an *Error with CodeCorrupt.
 func (b PackedPart) Head() (node lease.NodeNum, events, empty bool, err error) {
-	u := &Unpacker{B: b}
+	u := &Unpacker{Input: b}
 	node = lease.NodeNum(u.Number(17) &^ partFenced)
 	u.uvarint()
 	u.uvarint()
-	rest := u.B[u.Pos:]
+	rest := u.Input[u.Pos:]
 	if u.bad || len(rest) < 4 {
 		return 0, false, false, &Error{Code: CodeCorrupt, Message: fmt.Sprintf("%d bytes are no part", len(b))}
 	}
@@ -173,7 +173,7 @@ func UnpackPart(u *Unpacker, m *UnpackMemory, p *Part) {
 	for n := u.Count(minBlockBytes); n > 0 && !u.bad; n-- {
 		block := u.Within()
 		events := unpackBlock(&block, m)
-		u.Must(block.Done())
+		u.Require(block.Done())
 		if p.Events == nil {
 			p.Events = events
 		} else {
@@ -202,11 +202,11 @@ func (u *Unpacker) release() Release {
 	r.Final, r.Gen = flags&releaseFinal != 0, uint32(u.Number(32))
 	if flags&releaseEnds != 0 {
 		r.Ends, r.Account = u.String(), u.String()
-		u.Must(r.Ends != "")
+		u.Require(r.Ends != "")
 	}
 	if r.Lapses = flags&releaseLapses != 0; flags&releaseExpired != 0 {
 		r.Expired = u.Varint()
-		u.Must(r.Expired != 0)
+		u.Require(r.Expired != 0)
 	}
 	return r
 }
@@ -216,7 +216,7 @@ func (u *Unpacker) holds() []Hold {
 		return nil
 	}
 	holds := make([]Hold, u.Count(minHoldBytes))
-	u.Must(len(holds) > 0)
+	u.Require(len(holds) > 0)
 	for i := range holds {
 		holds[i] = Hold{Reservation: u.String(), Account: u.String(), Expires: u.Varint()}
 		for n := u.Count(minAmountBytes); n > 0; n-- {
@@ -232,7 +232,7 @@ func (u *Unpacker) holds() []Hold {
 		h := &holds[i]
 		h.Caller, h.Step, h.Change, h.After, h.Undoes = u.String(), uint32(u.Number(32)), u.uvarint(), u.uvarint(), u.uvarint()
 	}
-	u.Must(slices.ContainsFunc(holds, hasCaller))
+	u.Require(slices.ContainsFunc(holds, hasCaller))
 	return holds
 }
 

@@ -70,9 +70,9 @@ func AppendPseudonymKey(b []byte, account, subject, value string) []byte {
 	return append(b, NormalValue(subject, value)...)
 }
 
-// NameKey returns the store key of the record that maps a pseudonym's number back to the name.
-func NameKey(account string, number uint64) []byte {
-	return binary.BigEndian.AppendUint64(AccountPrefix(TableName, account), number)
+// PseudonymNameKey returns the store key of the record that maps a pseudonym's number back to the name.
+func PseudonymNameKey(account string, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(AccountPrefix(TablePseudonymName, account), number)
 }
 
 // LastPseudonymKey returns the store key of the last pseudonym number that an account has given out.

@@ -43,7 +43,7 @@ type Rollup struct {
 func (r *Rollup) ResetAsScratch() { *r = Rollup{Sums: r.Sums[:0], isScratch: true} }
 
 // AddEvent adds a ledger line's usage to the rollup. events is the line's effect on the number of events; see
-// Line.Counts.
+// Line.EventDelta.
 func (r *Rollup) AddEvent(e *Event, events int64) {
 	r.Events += events
 	for _, q := range e.Usage {
@@ -54,14 +54,14 @@ func (r *Rollup) AddEvent(e *Event, events int64) {
 // Add adds an amount to the sum of one capability. events is added to the number of events that have the capability: 1
 // for a new event, -1 for a voided event, and 0 for a changed amount.
 func (r *Rollup) Add(capability string, amount, events int64) {
-	i := r.Place(capability)
+	i := r.IndexOf(capability)
 	s := &r.Sums[i]
 	s.Events += events
 	s.Add(amount>>63, uint64(amount))
 }
 
-// Place returns the index of a capability in Sums. If the capability is missing, Place inserts a zero sum in order.
-func (r *Rollup) Place(capability string) int {
+// IndexOf returns the index of a capability in Sums. If the capability is missing, Place inserts a zero sum in order.
+func (r *Rollup) IndexOf(capability string) int {
 	i := len(r.Sums)
 	// The search runs backwards, because a new capability usually sorts last.
 	for i > 0 && r.Sums[i-1].Capability >= capability {
@@ -84,15 +84,15 @@ func (r *Rollup) Merge(other *Rollup) {
 	for i, s := range other.Sums {
 		// Usually both rollups list the same capabilities, and no search is needed.
 		if i >= len(r.Sums) || r.Sums[i].Capability != s.Capability {
-			i = r.Place(s.Capability)
+			i = r.IndexOf(s.Capability)
 		}
 		r.Sums[i].Events += s.Events
 		r.Sums[i].Add(s.Hi, s.Lo)
 	}
 }
 
-// Cancels reports whether all the rollup's sums and counts are zero, as after every event in the rollup was voided.
-func (r *Rollup) Cancels() bool {
+// IsZero reports whether all the rollup's sums and counts are zero, as after every event in the rollup was voided.
+func (r *Rollup) IsZero() bool {
 	for _, s := range r.Sums {
 		if s.Hi != 0 || s.Lo != 0 || s.Events != 0 {
 			return false
@@ -145,8 +145,8 @@ const (
 	timedRollup   = 2
 )
 
-// ErrRollup means that a stored Rollup cannot be decoded.
-var ErrRollup = errors.New("a rollup is damaged")
+// ErrDamagedRollup means that a stored Rollup cannot be decoded.
+var ErrDamagedRollup = errors.New("a rollup is damaged")
 
 // Append appends the rollup's stored encoding to dst.
 func (r *Rollup) Append(dst []byte) []byte {
@@ -183,7 +183,7 @@ func (r *Rollup) MergeStored(stored []byte) error {
 	last, err := EachStoredSum(stored, &events, func(capability []byte, s RollupSum) {
 		// Usually both rollups list the same capabilities, and no search is needed.
 		if i >= len(r.Sums) || r.Sums[i].Capability != string(capability) {
-			i = r.Place(StringView(capability))
+			i = r.IndexOf(StringView(capability))
 		}
 		r.Sums[i].Events += s.Events
 		r.Sums[i].Add(s.Hi, s.Lo)
@@ -204,7 +204,7 @@ func CutRollupHead(stored []byte) (last int64, rest []byte, err error) {
 			return last, stored[1+size:], nil
 		}
 	}
-	return 0, nil, ErrRollup
+	return 0, nil, ErrDamagedRollup
 }
 
 // EachStoredSum decodes a stored Rollup without building it. It sets events to the number of events, calls f with each
@@ -242,13 +242,13 @@ func EachStoredSum(stored []byte, events *int64, f func(capability []byte, s Rol
 		rest = rest[size:]
 		s.Events, s.Hi = number(), number()
 		if len(rest) < 8 {
-			return 0, ErrRollup
+			return 0, ErrDamagedRollup
 		}
 		s.Lo, rest = binary.BigEndian.Uint64(rest), rest[8:]
 		f(capability, s)
 	}
 	if bad || len(rest) > 0 {
-		return 0, ErrRollup
+		return 0, ErrDamagedRollup
 	}
 	return last, nil
 }

@@ -79,9 +79,9 @@ func (a Assignment) Detached(now int64) *Assignment {
 	return &a
 }
 
-// FollowerID returns a deterministic ID for an assignment that the state machine creates by itself, such as from a
+// GeneratedAssignmentID returns a deterministic ID for an assignment that the state machine creates by itself, such as from a
 // default or a policy. The ID is built from the log's time and the assignment's number.
-func FollowerID(now int64, num uint64) string {
+func GeneratedAssignmentID(now int64, num uint64) string {
 	var u ulid.ULID
 	// SetTime cannot fail, because MaxCommandTime keeps the log's time within the range of a ULID.
 	_ = u.SetTime(uint64(now))

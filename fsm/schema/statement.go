@@ -148,8 +148,8 @@ type StatementTotal struct {
 // Total returns the amount that the statement adds to the opening balance: the usage plus the adjustments.
 func (t *StatementTotal) Total() int64 { return t.Closing - t.Opening }
 
-// Adds reports whether the closing balance equals the opening balance plus usage and adjustments, without overflow.
-func (t *StatementTotal) Adds() bool {
+// IsBalanced reports whether the closing balance equals the opening balance plus usage and adjustments, without overflow.
+func (t *StatementTotal) IsBalanced() bool {
 	var sum RollupSum
 	for _, n := range []int64{t.Opening, t.Usage, t.Adjustments} {
 		sum.Add(n>>63, uint64(n))
@@ -303,13 +303,9 @@ func (d Dimension) Subject() (name string, ok bool) {
 	return strings.CutPrefix(string(d), BySubjectPrefix)
 }
 
-// GroupFault explains why the dimension is not a valid metadata:KEY or subject:NAME. It returns nil for a valid
-// dimension.
-func (d Dimension) GroupFault() *message.Text { return GroupFault(d) }
-
 // GroupFault explains why a dimension is not a valid metadata:KEY or subject:NAME. It returns nil for a valid
 // dimension.
-func GroupFault(d Dimension) *message.Text {
+func (d Dimension) GroupFault() *message.Text {
 	if key, ok := d.Metadata(); ok {
 		if key == "" || len(key) > maxGroupKeyBytes {
 			return message.New("To group by metadata, give a key of 1 to 128 bytes, as in metadata:cost_center.")

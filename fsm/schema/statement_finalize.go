@@ -7,9 +7,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// MayFinalize returns an error unless the draft covers the whole month that follows the previous statement, and the
+// CheckFinalize returns an error unless the draft covers the whole month that follows the previous statement, and the
 // month ended at least lag milliseconds ago. For an account's first statement, previous is nil.
-func (h *StatementHead) MayFinalize(previous *StatementHead, lag, now int64) *Error {
+func (h *StatementHead) CheckFinalize(previous *StatementHead, lag, now int64) *Error {
 	switch {
 	case h.ID == "":
 		return Invalid("month", "Only a whole month can be finalized. Choose a month.")
@@ -45,9 +45,9 @@ func (r *Rollup) AddRow(row *StatementRow) {
 	}
 }
 
-// Take removes a capability's sum from the rollup, and reports whether the sum equals amount. A missing sum counts as
+// RemoveAndCompare removes a capability's sum from the rollup, and reports whether the sum equals amount. A missing sum counts as
 // 0.
-func (r *Rollup) Take(capability string, amount int64) bool {
+func (r *Rollup) RemoveAndCompare(capability string, amount int64) bool {
 	for i := range r.Sums {
 		if r.Sums[i].Capability == capability {
 			n, fits := r.Sums[i].Amount()

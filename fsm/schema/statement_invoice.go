@@ -133,8 +133,8 @@ func (n *NumberSequence) Number() string {
 	return n.Prefix + strings.Repeat("0", max(0, n.Digits-len(digits))) + digits
 }
 
-// NumberFault explains why an invoice number is too long or has invalid characters. It returns nil for a valid number.
-func NumberFault(number string) *message.Text {
+// InvoiceNumberFault explains why an invoice number is too long or has invalid characters. It returns nil for a valid number.
+func InvoiceNumberFault(number string) *message.Text {
 	return cmp.Or(lengthFault("invoice number", number, MaxNumberBytes), TextFault("invoice number", number))
 }
 

@@ -106,9 +106,9 @@ func (p *Payable) billed(n *big.Int) *big.Int {
 	return scaled(n, cmp.Or(p.ExchangeRate, WholeRate), p.Step)
 }
 
-// Price computes the amounts in the statement's Payable from the statement's rows. It returns an error if a row's
+// ComputePayable computes the amounts in the statement's Payable from the statement's rows. It returns an error if a row's
 // charge, a subtotal or a total overflows an int64.
-func (s *Statement) Price() error {
+func (s *Statement) ComputePayable() error {
 	if s.Payable == nil {
 		return nil
 	}

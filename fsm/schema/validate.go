@@ -52,7 +52,7 @@ const (
 	// replicated, because it determines how long a removed node may go on spending its leases.
 	DefaultMaxStaleness = 10 * time.Second
 	// MaxClockSkew is how far the clocks of two nodes may differ.
-	MaxClockSkew = ClockSlack * time.Millisecond
+	MaxClockSkew = ClockSlackMS * time.Millisecond
 	// MaxFuture bounds how far an event's time may lie ahead of the node's clock.
 	MaxFuture = 5 * time.Minute
 	// MaxPast bounds how far in the past an event's time may lie.
@@ -65,10 +65,10 @@ const (
 	MaxLeasedTTL = time.Hour
 )
 
-// ClockSlack is how many milliseconds the clocks of two nodes may differ without breaking the guarantees about budget
+// ClockSlackMS is how many milliseconds the clocks of two nodes may differ without breaking the guarantees about budget
 // periods. A period that has ended by the leader's clock may still be current on another node for that long. All
 // replicas must use the same value.
-const ClockSlack = 5_000
+const ClockSlackMS = 5_000
 
 // MaxCommandTime is the latest time that a command may carry, in Unix milliseconds. It is the end of the year 9999, as
 // in RFC 3339, which keeps sums of times far from overflow.
@@ -205,8 +205,8 @@ func (f *Faults) Text(field, noun, text string, maxBytes int) {
 	f.Check(field, TextFault(noun, text))
 }
 
-// Size records a validation error unless a bulk write has between 1 and MaxBulk items.
-func (f *Faults) Size(field string, n int) {
+// BulkSize records a validation error unless a bulk write has between 1 and MaxBulk items.
+func (f *Faults) BulkSize(field string, n int) {
 	if n < 1 || n > MaxBulk {
 		f.Add(field, "The list has %d items. Send 1 to %d at a time.", n, MaxBulk)
 	}

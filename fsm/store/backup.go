@@ -119,7 +119,7 @@ type BackupInfo struct {
 }
 
 // BackupReader reads a backup. Call CheckState or State first, then Next for each file in Segments, and then End. An
-// error wraps ErrSnapshot if the backup is damaged. Other errors report an unknown format or a failed read.
+// error wraps ErrDamagedSnapshot if the backup is damaged. Other errors report an unknown format or a failed read.
 type BackupReader struct {
 	BackupInfo
 	r *bufio.Reader
@@ -191,7 +191,7 @@ func (b *BackupReader) End() error {
 	switch _, err := b.r.ReadByte(); {
 	case err == nil:
 		return BadSnapshot("it goes on after its end")
-	case errors.Is(err, ErrSnapshot):
+	case errors.Is(err, ErrDamagedSnapshot):
 		return BadSnapshot("its last bytes are missing or wrong, or it goes on after its end")
 	case !errors.Is(err, io.EOF):
 		return fmt.Errorf("read snapshot: %w", err)

@@ -25,9 +25,9 @@ const (
 	storePattern = "store-%06d"
 )
 
-// Current returns the name of the current store in a state directory, and deletes any other store or temporary file
+// PrepareDirectory returns the name of the current store in a state directory, and deletes any other store or temporary file
 // that a crash left there. It creates the directory and the file CURRENT if they do not exist.
-func Current(fs vfs.FS, dir string) (string, error) {
+func PrepareDirectory(fs vfs.FS, dir string) (string, error) {
 	if err := durable.MakeDir(fs, dir); err != nil {
 		return "", fmt.Errorf("create the state directory: %w", err)
 	}
@@ -139,8 +139,8 @@ func WriteCurrent(fs vfs.FS, dir, name string) error {
 	return durable.SyncDir(fs, dir)
 }
 
-// HasOther reports whether a state directory holds a store besides the store named present.
-func HasOther(fs vfs.FS, dir, present string) (bool, error) {
+// HasOtherStore reports whether a state directory holds a store besides the store named present.
+func HasOtherStore(fs vfs.FS, dir, present string) (bool, error) {
 	names, err := fs.List(dir)
 	isOther := func(name string) bool { return name != present && name != currentTemp && debris(name) }
 	return slices.ContainsFunc(names, isOther), err

@@ -61,9 +61,9 @@ func (f *Failure) Err() error {
 // logFailed records a failure of Pebble's write-ahead log.
 func (f *Failure) logFailed(err error) { f.Set(fmt.Errorf("the store's log: %w", err)) }
 
-// Guard, when deferred, recovers the panic that a fatal Pebble error causes, and stores the error in *err. A runtime
+// RecoverFatal, when deferred, recovers the panic that a fatal Pebble error causes, and stores the error in *err. A runtime
 // error, or a panic whose value is not an error, continues to panic.
-func Guard(err *error) {
+func RecoverFatal(err *error) {
 	p := recover()
 	if p == nil {
 		return
@@ -91,7 +91,7 @@ func (l storeLogger) Errorf(format string, args ...any) {
 }
 
 // Fatalf implements pebble.Logger. It records the failure and does not return. If package fsm or one of its layers
-// called Pebble, Fatalf panics, and the caller's Guard recovers the error. Otherwise the goroutine belongs to Pebble,
+// called Pebble, Fatalf panics, and the caller's RecoverFatal recovers. Otherwise the goroutine belongs to Pebble,
 // and Fatalf ends the goroutine.
 func (l storeLogger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("the store can no longer be trusted: "+format, args...)

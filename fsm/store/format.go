@@ -14,9 +14,9 @@ import (
 // Format returns the store's format number, or 0 for an empty store. It returns an error if this program cannot read
 // the format, or if the store has data but no valid format number.
 func (s *Store) Format() (uint32, error) {
-	v, closer, err := s.Db.Get(schema.KeyFormat)
+	v, closer, err := s.DB.Get(schema.KeyFormat)
 	if errors.Is(err, pebble.ErrNotFound) {
-		return 0, Scan(s.Db, nil, nil, false, func(_, _ []byte) (bool, error) {
+		return 0, Scan(s.DB, nil, nil, false, func(_, _ []byte) (bool, error) {
 			return false, fmt.Errorf("%s is damaged, or a database of another program", s.Dir)
 		})
 	}
@@ -31,9 +31,9 @@ func (s *Store) Format() (uint32, error) {
 	return format, checkStoreFormat("the state in "+s.Dir, format)
 }
 
-// Claim durably writes this program's format number to the store, so that older programs refuse to open the store.
-func (s *Store) Claim() error {
-	return s.Db.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.Sync)
+// ClaimFormat durably writes this program's format number to the store, so that older programs refuse to open the store.
+func (s *Store) ClaimFormat() error {
+	return s.DB.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.Sync)
 }
 
 // FormatValue encodes the store format number of a cluster version, as the value for schema.KeyFormat.

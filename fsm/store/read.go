@@ -52,9 +52,9 @@ func Get(r kv.Reader, key []byte, into any) (bool, error) {
 	return err == nil, err
 }
 
-// GetAndUnpin reads one value like Get, and then releases the pin that the caller took on the store with Users.Add.
+// GetAndUnpin reads one value like Get, and then releases the pin that the caller took on the store with Pins.Add.
 func (s *Store) GetAndUnpin(key []byte, into any) (ok bool, err error) {
-	defer s.Users.Done()
-	defer Guard(&err)
-	return Get(s.Db, key, into)
+	defer s.Pins.Done()
+	defer RecoverFatal(&err)
+	return Get(s.DB, key, into)
 }

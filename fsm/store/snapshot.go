@@ -26,17 +26,17 @@ const (
 	frameMax = 2 * schema.MaxCommandBytes
 )
 
-// ErrSnapshot is wrapped by every error that reports a damaged snapshot or backup.
-var ErrSnapshot = errors.New("the snapshot is damaged")
+// ErrDamagedSnapshot is wrapped by every error that reports a damaged snapshot or backup.
+var ErrDamagedSnapshot = errors.New("the snapshot is damaged")
 
-// BadSnapshot returns an error that wraps ErrSnapshot and describes the damage.
+// BadSnapshot returns an error that wraps ErrDamagedSnapshot and describes the damage.
 func BadSnapshot(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrSnapshot, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrDamagedSnapshot, fmt.Sprintf(format, args...))
 }
 
-// snapshotHeader begins a snapshot. It holds the store format number, the index and term of the last applied log entry,
+// SnapshotHeader begins a snapshot. It holds the store format number, the index and term of the last applied log entry,
 // and the state's checksum after that entry.
-type snapshotHeader struct {
+type SnapshotHeader struct {
 	Format           uint32
 	Index, Term, Sum uint64
 }
@@ -61,7 +61,7 @@ func WriteSnapshot(w io.Writer, source SnapshotSource, note func(key, value []by
 		return at.Index, err
 	}
 	version := settings.ClusterVersion()
-	sw := newSnapshotWriter(w, snapshotHeader{version.StoreFormat(), at.Index, at.Term, at.Sum})
+	sw := newSnapshotWriter(w, SnapshotHeader{version.StoreFormat(), at.Index, at.Term, at.Sum})
 	err = source.EachReplicatedRow(func(key, value []byte) error {
 		if bytes.Equal(key, schema.KeyFormat) {
 			value = FormatValue(version)
@@ -88,7 +88,7 @@ type snapshotWriter struct {
 	err error
 }
 
-func newSnapshotWriter(w io.Writer, h snapshotHeader) *snapshotWriter {
+func newSnapshotWriter(w io.Writer, h SnapshotHeader) *snapshotWriter {
 	s := &snapshotWriter{sum: xxhash.New()}
 	s.w = io.MultiWriter(w, s.sum)
 	head := binary.BigEndian.AppendUint32([]byte(snapshotMagic), h.Format)
@@ -138,7 +138,7 @@ func (s *snapshotWriter) end() error {
 // ReadSnapshot decodes a snapshot stream, and calls visit with each key and value in key order. The key and the value
 // are valid only during the call. The checksum comes last in the stream, so after an error the caller must discard
 // every pair that it has received.
-func ReadSnapshot(r io.Reader, visit func(key, value []byte) error) (h snapshotHeader, err error) {
+func ReadSnapshot(r io.Reader, visit func(key, value []byte) error) (h SnapshotHeader, err error) {
 	sr := snapshotReader{r: r, sum: xxhash.New()}
 	if h, err = sr.header(); err != nil {
 		return h, err
@@ -174,7 +174,7 @@ func (s *snapshotReader) read(n int64) ([]byte, error) {
 		if errors.Is(err, io.EOF) {
 			return nil, BadSnapshot("it ends early")
 		}
-		if errors.Is(err, ErrSnapshot) {
+		if errors.Is(err, ErrDamagedSnapshot) {
 			return nil, err
 		}
 		return nil, fmt.Errorf("read snapshot: %w", err)
@@ -183,7 +183,7 @@ func (s *snapshotReader) read(n int64) ([]byte, error) {
 	return s.buf.Bytes(), nil
 }
 
-func (s *snapshotReader) header() (h snapshotHeader, err error) {
+func (s *snapshotReader) header() (h SnapshotHeader, err error) {
 	b, err := s.read(int64(len(snapshotMagic)) + 4 + 3*8)
 	if err != nil {
 		return h, err
@@ -256,13 +256,13 @@ func (s *snapshotReader) trailer() error {
 	return nil
 }
 
-// installBatchBytes is the size at which Fill commits a batch. It bounds the memory needed to load a snapshot.
+// installBatchBytes is the size at which LoadSnapshot commits a batch. It bounds the memory of loading.
 const installBatchBytes = 4 << 20
 
-// Fill writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header. Fill
+// LoadSnapshot writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header. It
 // does not sync, so the caller must flush the store afterwards.
-func (s *Store) Fill(r io.Reader) (snapshotHeader, error) {
-	batch := s.Db.NewBatch()
+func (s *Store) LoadSnapshot(r io.Reader) (SnapshotHeader, error) {
+	batch := s.DB.NewBatch()
 	defer func() { _ = batch.Close() }()
 	h, err := ReadSnapshot(r, func(key, value []byte) error {
 		if err := batch.Set(key, value, nil); err != nil {

@@ -43,8 +43,8 @@ const (
 	filterBitsPerKey = 10
 )
 
-// SmallStoreShare is the factor by which Options.Small reduces a store's memtables, cache and write buffers.
-const SmallStoreShare = 8
+// SmallStoreDivisor is the factor by which Options.Small reduces a store's memtables, cache and write buffers.
+const SmallStoreDivisor = 8
 
 // Options configure Open.
 type Options struct {
@@ -52,20 +52,20 @@ type Options struct {
 	FS vfs.FS
 	// Failure records the store's first error. All stores of one node share a Failure.
 	Failure *Failure
-	// NoLog turns Pebble's write-ahead log off. Loading a snapshot needs no log, because the load ends with a flush.
-	NoLog bool
+	// DisableWAL turns Pebble's write-ahead log off. Loading a snapshot needs no log, because the load ends with a flush.
+	DisableWAL bool
 	// Small makes the store use less memory and write more slowly, so that several nodes fit into one process.
 	Small bool
 }
 
 // Store is one Pebble database, which holds a node's copy of the replicated state.
 type Store struct {
-	// Db is the open Pebble database, and Dir is the database's folder.
-	Db   *kv.DB
+	// DB is the open Pebble database, and Dir is the database's folder.
+	DB   *kv.DB
 	Dir  string
 	fail *Failure
-	// Users counts the readers that have pinned the store. The store's owner waits for Users before closing the store.
-	Users sync.WaitGroup
+	// Pins counts the readers that have pinned the store. The store's owner waits for Pins before closing the store.
+	Pins sync.WaitGroup
 	// Small is true if the store was opened with Options.Small.
 	Small bool
 }
@@ -82,12 +82,12 @@ func Open(dir string, o Options) (*Store, error) {
 		if err := walfs.CheckManifest(fs, dir); err != nil {
 			return err
 		}
-		options := pebbleOptions(fs, failure, !o.NoLog)
+		options := pebbleOptions(fs, failure, !o.DisableWAL)
 		if o.Small {
-			options.MemTableSize /= SmallStoreShare
-			options.CacheSize /= SmallStoreShare
+			options.MemTableSize /= SmallStoreDivisor
+			options.CacheSize /= SmallStoreDivisor
 		}
-		s.Db, err = kv.Open(dir, options)
+		s.DB, err = kv.Open(dir, options)
 		return err
 	})
 	if err == nil {
@@ -114,8 +114,8 @@ func OpenReadOnly(fs vfs.FS, dir string, log *slog.Logger) (*Store, error) {
 	// Collecting table statistics is the only background work of a read-only database, and could make Close hang.
 	options.DisableTableStats = true
 	err = func() (err error) {
-		defer Guard(&err)
-		s.Db, err = kv.Open(s.Dir, options)
+		defer RecoverFatal(&err)
+		s.DB, err = kv.Open(s.Dir, options)
 		return err
 	}()
 	if err != nil {
@@ -125,14 +125,14 @@ func OpenReadOnly(fs vfs.FS, dir string, log *slog.Logger) (*Store, error) {
 }
 
 // Flush makes Pebble write its memtables to files.
-func (s *Store) Flush() error { return s.UnlessFailed(kv.Pebble(s.Db).Flush) }
+func (s *Store) Flush() error { return s.UnlessFailed(kv.Pebble(s.DB).Flush) }
 
 // Close closes the store. If the store has failed, Close leaves Pebble untouched and returns nil.
 func (s *Store) Close() error {
 	if err := s.fail.Err(); err != nil && !errors.Is(err, ErrClosed) {
 		return nil
 	}
-	return s.UnlessFailed(s.Db.Close)
+	return s.UnlessFailed(s.DB.Close)
 }
 
 // UnlessFailed runs a function that waits for Pebble's background work, and returns the function's error. If the
@@ -143,7 +143,7 @@ func (s *Store) UnlessFailed(work func() error) error {
 	go func() {
 		err := errors.New("the store has panicked")
 		defer func() { done <- err }()
-		defer Guard(&err)
+		defer RecoverFatal(&err)
 		err = work()
 	}()
 	select {

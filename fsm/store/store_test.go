@@ -19,7 +19,7 @@ func TestBlocksStayCachedWhileMemtablesAreFull(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer st.Db.Close()
+	defer st.DB.Close()
 	const (
 		valueBytes = 8 << 10
 		keys       = 4 * storeMemTableSize / valueBytes
@@ -30,13 +30,13 @@ func TestBlocksStayCachedWhileMemtablesAreFull(t *testing.T) {
 	key := func(i int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(i)) }
 	for i := range keys {
 		_, _ = rng.Read(value) // never fails
-		if err := st.Db.Set(key(i), value, pebble.NoSync); err != nil {
+		if err := st.DB.Set(key(i), value, pebble.NoSync); err != nil {
 			t.Fatal(err)
 		}
 	}
 	pass := func() {
 		for i := range read {
-			_, closer, err := st.Db.Get(key(i))
+			_, closer, err := st.DB.Get(key(i))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -46,9 +46,9 @@ func TestBlocksStayCachedWhileMemtablesAreFull(t *testing.T) {
 		}
 	}
 	pass()
-	before := kv.Pebble(st.Db).Metrics().BlockCache
+	before := kv.Pebble(st.DB).Metrics().BlockCache
 	pass()
-	after := kv.Pebble(st.Db).Metrics().BlockCache
+	after := kv.Pebble(st.DB).Metrics().BlockCache
 	if misses := after.Misses - before.Misses; after.Hits-before.Hits < read || misses > read/10 {
 		t.Errorf("reading %d keys again: %d blocks from the cache, %d from the disk", read, after.Hits-before.Hits, misses)
 	}

@@ -164,8 +164,10 @@ func (c *doubleCheck) compare() error {
 	for _, id := range slices.Sorted(maps.Keys(counting)) {
 		if lines := counting[id]; len(lines) > 1 && lines[0] <= c.v.mark.Forgotten {
 			c.v.fault(Fault{
-				Kind: FaultDouble, Seq: lines[1], EventID: id, Where: "an ID that was used again after the ID window",
-				Want: fmt.Sprintf("line %d only; void the other by its seq", lines[0]), Found: fmt.Sprintf("lines %d and %d", lines[0], lines[1]),
+				Kind: FaultDuplicateEvent, Seq: lines[1], EventID: id,
+				Where: "an ID that was used again after the ID window",
+				Want:  fmt.Sprintf("line %d only; void the other by its seq", lines[0]),
+				Found: fmt.Sprintf("lines %d and %d", lines[0], lines[1]),
 			})
 		}
 	}

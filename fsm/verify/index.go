@@ -64,7 +64,7 @@ func (b *blockCheck) add(seq uint64, l *schema.Line) error {
 		}
 	}
 	for level := range b.times {
-		b.times[level] = b.times[level].With(schema.TimeSpan{First: l.Event.At, Last: l.Event.At})
+		b.times[level] = b.times[level].Union(schema.TimeSpan{First: l.Event.At, Last: l.Event.At})
 	}
 	for level := range b.times {
 		if seq&(1<<(schema.BlockShift*(level+1))-1) != 0 {
@@ -199,7 +199,7 @@ func (c *rowCheck) event(seq uint64, e *schema.Event) error {
 	case !ok:
 		bad.Found = "none: the event would count again"
 	case row.Seq != seq && v.records(row.Seq, e.ID):
-		bad.Kind, bad.Where = FaultDouble, "two lines of one event"
+		bad.Kind, bad.Where = FaultDuplicateEvent, "two lines of one event"
 		bad.Want, bad.Found = fmt.Sprintf("line %d only", row.Seq), fmt.Sprintf("lines %d and %d", row.Seq, seq)
 	case row.Seq != seq || row.Hash != e.Hash:
 		bad.Found = fmt.Sprintf("line %d, body %x", row.Seq, row.Hash)
@@ -232,11 +232,12 @@ func (c *rowCheck) compare() error {
 
 // storedIndex returns the fingerprint of the account's stored index rows.
 func (c *rowCheck) storedIndex() (p print, err error) {
-	return p, c.eachIndexRow(func(key []byte, _ uint64) error {
+	err = c.eachIndexRow(func(key []byte, _ uint64) error {
 		c.v.report.IndexRows, c.stored = c.v.report.IndexRows+1, c.stored+1
 		p.add(c.printer.pair(key, nil))
 		return nil
 	})
+	return p, err
 }
 
 // eachIndexRow calls visit with each of the account's index rows whose block still has ledger lines in the store.
@@ -256,7 +257,7 @@ func (c *rowCheck) eachIndexRow(visit func(key []byte, block uint64) error) erro
 
 // storedEvents returns the fingerprint of the account's stored event ID rows.
 func (c *rowCheck) storedEvents() (p print, err error) {
-	return p, c.eachEventRow(func(id []byte, row *schema.EventRow, damage error) {
+	err = c.eachEventRow(func(id []byte, row *schema.EventRow, damage error) {
 		// Give an undecodable row an empty value. No ledger line produces that value, so the fingerprints will differ.
 		if damage != nil {
 			p.add(c.printer.pair(id, nil))
@@ -265,6 +266,7 @@ func (c *rowCheck) storedEvents() (p print, err error) {
 		c.v.report.Events++
 		p.add(c.printer.pair(id, c.leads(row.Seq, &row.Hash)))
 	})
+	return p, err
 }
 
 func (c *rowCheck) eachEventRow(visit func(id []byte, row *schema.EventRow, damage error)) error {
@@ -321,7 +323,7 @@ func (c *rowCheck) unwanted(key []byte, block uint64) error {
 	v := c.v
 	name := key[len(schema.AccountPrefix(schema.TableIndex, v.account)) : len(key)-9]
 	found := false
-	var line schema.PackedLine
+	var line schema.LineDecoder
 	err := v.Scan(schema.LedgerKey(v.account, schema.FirstLineOf(block)),
 		schema.LedgerKey(v.account, schema.FirstLineOf(block+1)), false, func(_, value []byte) (bool, error) {
 			if l, err := line.Decode(value); err == nil {

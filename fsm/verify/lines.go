@@ -40,7 +40,8 @@ func (c *lineCheck) line(seq uint64, l *schema.Line) {
 	c.number(seq, l)
 	if l.Event.Account != v.account {
 		v.fault(Fault{
-			Kind: FaultOther, Seq: seq, EventID: l.Event.ID, Where: fmt.Sprintf("line %d", seq), Want: v.account,
+			Kind: FaultForeignAccount, Seq: seq, EventID: l.Event.ID, Where: fmt.Sprintf("line %d", seq),
+			Want:  v.account,
 			Found: l.Event.Account,
 		})
 	}

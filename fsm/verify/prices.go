@@ -85,7 +85,7 @@ func (c *priceCheck) decimalsOf(id string) uint8 {
 // The result want is empty if nothing differs.
 func priceDifferenceTo(pricer *schema.Pricer, e *schema.Event) (want, found string) {
 	again := *e
-	if err := pricer.Again(&again); err != nil {
+	if err := pricer.Reprice(&again); err != nil {
 		return "a cost", err.Error()
 	}
 	for i, p := range e.Parts() {
@@ -94,7 +94,7 @@ func priceDifferenceTo(pricer *schema.Pricer, e *schema.Event) (want, found stri
 			return want, found
 		}
 	}
-	return priceDifference(again.Whole(), e.Whole())
+	return priceDifference(again.AsPart(), e.AsPart())
 }
 
 // priceDifference compares the recomputed and the stored prices and cost of an event, or of one part of an event. It

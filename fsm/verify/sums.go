@@ -119,7 +119,7 @@ func (c *sumCheck) line(l *schema.Line) error {
 		return err
 	}
 	c.brokenDown = c.v.mark.IsBrokenDown(l.Seq)
-	e.EachShare(l.Counts(), c.share)
+	e.EachShare(l.EventDelta(), c.share)
 	if len(c.rows) > 2*c.v.maxRows+1000 {
 		c.overflowed = true
 		c.v.fault(Fault{

@@ -25,8 +25,8 @@ const (
 	FaultUnreadable = "unreadable"
 	// FaultHash means that a ledger line, or the line before it, was changed after being written.
 	FaultHash = "line_hash"
-	// FaultDouble means that two ledger lines record the same event.
-	FaultDouble = "double_event"
+	// FaultDuplicateEvent means that two ledger lines record the same event.
+	FaultDuplicateEvent = "double_event"
 	// FaultEvent means that the row that maps an event ID to its ledger line is missing or wrong.
 	FaultEvent = "event_row"
 	// FaultCorrection means that a row by which a correction is found is missing or wrong.
@@ -47,8 +47,8 @@ const (
 	FaultMark = "ledger_mark"
 	// FaultSegment means that a segment, which is a file of old ledger lines, is missing or damaged.
 	FaultSegment = "segment"
-	// FaultOther means that the account's ledger contains a line of another account.
-	FaultOther = "foreign_account"
+	// FaultForeignAccount means that the account's ledger contains a line of another account.
+	FaultForeignAccount = "foreign_account"
 )
 
 // Fault describes one difference between a stored value and the value that follows from the ledger lines.
@@ -103,9 +103,9 @@ func (r *Report) Sound() bool { return r.FaultCount == 0 }
 
 // Options configure a verification. The zero value is valid.
 type Options struct {
-	// Step, if not nil, is called every few hundred lines or rows, with the work done and a lower bound of the total.
-	// Step may sleep to leave the processor to other work. An error from Step ends the verification.
-	Step func(done, total uint64) error
+	// Progress, if not nil, is called every few hundred lines or rows, with the work done and a lower bound of the total.
+	// Progress may sleep to leave the processor to other work. An error from Progress ends the verification.
+	Progress func(done, total uint64) error
 	// Recompute returns a checker for one finalized statement; package report supplies the function. If Recompute is
 	// nil, all statements count as unchecked.
 	Recompute func(*schema.Statement) StatementCheck
@@ -124,7 +124,7 @@ type StatementCheck interface {
 const (
 	// verifyRows is the default of Options.MaxRows. So many rows of the largest kind take about 60 MB of memory.
 	verifyRows = 1 << 17
-	// verifyStep is the number of lines or rows that are read between two calls of Options.Step.
+	// verifyStep is the number of lines or rows that are read between two calls of Options.Progress.
 	verifyStep = 256
 )
 
@@ -214,7 +214,7 @@ func (v *verifier) fault(f Fault) {
 	}
 }
 
-// step counts one line or row as read. At intervals it checks for cancellation and reports progress to Options.Step.
+// step counts one line or row as read. At intervals it checks for cancellation and reports progress to Options.Progress.
 func (v *verifier) step() error {
 	v.done++
 	if v.done%verifyStep != 0 {
@@ -223,10 +223,10 @@ func (v *verifier) step() error {
 	if err := v.ctx.Err(); err != nil {
 		return err
 	}
-	if v.options.Step == nil {
+	if v.options.Progress == nil {
 		return nil
 	}
-	return v.options.Step(v.done, max(v.done, v.total))
+	return v.options.Progress(v.done, max(v.done, v.total))
 }
 
 // run performs all checks, in the order that the package comment gives.
@@ -241,7 +241,7 @@ func (v *verifier) run() error {
 	if _, err := v.Get(schema.KeySettings, &settings); err != nil {
 		return err
 	}
-	v.resets = settings.TimeResetIndexes()
+	v.resets = settings.TimeResetAuditSeqs()
 	budgets, err := newBudgetCheck(v)
 	if err != nil {
 		return err
@@ -353,7 +353,7 @@ func (v *verifier) eachLine(
 	if err != nil {
 		return err
 	}
-	var packed schema.PackedLine
+	var packed schema.LineDecoder
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableLedger, v.account))
 	return v.Scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		if err := v.step(); err != nil {

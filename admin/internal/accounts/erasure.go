@@ -86,7 +86,7 @@ func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
 
 // pseudonymize returns the change of an account's setting, or nil if the request has none.
 func (h *Handlers) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
-	if subjects == nil || len(*subjects) == 0 && !h.Machine().Names(account).Used() {
+	if subjects == nil || len(*subjects) == 0 && !h.Machine().Names(account).HasPseudonyms() {
 		return nil, nil // so a request that asks for nothing new also works during an upgrade
 	}
 	return h.Machine().NewPseudonymize(ctx, account, *subjects)

@@ -269,7 +269,7 @@ func problemOfRejection(e *schema.Error) *Problem {
 		p = NotFound("%s", text)
 	case schema.CodeConflict:
 		p = Conflict("%s", text)
-	case schema.CodeForbid:
+	case schema.CodeForbidden:
 		p = Forbidden("%s", text)
 	case schema.CodeTooLarge:
 		p = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", text)

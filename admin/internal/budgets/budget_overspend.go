@@ -85,7 +85,7 @@ func (s *overspendSum) add(l *schema.Line, budget lease.BudgetKey) {
 		return
 	}
 	cause := s.of(enforcer.OverspendCause(&l.Event))
-	cause.Calls, cause.Passed, s.unexplained = cause.Calls+l.Counts(), cause.Passed+passed, s.unexplained-passed
+	cause.Calls, cause.Passed, s.unexplained = cause.Calls+l.EventDelta(), cause.Passed+passed, s.unexplained-passed
 	switch {
 	case !exceeded:
 	case s.Capability == schema.CapUSD:

@@ -216,7 +216,7 @@ func joinDays(a, b schema.Days) schema.Days {
 // withoutDays shortens some days by others that cover one of their ends.
 func withoutDays(d, gone schema.Days) schema.Days {
 	switch {
-	case gone.Holds(d):
+	case gone.Contains(d):
 		return schema.Days{}
 	case !gone.Overlaps(d):
 	case gone.First <= d.First:

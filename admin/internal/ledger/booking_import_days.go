@@ -77,7 +77,7 @@ func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
 		return api.InvalidField("from", "No dates were found in the file's rows or in its name. Enter the date range that the file covers.")
 	case x.in.From == "" && own.First > x.today:
 		return api.InvalidField("file", "The file begins on %s, which is in the future. Check its dates and the date format.", own.First)
-	case isLump && own.First != "" && !x.days.Holds(own):
+	case isLump && own.First != "" && !x.days.Contains(own):
 		const other = "The file's name says %s to %s, but you chose %s to %s. Leave the dates empty, or rename the file if its name is wrong."
 		return api.InvalidField("file", other, own.First, own.Last, x.days.First, x.days.Last)
 	case isLump && x.days.First[:month] != x.days.Last[:month]:
@@ -160,7 +160,7 @@ type dayTotals map[schema.Days]int64
 // on returns the sum of all that has a day.
 func (t dayTotals) on(day string) (usd int64) {
 	for days, amount := range t {
-		if days.Holds(schema.Days{First: day, Last: day}) {
+		if days.Contains(schema.Days{First: day, Last: day}) {
 			usd += amount
 		}
 	}

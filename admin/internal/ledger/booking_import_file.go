@@ -180,7 +180,7 @@ func (s *billSums) add(row *bill.Row) error {
 		key.days = schema.Days{First: date, Last: date}
 	}
 	stated := schema.Days{First: s.days.First, Last: cmp.Or(s.days.Last, s.today)}
-	if !stated.Holds(key.days) || key.days.First > s.today {
+	if !stated.Contains(key.days) || key.days.First > s.today {
 		s.outside += usd
 		s.outsideRows++
 		s.outsideLine = cmp.Or(s.outsideLine, row.Line)

@@ -50,7 +50,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 	names, booked := x.Machine().Names(x.account), map[billRow][]*bookedRow{}
 	for _, seq := range slices.Sorted(maps.Keys(open)) {
 		b := open[seq].lines[0].Booking()
-		if !x.days.Holds(b.Days) {
+		if !x.days.Contains(b.Days) {
 			const split = "The report %q has one total for %s to %s, from a file without dates, so those days can only be replaced together. Choose a date range that includes all of them."
 			return nil, api.Conflict(split, b.Provider, b.Days.First, b.Days.Last)
 		}

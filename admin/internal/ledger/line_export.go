@@ -29,7 +29,7 @@ func (h *Handlers) streamLedger(
 	return h.StreamPages("ledger", contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
 		if contentType == api.TypeCSV {
-			c := newCSVWriter(w, names.people.Used())
+			c := newCSVWriter(w, names.people.HasPseudonyms())
 			c.inert, out = in.Spreadsheet, c
 		}
 		return func() (bool, error) {

@@ -45,7 +45,7 @@ func (l *storedLedger) Lines(ctx context.Context, from, to int64, visit func(bil
 		return api.InvalidField("csv", "The bill covers more than %d days, which is too many to compare at once. Compare one month at a time.", maxSplitHours)
 	}
 	return eachLine(ctx, l.machine, l.account, ledger.Filter{From: from, To: to}, func(line *schema.Line) (err error) {
-		line.Event.EachShare(line.Counts(), func(e *schema.Event, events int64) {
+		line.Event.EachShare(line.EventDelta(), func(e *schema.Event, events int64) {
 			u := bill.Usage{At: e.At, Model: e.Model, Events: events, Amounts: api.AmountsOf(e.Usage)}
 			u.Provider, u.Scope = e.Metadata[schema.MetadataProvider], e.Metadata["provider_scope"]
 			err = cmp.Or(err, visit(u))

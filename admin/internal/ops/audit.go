@@ -223,7 +223,7 @@ func (h *Handlers) verification(verify func() (entries, brokenAt uint64, err err
 }
 
 func wireAudit(stored *schema.AuditEntry) client.AuditEntry {
-	x := stored.Current()
+	x := stored.InCurrentFormat()
 	e := client.AuditEntry{
 		Seq: x.Seq, At: api.Moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
 		Action: x.Action, Account: api.OrNull(x.Account), Target: x.Target, From: x.From, To: x.To,

@@ -199,7 +199,7 @@ func (h *Handlers) issueTokens(
 	t.Family = new(api.TokenDigest(familyOf(out.RefreshToken)))
 	t.Hint = access.Hint(out.AccessToken)
 	err := h.proposeFor(ctx, r, actor, access.Body(command(t)))
-	if rejected, ok := errors.AsType[*schema.Error](err); ok && (rejected.Code == schema.CodeNotFound || rejected.Code == schema.CodeForbid) {
+	if rejected, ok := errors.AsType[*schema.Error](err); ok && (rejected.Code == schema.CodeNotFound || rejected.Code == schema.CodeForbidden) {
 		return nil, badGrant(refused, rejected.Message)
 	}
 	if err != nil {

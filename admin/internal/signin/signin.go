@@ -111,7 +111,7 @@ func (h *Handlers) prove(ctx context.Context, shown attempt, then func(*people.P
 
 // refusedProof turns the state machine's refusal of a proof into bad credentials: it was used before.
 func refusedProof(err error) error {
-	if e, ok := errors.AsType[*schema.Error](err); ok && e.Code == schema.CodeForbid {
+	if e, ok := errors.AsType[*schema.Error](err); ok && e.Code == schema.CodeForbidden {
 		return errBadCredentials
 	}
 	return err

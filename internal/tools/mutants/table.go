@@ -960,7 +960,7 @@ var coreBugs = []bug{
 		name:   "clocks: a limit ends with the period of the leader's clock",
 		breaks: "a node whose clock is behind decides by the old limit",
 		file:   "fsm/budget_new_period.go",
-		old:    "if budget.end > t.s.now-schema.ClockSlack {",
+		old:    "if budget.end > t.s.now-schema.ClockSlackMS {",
 		new:    "if budget.end > t.s.now {",
 		test:   "TestALimitCoversThePeriodThatANodeWithASlowClockIsStillIn",
 	},

@@ -6,7 +6,7 @@ var reportBugs = []bug{
 		name:   "reports: a piece of a rebuild is applied again",
 		breaks: "old lines count twice by provider",
 		file:   "fsm/ledger_rollup_rebuild.go",
-		old:    "c.Through != tn.mark.NotBrokenDown(tn.ledgerSeq) ||",
+		old:    "c.Through != tn.mark.LastWithoutBreakdown(tn.ledgerSeq) ||",
 		new:    "",
 		test:   "TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade",
 	},
