@@ -14,15 +14,15 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// policyEntry is a policy in a file.
+// policyEntry is a policy as a configuration file lists it.
 type policyEntry struct {
 	client.Policy
-	Observe   bool     `json:"observe"`              // mode: observe
-	FullHolds bool     `json:"full_holds"`           // holds: full
-	Bind      []string `json:"bind" entity:"entity"` // entities, in place of those that it is bound to; left out: they stay
+	Observe   bool     `json:"observe"`              // Observe is short for "mode: observe".
+	FullHolds bool     `json:"full_holds"`           // FullHolds is short for "holds: full".
+	Bind      []string `json:"bind" entity:"entity"` // Bind replaces the bound entities; nil keeps them.
 }
 
-// lastDefaultPolicy returns the id of the last policy in the section that is to be the default, or "".
+// lastDefaultPolicy returns the ID of the last policy that the file marks as the account's default, or "" if none is.
 func (w *fileWriter) lastDefaultPolicy() string {
 	if w.defaultPolicy == nil {
 		w.defaultPolicy = new("")
@@ -45,7 +45,7 @@ func (w *fileWriter) policy(ctx context.Context, p *policyEntry) error {
 	listed, isListed := w.s.Listed.Find(p.ID).(*client.Policy)
 	mayBeDefault := !isListed || listed.Default
 	if !p.Default && mayBeDefault && lastDefault != "" && w.done.pruning != nil {
-		// The present default stays one until its successor's write replaces it, so that no call is without one.
+		// The old default policy stays the default until its successor is written, so that every call has a policy.
 		stored, err := w.s.Policy(ctx, w.account, p.ID)
 		if err != nil && !cli.IsHidden(err) {
 			return err
@@ -64,15 +64,32 @@ func (w *fileWriter) policy(ctx context.Context, p *policyEntry) error {
 	return w.bind(ctx, p, w.done.pruning != nil)
 }
 
-// bind replaces a policy's entities. Keys say themselves which policies they have, and customers stay on their plans.
-// With addFirst, those that leave stay bound until the whole file is written, since a later policy may take them over.
+// PutPolicy writes a policy. A budget that names no time zone or anchor inherits them from the stored policy.
+func PutPolicy(ctx context.Context, s *cli.Conn, account string, p client.Policy) (client.Policy, error) {
+	if len(p.Budgets) > 0 {
+		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
+		if err != nil && !cli.IsHidden(err) {
+			return stored, message.New("The policy was not saved, because its current budgets could not be loaded: %w", err)
+		}
+		InheritCadences(ctx, s, account, p.Budgets, stored.Budgets)
+	}
+	if skipsListed(ctx, s, &p) {
+		return p, nil
+	}
+	stored, err := s.PutPolicy(ctx, account, p)
+	s.PrintWarnings(stored.Warnings...)
+	return stored, err
+}
+
+// bind binds a policy to the entities that the file lists, and to no others. Keys and customers on plans stay bound.
+// With addFirst, dropped entities stay bound until the whole file is written, since a later policy may cover them.
 func (w *fileWriter) bind(ctx context.Context, p *policyEntry, addFirst bool) error {
 	bound, err := w.s.Bindings(ctx, w.account, p.ID)
 	if err != nil {
 		return err
 	}
 	if addFirst {
-		delete(w.done.pruning.unbinds, w.account+" "+p.ID) // of a policy that is listed twice, the last counts
+		delete(w.done.pruning.unbinds, w.account+" "+p.ID) // If a policy is listed twice, the last entry wins.
 	}
 	entities, leaving := p.Bind, except(withoutCustomers(bound), p.Bind)
 	isSame := len(leaving)+len(except(p.Bind, bound.Entities)) == 0
@@ -82,13 +99,13 @@ func (w *fileWriter) bind(ctx context.Context, p *policyEntry, addFirst bool) er
 	}
 	isUnbound := len(bound.Entities)+len(bound.Keys) == 0
 	switch {
-	case isSame && isUnbound && w.s.Listed.Find(p.ID) != nil: // nobody has set anything
+	case isSame && isUnbound && w.s.Listed.Find(p.ID) != nil: // The policy has no bindings to take over.
 		noteUnchanged(w.s)
 		return nil
-	case isSame && !isUnbound && len(bound.Customers) == 0: // a writer who stands higher takes them over
+	case isSame && !isUnbound && len(bound.Customers) == 0: // A higher role takes over the bindings by writing.
 		noteUnchanged(w.s)
 		return rewrite(w.s, put)
-	case isSame && len(bound.Customers) > 0: // the write would only warn that they stay
+	case isSame && len(bound.Customers) > 0: // A write would only warn that the customers stay bound.
 		noteUnchanged(w.s)
 		return nil
 	case w.s.IsDryRun:
@@ -102,7 +119,7 @@ func (w *fileWriter) bind(ctx context.Context, p *policyEntry, addFirst bool) er
 
 func withoutCustomers(b client.Bindings) []string { return except(b.Entities, b.Customers) }
 
-// except returns the ids of a list that another lacks.
+// except returns the elements of ids that are not in others.
 func except(ids, others []string) []string {
 	sorted := slices.Sorted(slices.Values(others))
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
@@ -111,16 +128,16 @@ func except(ids, others []string) []string {
 	})
 }
 
-// isLiveKey reports whether a key is neither revoked nor a child of another.
+// isLiveKey reports whether a key is neither revoked nor the child of another key.
 func isLiveKey(k *client.Key) bool { return k.Status != string(access.Revoked) && k.Parent == "" }
 
-// isSharedKey reports whether such a key belongs to no person, so that a file's key with its entity and name means it.
+// isSharedKey reports whether a key is live and belongs to no person. A file's entries refer only to such keys.
 func isSharedKey(k *client.Key) bool {
 	isPersonal := k.Member != nil || k.Owner != nil || k.SignIn
 	return isLiveKey(k) && !isPersonal
 }
 
-// sharedKeysAt returns the shared keys of an entity by their names. Of two with one name, a file means the first.
+// sharedKeysAt returns an entity's shared keys by name. If two keys have the same name, the first key wins.
 func (w *fileWriter) sharedKeysAt(ctx context.Context, entity string) (map[string]*client.Key, error) {
 	if w.keysAt == nil {
 		w.keysAt = map[string]map[string]*client.Key{}
@@ -144,7 +161,7 @@ func (w *fileWriter) sharedKeysAt(ctx context.Context, entity string) (map[strin
 	return byName, nil
 }
 
-// hasAllKeys reports whether the account's list has been read, and can hide no key from the caller.
+// hasAllKeys reports whether the account's whole list of keys has been read, by a caller who can see every key.
 func (w *fileWriter) hasAllKeys(ctx context.Context) bool {
 	if w.s.Listed == nil || !w.s.Listed.IsWhole {
 		return false
@@ -152,7 +169,7 @@ func (w *fileWriter) hasAllKeys(ctx context.Context) bool {
 	return caller(ctx, w.s).Token != nil || writesAll(ctx, w.s, w.account)
 }
 
-// key creates or changes a key. Policies and an expiry that the file leaves out stay.
+// key creates or updates an API key. A stored key keeps its policies and its expiry if the file omits them.
 func (w *fileWriter) key(ctx context.Context, entry *client.Key) error {
 	s, account, k := w.s, w.account, *entry
 	if k.ExpiresAt != nil {
@@ -176,10 +193,19 @@ func (w *fileWriter) key(ctx context.Context, entry *client.Key) error {
 	} else {
 		written, err = w.changeKey(ctx, k, *present)
 	}
-	if err == nil && !s.IsDryRun { // the file may list it again
+	if err == nil && !s.IsDryRun { // The file may list the same key again.
 		byName[k.Name] = &written
 	}
 	return err
+}
+
+// newSecret is the secret of an API key that apply has created. The secret is shown only once.
+type newSecret struct {
+	Account string `json:"account"`
+	Entity  string `json:"entity"`
+	Name    string `json:"name"`
+	Key     string `json:"id"`
+	Secret  string `json:"secret"`
 }
 
 func (w *fileWriter) createKey(ctx context.Context, k client.Key) (client.Key, error) {
@@ -197,14 +223,15 @@ func (w *fileWriter) createKey(ctx context.Context, k client.Key) (client.Key, e
 	return made, err
 }
 
-// changeKey writes a key that exists, if it differs or its write may take something over.
+// changeKey writes an existing key if the file's entry differs from the stored key, or if the write may take over a
+// setting from a lower admin or a customer.
 func (w *fileWriter) changeKey(ctx context.Context, k, present client.Key) (client.Key, error) {
 	s := w.s
 	k.ID = present.ID
 	k.Budgets = w.marks.withoutCreateOnly(k.Budgets)
 	InheritCadences(ctx, s, w.account, k.Budgets, present.Budgets)
 	put := func() (err error) {
-		if !s.IsDryRun { // the write repeats what the file leaves out, and must not undo what is newer than the list
+		if !s.IsDryRun { // Read the key again, so that the write undoes no change made since the keys were listed.
 			present, err = s.Key(ctx, w.account, k.ID)
 		}
 		if err == nil {
@@ -217,47 +244,22 @@ func (w *fileWriter) changeKey(ctx context.Context, k, present client.Key) (clie
 	switch {
 	case !skips(ctx, s, kindOf("keys").repeats, w.account, &present, new(completedKey(s, k, present))):
 		err = put()
-	case len(present.Policies) > 0, slices.ContainsFunc(k.Budgets, isLifetime): // from a lower admin, or from a customer
+	case len(present.Policies) > 0, slices.ContainsFunc(k.Budgets, isLifetime):
 		err = rewrite(s, put)
 	}
 	return present, err
 }
 
-// completedKey gives an entry what it leaves out of a stored key.
+// completedKey returns a key's entry with the stored key's policies and expiry, where the entry omits them.
 func completedKey(s *cli.Conn, k, present client.Key) client.Key {
 	hasSamePolicies := len(except(k.Policies, present.Policies))+len(except(present.Policies, k.Policies)) == 0
 	if k.Policies == nil || hasSamePolicies {
 		k.Policies = append([]string{}, present.Policies...)
 	}
 	k.ExpiresAt = cmp.Or(k.ExpiresAt, present.ExpiresAt)
-	if s.IsDryRun && present.RotationRenews && k.ExpiresAt.After(*present.ExpiresAt) { // a policy has shortened it
+	// A policy may shorten a key's lifetime.
+	if s.IsDryRun && present.RotationRenews && k.ExpiresAt.After(*present.ExpiresAt) {
 		k.ExpiresAt = present.ExpiresAt
 	}
 	return k
-}
-
-// newSecret is the secret of a key that was made. It is shown once.
-type newSecret struct {
-	Account string `json:"account"`
-	Entity  string `json:"entity"`
-	Name    string `json:"name"`
-	Key     string `json:"id"`
-	Secret  string `json:"secret"`
-}
-
-// PutPolicy writes a policy, whose budgets keep their time zones and anchors.
-func PutPolicy(ctx context.Context, s *cli.Conn, account string, p client.Policy) (client.Policy, error) {
-	if len(p.Budgets) > 0 {
-		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
-		if err != nil && !cli.IsHidden(err) {
-			return stored, message.New("The policy was not saved, because its current budgets could not be loaded: %w", err)
-		}
-		InheritCadences(ctx, s, account, p.Budgets, stored.Budgets)
-	}
-	if skipsListed(ctx, s, &p) {
-		return p, nil
-	}
-	stored, err := s.PutPolicy(ctx, account, p)
-	s.PrintWarnings(stored.Warnings...)
-	return stored, err
 }

@@ -16,215 +16,11 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A command or a file takes what it leaves out of a cadence from the budget that it changes; see change.MeantCadence.
-// The cluster does that too, but it cannot read a date.
+// If a command or a file omits the time zone or anchor of a budget's cadence, the stored budget supplies them; see
+// change.MeantCadence. The cluster does the same, but cannot read an anchor that is only a date.
 
-// resolveCadence completes a cadence from those of the budgets that differ in nothing else.
-func resolveCadence(
-	ctx context.Context, s *cli.Conn, account string, want client.Cadence, existing []client.Cadence,
-) client.Cadence {
-	anchorIn := func(zone string) *time.Time {
-		if want.Anchor == nil {
-			return nil
-		}
-		return new(s.ReadAnchor(ctx, account, *want.Anchor, zone, existing))
-	}
-	aligned := ""
-	if len(existing) > 1 { // only twins need it
-		aligned = alignedZone(ctx, s, account)
-	}
-	if i := change.MeantCadence(want, existing, aligned, anchorIn); i >= 0 {
-		if meant := existing[i]; want.Anchor != nil &&
-			cli.FormatTime(anchorIn(meant.Timezone)) != cli.FormatTime(meant.Anchor) { // release 0.5.0 read the date in UTC
-			fmt.Fprintf(s.Warnings, "warning: this budget already exists and does not reset at midnight in %[2]s, because it keeps its original start time, %[1]s. To make it reset at midnight, delete the budget and create it again.\n",
-				cli.FormatTime(meant.Anchor), meant.Timezone)
-		}
-		return existing[i]
-	}
-	switch {
-	case want.Timezone != "":
-	case want.Anchor != nil && len(existing) > 0:
-		want.Timezone = existing[0].Timezone
-	case want.Anchor != nil || s.IsDryRun: // which names the budget as the cluster would store it
-		want.Timezone = alignedZone(ctx, s, account)
-	}
-	want.Anchor = anchorIn(want.Timezone)
-	return want
-}
-
-// alignedZone returns the time zone that an account gives new budgets, or "" if the account cannot be read.
-func alignedZone(ctx context.Context, s *cli.Conn, account string) string {
-	if _, known := s.AlignedZones[account]; !known {
-		a, _ := s.Account(ctx, account) // the write says what is wrong, if anything is
-		a.ID = account
-		noteAlignment(s, a)
-	}
-	return s.AlignedZones[account]
-}
-
-func noteAlignment(s *cli.Conn, a client.Account) {
-	s.AlignedZones = map[string]string{a.ID: a.Timezone}
-}
-
-func KindOfBudget(a *client.Assignment) string { return cli.IdentityOf(a).Kind() }
-
-// CadencesLike returns the cadences of the stored budgets that differ from b in nothing else.
-func CadencesLike(b client.Budget, stored []client.Budget) (all []client.Cadence) {
-	kind := func(b client.Budget) string {
-		return KindOfBudget(&client.Assignment{Capability: b.Capability, Cadence: b.Cadence, Models: b.Models})
-	}
-	for _, other := range stored {
-		if kind(b) == kind(other) {
-			all = append(all, other.Cadence)
-		}
-	}
-	return all
-}
-
-// InheritCadences completes the budgets of a key, a policy or a default from those that they replace.
-func InheritCadences(ctx context.Context, s *cli.Conn, account string, budgets, stored []client.Budget) {
-	for i, b := range budgets {
-		budgets[i].Cadence = resolveCadence(ctx, s, account, b.Cadence, CadencesLike(b, stored))
-	}
-}
-
-// BudgetsOfKeyDefaults returns those of the account's defaults for keys, to which a new key's budgets are exceptions.
-// Of a default for a part of the account, or one that cannot be read, the preview warns.
-func BudgetsOfKeyDefaults(ctx context.Context, s *cli.Conn, account string) (budgets []client.Budget) {
-	defaults, _ := storedAs[client.Default](ctx, s, "defaults", account)
-	for _, d := range defaults {
-		if d.Type == schema.TypeKey && d.Under == account {
-			budgets = append(budgets, d.Budgets...)
-		}
-	}
-	return budgets
-}
-
-// maxReadSingly is how many budgets are looked up one by one. For more, an account's are listed once.
-const maxReadSingly = 20
-
-// readCadences reads the budgets that a write may change.
-func readCadences(
-	ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment,
-) (*cli.ExistingCadences, error) {
-	if known := s.Cadences[account]; known != nil {
-		return known, nil
-	}
-	stored, err := budgetsLike(ctx, s, account, budgets)
-	if err != nil && !cli.IsHidden(err) {
-		return nil, message.New("The time zones of the existing budgets could not be read: %w", err)
-	}
-	found := &cli.ExistingCadences{Of: map[string][]client.Cadence{}, Defaults: map[[2]string][]client.Default{}}
-	for _, x := range stored {
-		if a := x.(*client.Assignment); a.Policy == "" {
-			kind := KindOfBudget(a)
-			found.Of[kind] = append(found.Of[kind], a.Cadence)
-		}
-	}
-	if len(budgets) > maxReadSingly || slices.ContainsFunc(budgets, func(a client.Assignment) bool { return a.Subject != "" }) {
-		defaults, err := storedAs[client.Default](ctx, s, "defaults", account)
-		if err != nil && !cli.IsHidden(err) {
-			return nil, message.New("No time zone was given, and the default budget's time zone could not be read: %w", err)
-		}
-		for _, d := range defaults {
-			key := [2]string{d.Subject, d.Under}
-			found.Defaults[key] = append(found.Defaults[key], d)
-		}
-	}
-	if len(budgets) > maxReadSingly {
-		s.Cadences = map[string]*cli.ExistingCadences{account: found}
-	}
-	return found, nil
-}
-
-// budgetsLike returns stored budgets, among which are all that a write may change.
-func budgetsLike(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) (all []any, _ error) {
-	if len(budgets) > maxReadSingly || s.Lists.HasWhole(account, "assignments") {
-		return storedObjects(ctx, s, kindOf("assignments"), account, 0)
-	}
-	for _, a := range budgets {
-		filter := client.AssignmentFilter{Entity: a.Entity, Capability: a.Capability, Subject: a.Subject}
-		stored, err := client.Collect(s.Assignments(ctx, account, filter))
-		if err != nil && !cli.IsHidden(err) {
-			return nil, err
-		}
-		for i := range stored {
-			all = append(all, &stored[i])
-		}
-	}
-	return all, nil
-}
-
-// useFirstAddresses names members as their stored budgets do, so that a new address finds the budget that it changes.
-func useFirstAddresses(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) {
-	const prefix = schema.SubjectMember + ":"
-	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
-		return
-	}
-	members, isRead := s.MembersByAddress[account]
-	if !isRead {
-		members, _ = membersByAddress(ctx, s, account) // without them, the cluster still writes the right member's budget
-		s.MembersByAddress = map[string]map[string]client.Member{account: members}
-	}
-	for i, b := range budgets {
-		address, isMembers := strings.CutPrefix(schema.NormalSubject(b.Subject), prefix)
-		if m, found := members[address]; isMembers && found {
-			budgets[i].Subject = prefix + cmp.Or(m.LedgerEmail, m.Email)
-		}
-	}
-}
-
-// ResolveBudgets completes the cadences of budgets from those that they change, or from the default that they replace.
-func ResolveBudgets(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) error {
-	useFirstAddresses(ctx, s, account, budgets)
-	existing, err := readCadences(ctx, s, account, budgets)
-	if err != nil {
-		return err
-	}
-	listed := map[string]int{}
-	for i := range budgets {
-		listed[KindOfBudget(&budgets[i])]++
-	}
-	for i := range budgets {
-		a := &budgets[i]
-		cadences := existing.Of[KindOfBudget(a)]
-		name, _, _ := strings.Cut(a.Subject, ":")
-		for _, d := range existing.Defaults[[2]string{name, a.Entity}] {
-			if len(cadences) == 0 && name != "" {
-				cadences = CadencesLike(client.Budget{
-					Capability: a.Capability, Cadence: a.Cadence, Models: a.Models,
-				}, d.Budgets)
-			}
-		}
-		if listed[KindOfBudget(a)] > 1 { // the file tells them apart by zone or anchor, so neither inherits one
-			cadences = slices.DeleteFunc(slices.Clone(cadences), func(c client.Cadence) bool {
-				return cmp.Or(c.Timezone, "UTC") != cmp.Or(a.Cadence.Timezone, "UTC") || (c.Anchor == nil) != (a.Cadence.Anchor == nil)
-			})
-		}
-		a.Cadence = resolveCadence(ctx, s, account, a.Cadence, cadences)
-	}
-	return nil
-}
-
-// PutBudgets writes budgets with their cadences completed.
-func PutBudgets(
-	s *cli.Conn, ctx context.Context, account string, budgets []client.Assignment,
-) ([]client.Assignment, error) {
-	if err := ResolveBudgets(ctx, s, account, budgets); err != nil {
-		return nil, err
-	}
-	return putChanged(ctx, s, budgets, func(changed []client.Assignment) ([]client.Assignment, error) {
-		return s.PutAssignments(ctx, account, changed)
-	})
-}
-
-// StoredCadence returns a cadence as a node would check it, without its anchor.
-func StoredCadence(c client.Cadence) schema.Cadence {
-	return schema.Cadence{Every: schema.Every(c.Every), Count: int32(max(-1, min(c.Count, math.MaxInt32))), Timezone: c.Timezone}.Normal()
-}
-
-// BudgetOptions are the flags of a budget wherever it is written: for an entity, a key, a policy or a default. They
-// are for the budgets of the same command. Each command embeds them with a prefix for their variables.
+// BudgetOptions holds the flags shared by all commands that write budgets for an entity, a key, a policy or a default.
+// Each command embeds the struct with its own prefix for environment variables.
 type BudgetOptions struct {
 	Timezone        string     `option:"cadence.timezone" env:"TIMEZONE" help:"IANA time zone in which the budget resets, such as Europe/Berlin. By default, an existing budget keeps its time zone, and a new budget uses the account's." placeholder:"ZONE"`
 	Anchor          cli.Moment `option:"cadence.anchor" env:"ANCHOR" help:"A date or time on which the budget resets, in the budget's time zone. For example, 2027-01-15 resets a monthly budget on every 15th. Default: unchanged, or the start of each calendar period for a new budget." placeholder:"TIME"`
@@ -236,8 +32,8 @@ type BudgetOptions struct {
 	LowBalance      string     `option:"low_balance" env:"LOW_BALANCE" help:"Send an alert when the prepaid credit balance falls to this amount. Only for a budget that never resets." placeholder:"AMOUNT"`
 }
 
-// ApplyTo gives budgets the options that they do not have themselves. An option for one kind of budget, those that reset
-// or those that do not, goes to that kind alone, and is an error if there is none.
+// ApplyTo copies the flags' options to budgets that lack them. The anchor and carry-over go to budgets that reset, and
+// the low balance to budgets that never reset. If no budget suits an option, the result is an error.
 func (o *BudgetOptions) ApplyTo(ctx context.Context, s *cli.Conn, budgets []client.Budget) error {
 	resets := func(b client.Budget) bool { return b.Cadence.Every != "never" }
 	allReset := !slices.ContainsFunc(budgets, func(b client.Budget) bool { return !resets(b) })
@@ -274,4 +70,211 @@ func (o *BudgetOptions) ApplyTo(ctx context.Context, s *cli.Conn, budgets []clie
 		}
 	}
 	return nil
+}
+
+// PutBudgets fills in the budgets' omitted time zones and anchors, and writes the budgets that have changed.
+func PutBudgets(
+	s *cli.Conn, ctx context.Context, account string, budgets []client.Assignment,
+) ([]client.Assignment, error) {
+	if err := ResolveBudgets(ctx, s, account, budgets); err != nil {
+		return nil, err
+	}
+	return putChanged(ctx, s, budgets, func(changed []client.Assignment) ([]client.Assignment, error) {
+		return s.PutAssignments(ctx, account, changed)
+	})
+}
+
+// ResolveBudgets copies omitted time zones and anchors from the stored budgets or defaults that the budgets replace.
+func ResolveBudgets(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) error {
+	useFirstAddresses(ctx, s, account, budgets)
+	existing, err := readCadences(ctx, s, account, budgets)
+	if err != nil {
+		return err
+	}
+	listed := map[string]int{}
+	for i := range budgets {
+		listed[KindOfBudget(&budgets[i])]++
+	}
+	for i := range budgets {
+		a := &budgets[i]
+		cadences := existing.Of[KindOfBudget(a)]
+		name, _, _ := strings.Cut(a.Subject, ":")
+		for _, d := range existing.Defaults[[2]string{name, a.Entity}] {
+			if len(cadences) == 0 && name != "" {
+				cadences = CadencesLike(client.Budget{
+					Capability: a.Capability, Cadence: a.Cadence, Models: a.Models,
+				}, d.Budgets)
+			}
+		}
+		if listed[KindOfBudget(a)] > 1 { // Entries that differ only in time zone or anchor inherit neither.
+			cadences = slices.DeleteFunc(slices.Clone(cadences), func(c client.Cadence) bool {
+				return cmp.Or(c.Timezone, "UTC") != cmp.Or(a.Cadence.Timezone, "UTC") || (c.Anchor == nil) != (a.Cadence.Anchor == nil)
+			})
+		}
+		a.Cadence = resolveCadence(ctx, s, account, a.Cadence, cadences)
+	}
+	return nil
+}
+
+// resolveCadence fills in the time zone and the anchor of the wanted cadence. existing holds the cadences of the stored
+// budgets that match the new budget in all other respects.
+func resolveCadence(
+	ctx context.Context, s *cli.Conn, account string, want client.Cadence, existing []client.Cadence,
+) client.Cadence {
+	anchorIn := func(zone string) *time.Time {
+		if want.Anchor == nil {
+			return nil
+		}
+		return new(s.ReadAnchor(ctx, account, *want.Anchor, zone, existing))
+	}
+	accountZone := ""
+	if len(existing) > 1 { // The account's time zone is needed only to choose among several budgets.
+		accountZone = alignedZone(ctx, s, account)
+	}
+	if i := change.MeantCadence(want, existing, accountZone, anchorIn); i >= 0 {
+		if meant := existing[i]; want.Anchor != nil &&
+			// Release 0.5.0 read dates in UTC.
+			cli.FormatTime(anchorIn(meant.Timezone)) != cli.FormatTime(meant.Anchor) {
+			fmt.Fprintf(s.Warnings, "warning: this budget already exists and does not reset at midnight in %[2]s, because it keeps its original start time, %[1]s. To make it reset at midnight, delete the budget and create it again.\n",
+				cli.FormatTime(meant.Anchor), meant.Timezone)
+		}
+		return existing[i]
+	}
+	switch {
+	case want.Timezone != "":
+	case want.Anchor != nil && len(existing) > 0:
+		want.Timezone = existing[0].Timezone
+	case want.Anchor != nil || s.IsDryRun: // A dry run names the budget as the cluster would store it.
+		want.Timezone = alignedZone(ctx, s, account)
+	}
+	want.Anchor = anchorIn(want.Timezone)
+	return want
+}
+
+// alignedZone returns the time zone that an account gives new budgets, or "" if the account cannot be read.
+func alignedZone(ctx context.Context, s *cli.Conn, account string) string {
+	if _, known := s.AlignedZones[account]; !known {
+		a, _ := s.Account(ctx, account) // If the account cannot be read, the later write reports any error.
+		a.ID = account
+		noteAlignment(s, a)
+	}
+	return s.AlignedZones[account]
+}
+
+func noteAlignment(s *cli.Conn, a client.Account) {
+	s.AlignedZones = map[string]string{a.ID: a.Timezone}
+}
+
+// KindOfBudget returns the name that identifies a budget, without the time zone and the anchor.
+func KindOfBudget(a *client.Assignment) string { return cli.IdentityOf(a).Kind() }
+
+// CadencesLike returns the cadences of the stored budgets that match the given budget apart from time zone and anchor.
+func CadencesLike(b client.Budget, stored []client.Budget) (all []client.Cadence) {
+	kind := func(b client.Budget) string {
+		return KindOfBudget(&client.Assignment{Capability: b.Capability, Cadence: b.Cadence, Models: b.Models})
+	}
+	for _, other := range stored {
+		if kind(b) == kind(other) {
+			all = append(all, other.Cadence)
+		}
+	}
+	return all
+}
+
+// InheritCadences copies omitted time zones and anchors from the stored budgets of a key, a policy or a default.
+func InheritCadences(ctx context.Context, s *cli.Conn, account string, budgets, stored []client.Budget) {
+	for i, b := range budgets {
+		budgets[i].Cadence = resolveCadence(ctx, s, account, b.Cadence, CadencesLike(b, stored))
+	}
+}
+
+// BudgetsOfKeyDefaults returns the budgets that account-wide defaults give to every key. A new key's own budgets
+// override them. Narrower or unreadable defaults are ignored, since the cluster's preview warns about those.
+func BudgetsOfKeyDefaults(ctx context.Context, s *cli.Conn, account string) (budgets []client.Budget) {
+	defaults, _ := storedAs[client.Default](ctx, s, "defaults", account)
+	for _, d := range defaults {
+		if d.Type == schema.TypeKey && d.Under == account {
+			budgets = append(budgets, d.Budgets...)
+		}
+	}
+	return budgets
+}
+
+// maxReadSingly is the most budgets that are looked up one by one. For more, the account's budgets are listed once.
+const maxReadSingly = 20
+
+// readCadences reads the cadences of the stored budgets and defaults that writing the given budgets may replace.
+func readCadences(
+	ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment,
+) (*cli.ExistingCadences, error) {
+	if known := s.Cadences[account]; known != nil {
+		return known, nil
+	}
+	stored, err := budgetsLike(ctx, s, account, budgets)
+	if err != nil && !cli.IsHidden(err) {
+		return nil, message.New("The time zones of the existing budgets could not be read: %w", err)
+	}
+	found := &cli.ExistingCadences{Of: map[string][]client.Cadence{}, Defaults: map[[2]string][]client.Default{}}
+	for _, x := range stored {
+		if a := x.(*client.Assignment); a.Policy == "" {
+			kind := KindOfBudget(a)
+			found.Of[kind] = append(found.Of[kind], a.Cadence)
+		}
+	}
+	if len(budgets) > maxReadSingly || slices.ContainsFunc(budgets, func(a client.Assignment) bool { return a.Subject != "" }) {
+		defaults, err := storedAs[client.Default](ctx, s, "defaults", account)
+		if err != nil && !cli.IsHidden(err) {
+			return nil, message.New("No time zone was given, and the default budget's time zone could not be read: %w", err)
+		}
+		for _, d := range defaults {
+			key := [2]string{d.Subject, d.Under}
+			found.Defaults[key] = append(found.Defaults[key], d)
+		}
+	}
+	if len(budgets) > maxReadSingly {
+		s.Cadences = map[string]*cli.ExistingCadences{account: found}
+	}
+	return found, nil
+}
+
+// budgetsLike returns at least those stored budgets that writing the given budgets may change.
+func budgetsLike(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) (all []any, _ error) {
+	if len(budgets) > maxReadSingly || s.Lists.HasWhole(account, "assignments") {
+		return storedObjects(ctx, s, kindOf("assignments"), account, 0)
+	}
+	for _, a := range budgets {
+		filter := client.AssignmentFilter{Entity: a.Entity, Capability: a.Capability, Subject: a.Subject}
+		stored, err := client.Collect(s.Assignments(ctx, account, filter))
+		if err != nil && !cli.IsHidden(err) {
+			return nil, err
+		}
+		for i := range stored {
+			all = append(all, &stored[i])
+		}
+	}
+	return all, nil
+}
+
+// useFirstAddresses rewrites budgets for members to use each member's first email address, as stored budgets do.
+func useFirstAddresses(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) {
+	const prefix = schema.SubjectMember + ":"
+	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
+		return
+	}
+	members, isRead := s.MembersByAddress[account]
+	if !isRead {
+		members, _ = membersByAddress(ctx, s, account) // The cluster finds the member even if this fails.
+		s.MembersByAddress = map[string]map[string]client.Member{account: members}
+	}
+	for i, b := range budgets {
+		address, isMembers := strings.CutPrefix(schema.NormalSubject(b.Subject), prefix)
+		if m, found := members[address]; isMembers && found {
+			budgets[i].Subject = prefix + cmp.Or(m.LedgerEmail, m.Email)
+		}
+	}
+}
+
+// StoredCadence converts a cadence to the form that a node validates. The anchor is dropped.
+func StoredCadence(c client.Cadence) schema.Cadence {
+	return schema.Cadence{Every: schema.Every(c.Every), Count: int32(max(-1, min(c.Count, math.MaxInt32))), Timezone: c.Timezone}.Normal()
 }

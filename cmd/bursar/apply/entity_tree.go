@@ -9,20 +9,21 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// entityTree reads an account's entities as they are needed.
+// entityTree reads an account's entities on demand and caches them.
 type entityTree struct {
 	s       *cli.Conn
 	account string
 	known   map[string]client.Entity
 	asked   int
-	Err     error // the first
+	Err     error // Err is the first read error, other than a missing or forbidden entity.
 }
 
+// NewEntityTree returns an empty cache of an account's entities.
 func NewEntityTree(s *cli.Conn, account string) *entityTree {
 	return &entityTree{s: s, account: account, known: map[string]client.Entity{account: {ID: account}}}
 }
 
-// get returns an entity. It is empty if the caller cannot read it.
+// get returns the entity with the given ID, or the zero Entity if the caller cannot read that entity.
 func (t *entityTree) get(ctx context.Context, id string) client.Entity {
 	if e, ok := t.known[id]; ok || t.asked > maxAsked {
 		return e
@@ -30,7 +31,7 @@ func (t *entityTree) get(ctx context.Context, id string) client.Entity {
 	var err error
 	t.asked++
 	bound := t.s.MaxListed
-	if t.s.Lists.HasWhole(t.account, "entities") { // which costs no request
+	if t.s.Lists.HasWhole(t.account, "entities") { // The list is cached, so reading it costs no request.
 		t.asked = maxAsked + 1
 		bound = 0
 	}
@@ -54,16 +55,16 @@ func (t *entityTree) setAll(all []client.Entity) {
 	}
 }
 
-// Chain returns the ids of an entity and of those above it.
+// Chain returns the IDs of an entity and of its ancestors, nearest first.
 func (t *entityTree) Chain(ctx context.Context, id string) (ids []string) {
-	for id != "" && !slices.Contains(ids, id) { // moves between two reads can make a circle
+	for id != "" && !slices.Contains(ids, id) { // Entities that move between two reads can form a cycle.
 		ids = append(ids, id)
 		id = cli.TextOf(t.get(ctx, id).Parent)
 	}
 	return ids
 }
 
-// Fault says why a reference has no effect, or returns "".
+// Fault returns why a reference has no effect (its entity is archived or has moved), or "" for a valid reference.
 func (t *entityTree) Fault(ctx context.Context, r change.Reference) string {
 	chain := t.Chain(ctx, r.ID)
 	switch {

@@ -19,7 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// The files of an account's export. docs/audit.md describes them.
+// These are the names of the files in an account's export. docs/audit.md describes the files.
 const (
 	exportLedger        = "ledger.ndjson"
 	exportAudit         = "audit.ndjson"
@@ -32,7 +32,12 @@ const (
 	exportManifest      = "manifest.json"
 )
 
-// ExportCommand writes all that a customer takes with them into a directory.
+const (
+	MaxExportFile    = 256 << 20 // MaxExportFile is the size, in bytes, of the largest file that bursar import reads.
+	MaxProblemsShown = 50        // MaxProblemsShown is the most problems that an export or an import prints.
+)
+
+// ExportCommand is "bursar account export", which writes an account's records and configuration to a directory.
 type ExportCommand struct {
 	Account   string `arg:"" help:"ID of the account."`
 	Directory string `arg:"" help:"Directory to write; it must be new or empty." placeholder:"DIR"`
@@ -40,26 +45,14 @@ type ExportCommand struct {
 	cli.AdminFlags
 }
 
-// Help is shown below the flags' summary.
+// Help returns the long description of the command.
 func (*ExportCommand) Help() string {
 	return `Exports the account's ledger, finalized statements, audit trail and configuration. Secrets are not included.
 To load the configuration into another cluster, run bursar apply with the exported account.yaml.
 Freeze the account before you export it, or later calls will be missing from the export.`
 }
 
-// accountExport is an export under way, and its manifest in the end.
-type accountExport struct {
-	Account     string   `json:"account"`
-	LedgerLines int64    `json:"ledger_lines"`
-	Statements  int      `json:"statements"`
-	Files       []string `json:"files"`
-	NotApplied  []string `json:"not_applied"` // what bursar apply does not bring back
-
-	s           *cli.Conn
-	dir         string
-	withCluster bool
-}
-
+// Run writes the export and prints a summary. The directory must be new or empty.
 func (c *ExportCommand) Run(ctx context.Context, k *kong.Context) error {
 	switch present, err := os.ReadDir(c.Directory); {
 	case len(present) > 0:
@@ -87,7 +80,20 @@ func (c *ExportCommand) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-// writeAll writes the audit trail late, so that it has the export of the ledger, and the manifest last.
+// accountExport is an export in progress. Its exported fields become manifest.json.
+type accountExport struct {
+	Account     string   `json:"account"`
+	LedgerLines int64    `json:"ledger_lines"`
+	Statements  int      `json:"statements"`
+	Files       []string `json:"files"`
+	NotApplied  []string `json:"not_applied"` // NotApplied lists the things that bursar apply cannot restore.
+
+	s           *cli.Conn
+	dir         string
+	withCluster bool
+}
+
+// writeAll writes every file. The audit trail follows the ledger, so that the trail records the ledger's export.
 func (e *accountExport) writeAll(ctx context.Context, account client.Account, shown *cli.Progress) error {
 	defer shown.Done()
 	err := e.write(exportLedger, func(w io.Writer) (err error) {
@@ -112,7 +118,7 @@ func (e *accountExport) writeAll(ctx context.Context, account client.Account, sh
 	return e.write(exportManifest, func(w io.Writer) error { return cli.WriteJSON(w, e) })
 }
 
-// write makes one file of the export. name has slashes.
+// write creates one file of the export. The name is a slash-separated path within the export's directory.
 func (e *accountExport) write(name string, fill func(io.Writer) error) error {
 	path := filepath.Join(e.dir, filepath.FromSlash(name))
 	err := os.MkdirAll(filepath.Dir(path), 0o700)
@@ -146,7 +152,7 @@ func (e *accountExport) writeStatements(ctx context.Context) error {
 	return err
 }
 
-// writeRecords writes a list to a file as the API has it. An empty list has no file.
+// writeRecords writes API objects unchanged to records/NAME.ndjson. It creates no file for an empty list.
 func writeRecords[T any](e *accountExport, name string, all []T) error {
 	if len(all) == 0 {
 		return nil
@@ -154,7 +160,7 @@ func writeRecords[T any](e *accountExport, name string, all []T) error {
 	return e.write("records/"+name+".ndjson", func(w io.Writer) error { return writeJSONLines(w, "", all) })
 }
 
-// writeJSONLines writes one object a line. With a name, each is that member of an object.
+// writeJSONLines writes one JSON value per line. If name is not empty, each value is wrapped as {name: value}.
 func writeJSONLines[T any](w io.Writer, name string, all []T) error {
 	out := json.NewEncoder(w)
 	for _, item := range all {
@@ -190,8 +196,3 @@ func (e *accountExport) report() error {
 	}
 	return err
 }
-
-const (
-	MaxExportFile    = 256 << 20 // bytes
-	MaxProblemsShown = 50
-)

@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// grantRecord is a credit grant with the budget that has it.
+// grantRecord is an exported credit grant, with the budget that holds the grant.
 type grantRecord struct {
 	Assignment string `json:"assignment"`
 	Entity     string `json:"entity"`
@@ -22,13 +22,24 @@ type grantRecord struct {
 	client.CreditGrant
 }
 
-// debitRecord is a debit with the budget that has it.
+// debitRecord is an exported debit of credits, with the ID of the debited budget.
 type debitRecord struct {
 	Assignment string `json:"assignment"`
 	client.CreditDebit
 }
 
-// creditGrants records the grants and debits of all budgets. They were paid for, so what remains of them must not get lost unseen.
+type periodRecord struct {
+	Entity string `json:"entity"`
+	client.PlanPeriod
+}
+
+type totalRecord struct {
+	Entity string `json:"entity"`
+	client.PeriodTotal
+}
+
+// creditGrants exports the credit grants and debits of all budgets, and customers' plans. Credits were paid for and
+// apply does not restore them, so the export reports the grants that still have a balance or will renew.
 func (b *specBuilder) creditGrants(ctx context.Context) {
 	var prepaid []client.Balance
 	var holders []string
@@ -61,14 +72,14 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 	b.plans(ctx, slices.Compact(holders))
 }
 
-// withDebits leaves out the budgets of those spenders who are known to have had no debit.
+// withDebits filters prepaid budgets to save requests, dropping those whose spender is known to have no debits.
 func (b *specBuilder) withDebits(ctx context.Context, prepaid []client.Balance) []client.Balance {
 	if len(prepaid) <= maxReadSingly {
 		return prepaid
 	}
 	debits := map[[2]string]uint64{}
 	for p, err := range b.s.CreditPositions(ctx, b.Account, client.AssignmentFilter{}) {
-		if err != nil { // each budget is asked, then
+		if err != nil { // Without the counts, the debits of every budget must be read.
 			return prepaid
 		}
 		debits[[2]string{p.Entity, p.Subject}] += p.Debits
@@ -79,10 +90,48 @@ func (b *specBuilder) withDebits(ctx context.Context, prepaid []client.Balance) 
 	})
 }
 
-// exportReaders is how many requests an export has under way, for what the API lists only by customer.
+// plans exports the plans of the given entities, with each plan's closed periods and period totals.
+func (b *specBuilder) plans(ctx context.Context, entities []string) {
+	plans := recordEach(ctx, b, "plans", entities, func(ctx context.Context, id string) ([]client.EntityPlan, error) {
+		p, err := b.s.EntityPlan(ctx, b.Account, id)
+		if err != nil || p.Status == "none" {
+			return nil, unlessGone(err)
+		}
+		return []client.EntityPlan{p}, nil
+	})
+	if len(plans) == 0 {
+		return
+	}
+	closed, errList := b.closedPeriods(ctx)
+	recordEach(ctx, b, "plan-periods", plans, func(ctx context.Context, p client.EntityPlan) (_ []periodRecord, err error) {
+		all := closed[p.Entity]
+		if errList != nil { // After an upgrade, the account-wide list of periods takes a while to build.
+			all, err = client.Collect(b.s.PlanPeriods(ctx, b.Account, p.Entity))
+		}
+		return cli.Mapped(all, func(x client.PlanPeriod) periodRecord { return periodRecord{p.Entity, x} }), err
+	})
+	recordEach(ctx, b, "period-totals", plans, func(ctx context.Context, p client.EntityPlan) ([]totalRecord, error) {
+		all, err := client.Collect(b.s.PeriodTotals(ctx, b.Account, p.Entity))
+		return cli.Mapped(all,
+			func(x client.PeriodTotal) totalRecord { return totalRecord{p.Entity, x} }), unlessGone(err)
+	})
+	b.notApplied("customers' plans (%d); their terms, periods and balances are in records/plans.ndjson", len(plans))
+}
+
+// closedPeriods returns the closed plan periods of each customer, newest first.
+func (b *specBuilder) closedPeriods(ctx context.Context) (map[string][]client.PlanPeriod, error) {
+	all, err := client.Collect(b.s.ClosedPeriods(ctx, b.Account, time.Time{}))
+	byCustomer := map[string][]client.PlanPeriod{}
+	for _, p := range slices.Backward(all) {
+		byCustomer[p.Entity] = append(byCustomer[p.Entity], p.PlanPeriod)
+	}
+	return byCustomer, err
+}
+
+// exportReaders is the number of concurrent requests for records that the API lists only per customer.
 const exportReaders = 8
 
-// readEach reads something of each owner, and returns all in the order of the owners.
+// readEach calls read concurrently for every owner, and concatenates the results in the order of the owners.
 func readEach[Owner, T any](ctx context.Context, owners []Owner, read func(context.Context, Owner) ([]T, error)) ([]T, error) {
 	readers, ctx := errgroup.WithContext(ctx)
 	readers.SetLimit(exportReaders)
@@ -97,7 +146,7 @@ func readEach[Owner, T any](ctx context.Context, owners []Owner, read func(conte
 	return slices.Concat(results...), err
 }
 
-// recordEach is readEach, and writes the result to a file of records.
+// recordEach reads the records of every owner, writes them to records/NAME.ndjson, and returns them.
 func recordEach[Owner, T any](
 	ctx context.Context, b *specBuilder, name string, owners []Owner, read func(context.Context, Owner) ([]T, error),
 ) []T {
@@ -113,58 +162,10 @@ func recordEach[Owner, T any](
 	return all
 }
 
-// unlessGone drops the error of an object that has been deleted since it was listed.
+// unlessGone turns ErrNotFound into nil, because an object may be deleted after the export has listed it.
 func unlessGone(err error) error {
 	if errors.Is(err, client.ErrNotFound) {
 		return nil
 	}
 	return err
-}
-
-type periodRecord struct {
-	Entity string `json:"entity"`
-	client.PlanPeriod
-}
-
-type totalRecord struct {
-	Entity string `json:"entity"`
-	client.PeriodTotal
-}
-
-// plans records the plans of some entities, with their closed periods.
-func (b *specBuilder) plans(ctx context.Context, entities []string) {
-	plans := recordEach(ctx, b, "plans", entities, func(ctx context.Context, id string) ([]client.EntityPlan, error) {
-		p, err := b.s.EntityPlan(ctx, b.Account, id)
-		if err != nil || p.Status == "none" {
-			return nil, unlessGone(err)
-		}
-		return []client.EntityPlan{p}, nil
-	})
-	if len(plans) == 0 {
-		return
-	}
-	closed, errList := b.closedPeriods(ctx)
-	recordEach(ctx, b, "plan-periods", plans, func(ctx context.Context, p client.EntityPlan) (_ []periodRecord, err error) {
-		all := closed[p.Entity]
-		if errList != nil { // after an upgrade, the cluster takes a while to make that list
-			all, err = client.Collect(b.s.PlanPeriods(ctx, b.Account, p.Entity))
-		}
-		return cli.Mapped(all, func(x client.PlanPeriod) periodRecord { return periodRecord{p.Entity, x} }), err
-	})
-	recordEach(ctx, b, "period-totals", plans, func(ctx context.Context, p client.EntityPlan) ([]totalRecord, error) {
-		all, err := client.Collect(b.s.PeriodTotals(ctx, b.Account, p.Entity))
-		return cli.Mapped(all,
-			func(x client.PeriodTotal) totalRecord { return totalRecord{p.Entity, x} }), unlessGone(err)
-	})
-	b.notApplied("customers' plans (%d); their terms, periods and balances are in records/plans.ndjson", len(plans))
-}
-
-// closedPeriods returns those of each customer, newest first.
-func (b *specBuilder) closedPeriods(ctx context.Context) (map[string][]client.PlanPeriod, error) {
-	all, err := client.Collect(b.s.ClosedPeriods(ctx, b.Account, time.Time{}))
-	byCustomer := map[string][]client.PlanPeriod{}
-	for _, p := range slices.Backward(all) {
-		byCustomer[p.Entity] = append(byCustomer[p.Entity], p.PlanPeriod)
-	}
-	return byCustomer, err
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// These kinds are not exported just as the API has them.
+// This file exports the resources whose entries in a configuration file differ from the API's objects.
 
-// isUnlistedEntity reports whether files leave an entity out. They list the root only for its switch.
+// isUnlistedEntity reports whether files omit an entity: a key, an archived entity, or a root without Observe set.
 func isUnlistedEntity(e *client.Entity) bool {
 	isPlainRoot := e.Parent == nil && e.Observe == nil
 	return isPlainRoot || e.Type == schema.TypeKey || e.Archived
 }
 
-// entities returns those that are neither archived nor keys, parents first.
+// entities returns the file entries of the entities that are neither archived nor keys, parents first.
 func (b *specBuilder) entities(_ context.Context, stored []any) any {
 	var out []fileObject
 	all := valuesOf[client.Entity](stored)
@@ -61,7 +61,7 @@ func (b *specBuilder) has(entity string) bool {
 	return ok
 }
 
-// allocationsOfCredits returns the ids of the allocations that have no pool above them but a balance.
+// allocationsOfCredits returns the IDs of the allocated budgets whose only pool is a balance of prepaid credits.
 func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.Assignment) map[string]bool {
 	name := func(a client.Assignment, entity string) string {
 		a.Entity = entity
@@ -92,7 +92,7 @@ func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.
 	return found
 }
 
-// budgets returns those that no policy, default or key brings along. A pool comes before its allocations.
+// budgets exports the budgets that belong to no policy, default or key. A pool precedes its allocations.
 func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	setting := change.Of[client.Assignment]()
 	members, err := membersByAddress(ctx, b.s, b.Account)
@@ -113,13 +113,14 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	for _, a := range valuesOf[client.Assignment](stored) {
 		a.FromExport = written[schema.Spender{Entity: a.Entity, Subject: a.Subject}] > schema.MaxWrittenBudgets
 		address, isMembers := strings.CutPrefix(a.Subject, schema.SubjectMember+":")
-		if m, found := members[address]; isMembers && found { // another cluster does not know their first address
+		// Another cluster knows only the member's current address.
+		if m, found := members[address]; isMembers && found {
 			a.Subject = schema.SubjectMember + ":" + m.Email
 		}
 		if a.Policy != "" || a.Default != "" {
 			continue
 		}
-		if ofCredits[a.ID] { // where the file restores the account, there are no credits to allocate yet
+		if ofCredits[a.ID] { // A restored account has no credits to allocate yet.
 			a.Mode = string(schema.Cap)
 		}
 		o := change.ObjectOf(a)
@@ -129,7 +130,7 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 		}
 		entry := b.form.object(setting, o, "")
 		entry.set(createOnly, a.CustomerManaged || ofCredits[a.ID])
-		entry["backfill"] = a.Backfill // left out, it would be on
+		entry["backfill"] = a.Backfill // Backfill is on if the field is omitted.
 		all = append(all, budget{b.depth[a.Entity], a.Entity + " " + budgetName(o), entry})
 	}
 	slices.SortFunc(all, func(x, y budget) int { return cmp.Or(cmp.Compare(x.depth, y.depth), cmp.Compare(x.name, y.name)) })
@@ -144,12 +145,12 @@ func (b *specBuilder) defaultEntry(ctx context.Context, d *client.Default) fileO
 	o := objectIn(b.form, b.withSharedOptions(*d))
 	o.set(createOnly, d.CustomerManaged)
 	if d.Backfill == nil {
-		o["backfill"] = false // left out, it would be on
+		o["backfill"] = false // Backfill is on if the field is omitted.
 	}
 	return o
 }
 
-// withSharedOptions states the options of a default's budgets once, if all have the same.
+// withSharedOptions moves the options of a default's budgets up to the default's entry, if all the budgets agree.
 func (b *specBuilder) withSharedOptions(d client.Default) defaultEntry {
 	first := d.Budgets[0]
 	differs := func(x client.Budget) bool {
@@ -183,7 +184,8 @@ func (b *specBuilder) policy(ctx context.Context, p *client.Policy) fileObject {
 	return b.form.object(setting, o, "")
 }
 
-// keys returns the active keys that belong to no person. apply knows a key by its entity and name.
+// keys returns the file entries of the active keys that belong to no person. Apply identifies a key by entity and name,
+// so a second key with the same entity and name is left out.
 func (b *specBuilder) keys(_ context.Context, stored []any) any {
 	var out []fileObject
 	taken, others := map[string]bool{}, 0
@@ -201,7 +203,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 			slices.SortFunc(k.Budgets, func(x, y client.Budget) int {
 				return cmp.Compare(budgetName(change.ObjectOf(x)), budgetName(change.ObjectOf(y)))
 			})
-			if k.RotationRenews { // the policy gives the new secret its own
+			if k.RotationRenews { // The key's policy sets the expiry of the new secret.
 				k.ExpiresAt = nil
 			}
 			o := objectIn(b.form, k)
@@ -217,7 +219,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 	return out
 }
 
-// markKey marks what a customer manages in a key's entry.
+// markKey sets create_only on an exported key, and on each of the key's budgets, if a customer manages them.
 func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 	entry.set(createOnly, k.CustomerManaged)
 	budgets, _ := entry["budgets"].([]any)
@@ -256,7 +258,7 @@ func (b *specBuilder) directory(ctx context.Context, d *client.Directory) fileOb
 	return objectIn(b.form, *d)
 }
 
-// existingRoles leaves out the groups whose role was deleted, which apply refuses.
+// existingRoles drops the group-to-role rules whose role has been deleted, because apply would refuse those rules.
 func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRole) (kept []client.GroupRole) {
 	roles, err := client.Collect(b.s.Roles(ctx, b.Account))
 	b.fail(err)
@@ -270,7 +272,8 @@ func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRo
 	return kept
 }
 
-// buyers returns those of the entities that the file has. The API has no list of them, so the audit trail says where to ask.
+// buyers returns the invoice buyers of the exported entities, by entity ID. The API cannot list buyers, so the audit
+// trail is searched for the entities that were given a buyer.
 func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	entities := map[string]bool{}
 	for entry, err := range b.s.AccountAudit(ctx, b.Account, client.AuditFilter{Action: "buyer.put", Outcome: schema.OutcomeOK}) {
@@ -287,14 +290,14 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	b.fail(err)
 	out := map[string]fileObject{}
 	for i, party := range parties {
-		if o := objectIn(b.form, party); len(o) > 0 { // or it was cleared
+		if o := objectIn(b.form, party); len(o) > 0 { // An empty buyer has been cleared.
 			out[ids[i]] = o
 		}
 	}
 	return out
 }
 
-// usedTypes returns the entity types that the file refers to, and those that they allow as parents.
+// usedTypes returns the entity types that the export refers to, and the types allowed as their parents.
 func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
 	var out []fileObject
 	all := valuesOf[client.EntityType](stored)
@@ -309,7 +312,7 @@ func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
 		}
 	}
 	for _, t := range all {
-		for _, parent := range b.parentTypes[t.ID] { // an entity has stayed in its place when the rule of its type changed
+		for _, parent := range b.parentTypes[t.ID] { // An entity may predate its type's current rule for parents.
 			if len(t.Parents) > 0 && !slices.Contains(t.Parents, parent) {
 				t.Parents = append(t.Parents, parent)
 			}
@@ -324,7 +327,7 @@ func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
 
 func (b *specBuilder) usedCapabilities(_ context.Context, stored []any) any {
 	var out []fileObject
-	isFeature := map[string]bool{} // a price is refused unless its feature is defined
+	isFeature := map[string]bool{} // A feature rate is refused unless the feature's metric is defined.
 	for id := range b.capabilities {
 		for feature := range FeatureRatesOf(b.allCapabilities[id]) {
 			isFeature[feature] = true
@@ -339,6 +342,7 @@ func (b *specBuilder) usedCapabilities(_ context.Context, stored []any) any {
 	return out
 }
 
+// FeatureRatesOf returns a metric's rates by feature, or nil if the metric has none.
 func FeatureRatesOf(c client.Capability) map[string]string {
 	if c.FeatureRates == nil {
 		return nil

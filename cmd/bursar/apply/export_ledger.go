@@ -13,21 +13,21 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// WriteLedger writes an account's ledger as CSV or NDJSON, exactly as the node sends it, and counts the lines.
+// WriteLedger writes an account's ledger as CSV or NDJSON, exactly as the node sends it. It returns the line count.
 func WriteLedger(
-	ctx context.Context, s *cli.Conn, account string, filter client.LedgerFilter, format string, f io.Writer, shown *cli.Progress,
+	ctx context.Context, s *cli.Conn, account string, filter client.LedgerFilter, format string, w io.Writer, progress *cli.Progress,
 ) (n int64, err error) {
 	types := map[string]string{cli.OutputCSV: client.CSV, cli.OutputNDJSON: client.NDJSON}
-	out := bufio.NewWriter(f)
-	counted := &countedRecords{progress: cli.Transferred{Shown: shown, What: "exporting"}, csv: format == cli.OutputCSV}
+	out := bufio.NewWriter(w)
+	counted := &countedRecords{progress: cli.Transferred{Shown: progress, What: "exporting"}, csv: format == cli.OutputCSV}
 	err = s.ExportLedger(ctx, account, filter, types[format], io.MultiWriter(out, counted))
 	return counted.records(), errors.Join(err, out.Flush())
 }
 
-// countedRecords counts the records that pass: line ends outside of quotes.
+// countedRecords is a writer that counts CSV or NDJSON records by counting the newlines outside quotes.
 type countedRecords struct {
 	progress cli.Transferred
-	csv      bool // it has a header, and quotes
+	csv      bool // CSV has a header line, and quoted fields may contain newlines.
 	quoted   bool
 	ends     int64
 }
@@ -52,7 +52,7 @@ func (c *countedRecords) records() int64 {
 	return c.ends
 }
 
-// WriteOffNotes returns a line for each write-off.
+// WriteOffNotes returns one line of warning for each range of ledger lines that was lost and written off.
 func WriteOffNotes(all []client.WriteOff) string {
 	var notes strings.Builder
 	for _, w := range all {
@@ -62,9 +62,9 @@ func WriteOffNotes(all []client.WriteOff) string {
 	return notes.String()
 }
 
-// NoteWriteOffs states the write-offs in a filter's time.
+// NoteWriteOffs prints a warning for each range of lost ledger lines that overlaps the filter's time range.
 func NoteWriteOffs(ctx context.Context, s *cli.Conn, w io.Writer, account string, f client.LedgerFilter) {
-	all, _ := s.WriteOffs(ctx, account) // a caller may be allowed only a part of the account
+	all, _ := s.WriteOffs(ctx, account) // A caller limited to part of the account may be refused this list.
 	for i, x := range all {
 		if !x.LastAt.Before(f.From) && (f.To.IsZero() || x.FirstAt.Before(f.To)) {
 			fmt.Fprint(w, WriteOffNotes(all[i:i+1]))

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// writeForApply writes a file of an export, and returns its texts. One that is larger than apply reads is written in
-// parts: account.yaml, account-2.yaml and so on.
+// writeForApply writes an exported configuration as YAML, and returns the text of each file written. A configuration
+// too large for apply is split into account.yaml, account-2.yaml and so on.
 func (b *specBuilder) writeForApply(name string, file fileObject) [][]byte {
 	texts, err := textsWithin(MaxConfiguration, file)
 	b.fail(err)
@@ -28,7 +28,8 @@ func (b *specBuilder) writeForApply(name string, file fileObject) [][]byte {
 	return texts
 }
 
-// textsWithin returns a file as YAML texts of at most limit bytes, which are applied in order. No entry is divided.
+// textsWithin encodes a configuration as YAML documents of at most limit bytes, which must be applied in order. A
+// single entry is never split, even if the entry exceeds the limit.
 func textsWithin(limit int, file fileObject) ([][]byte, error) {
 	var text bytes.Buffer
 	if err := writeYAML(&text, file); err != nil {
@@ -39,7 +40,7 @@ func textsWithin(limit int, file fileObject) ([][]byte, error) {
 		return [][]byte{text.Bytes()}, nil
 	}
 	var texts [][]byte
-	parts := text.Len()/(limit-limit/8) + 1 // with room for entries that are larger than the average
+	parts := text.Len()/(limit-limit/8) + 1 // An eighth of each part is left for entries larger than average.
 	for each := (entries + parts - 1) / parts; entries > 0; entries -= each {
 		var part fileObject
 		part, file = cutEntries(file, each)
@@ -53,7 +54,7 @@ func textsWithin(limit int, file fileObject) ([][]byte, error) {
 	return texts, nil
 }
 
-// countEntries counts those of an export's file, or of its one account.
+// countEntries returns the number of entries in an exported configuration, or in that configuration's only account.
 func countEntries(o fileObject) (n int) {
 	for _, k := range Kinds() {
 		switch value := o[k.key]; {
@@ -69,8 +70,8 @@ func countEntries(o fileObject) (n int) {
 	return n
 }
 
-// cutEntries divides a file, or its one account, after the first n entries that apply writes. The account's settings go
-// with the first.
+// cutEntries splits an exported configuration, or its only account, after the first n entries in the order that apply
+// writes them. The account's own settings go into the first part.
 func cutEntries(o fileObject, n int) (first, rest fileObject) {
 	first, rest = maps.Clone(o), fileObject{}
 	rest.set("id", o["id"])

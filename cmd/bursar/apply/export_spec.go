@@ -21,16 +21,16 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// An export's configuration is written in the form that apply reads; see fileForm. The result is then compared with the
-// account, as by apply --dry-run, and each difference is reported.
+// An export writes the account's configuration in the format that apply reads; see fileForm. The export then compares
+// the result with the account, as apply --dry-run would, and reports each difference.
 
-// maxTreeInYAML is how many entities and budgets go into account.yaml, which apply reads whole. More go into tree.ndjson.
+// maxTreeInYAML is the most entities and budgets that account.yaml holds. A larger tree goes into tree.ndjson.
 const maxTreeInYAML = 50_000
 
-// fileObject is an object of apply's file.
+// fileObject is a YAML mapping in an exported configuration file.
 type fileObject map[string]any
 
-// set sets a field, or removes it if the value is empty.
+// set sets a field, or removes the field if the value is zero or empty.
 func (o fileObject) set(name string, value any) {
 	v := reflect.ValueOf(value)
 	isList := v.Kind() == reflect.Slice || v.Kind() == reflect.Map
@@ -44,10 +44,10 @@ func (o fileObject) list(name string) []fileObject {
 	return all
 }
 
-// MarshalYAML puts what names the object first.
+// MarshalYAML implements yaml.Marshaler. Identifying fields come first, and the rest follow alphabetically.
 func (o fileObject) MarshalYAML() (any, error) {
 	first := []string{partOfExport, "entity_types", "capabilities", "id", "name", "type", "parent", "entity", "capability", "timezone", "entities", "assignments"}
-	rank := func(name string) uint { return uint(slices.Index(first, name)) } // the others come last
+	rank := func(name string) uint { return uint(slices.Index(first, name)) } // As a uint, the index -1 sorts last.
 	out := &yaml.Node{Kind: yaml.MappingNode}
 	for _, name := range slices.SortedFunc(maps.Keys(o), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) }) {
 		value, err := nodeOf(o[name])
@@ -59,7 +59,7 @@ func (o fileObject) MarshalYAML() (any, error) {
 	return out, nil
 }
 
-// nodeOf encodes a value. Node.Encode writes and parses a text, so it is spared the long lists.
+// nodeOf converts a value to a YAML node. Lists of objects bypass Node.Encode, which writes and reparses text.
 func nodeOf(value any) (*yaml.Node, error) {
 	objects, isList := value.([]fileObject)
 	if !isList {
@@ -77,23 +77,29 @@ func nodeOf(value any) (*yaml.Node, error) {
 	return list, nil
 }
 
-// specBuilder turns an account into apply's file. After an error its methods do nothing of use, and err has the first.
+func writeYAML(w io.Writer, file fileObject) error {
+	out := yaml.NewEncoder(w)
+	out.SetIndent(2)
+	return errors.Join(out.Encode(file), out.Close())
+}
+
+// specBuilder turns an account into configuration files for apply. Once err is set, all results are meaningless.
 type specBuilder struct {
 	*accountExport
 	form fileForm
 	err  error
 
 	allCapabilities map[string]client.Capability
-	capabilities    map[string]bool     // that the file refers to
-	types           map[string]bool     // the same
-	parentTypes     map[string][]string // of the types of its entities, as the tree has them
-	depth           map[string]int      // of the entities that the file has
-	keyNames        map[string]string   // ENTITY/NAME of the keys that the file has, by id
-	variables       map[string]bool     // that stand for secrets
-	ofCustomers     map[string]bool     // the names of the budgets that customers manage
+	capabilities    map[string]bool     // The export refers to these metrics.
+	types           map[string]bool     // The export refers to these entity types.
+	parentTypes     map[string][]string // Each entity type occurs below these types in the account's tree.
+	depth           map[string]int      // Each exported entity has its depth in the tree here.
+	keyNames        map[string]string   // The ID of each exported key maps to ENTITY/NAME.
+	variables       map[string]bool     // These environment variables already stand for secrets.
+	ofCustomers     map[string]bool     // A budget's name maps to true if a customer manages the budget.
 	tree            *entityTree
 	leftMembers     int
-	isOfCluster     bool // cluster.yaml is being written
+	isOfCluster     bool // isOfCluster is true while cluster.yaml is being built.
 }
 
 func (b *specBuilder) fail(err error) { b.err = cmp.Or(b.err, err) }
@@ -109,7 +115,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	noteAlignment(e.s, account)
-	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{}) // left out, a new account would get pseudonyms
+	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{}) // Omitting this would turn pseudonyms on.
 	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
@@ -124,7 +130,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 
 	if entities, budgets := own.list("entities"), own.list("assignments"); len(entities)+len(budgets) > maxTreeInYAML {
 		delete(own, "entities")
-		isMarked := func(o fileObject) bool { return o[createOnly] != nil } // a file of lines has no marks
+		isMarked := func(o fileObject) bool { return o[createOnly] != nil } // NDJSON cannot express create_only.
 		own.set("assignments", slices.DeleteFunc(slices.Clone(budgets), func(o fileObject) bool { return !isMarked(o) }))
 		budgets = slices.DeleteFunc(budgets, isMarked)
 		types, capabilities := file.list("entity_types"), file.list("capabilities")
@@ -136,7 +142,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		e.notApplied("entities and budgets, because there are too many for one YAML file; apply %s first", exportTree)
 	}
 	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
-		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // it creates the account
+		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // This file creates the account.
 		guardrails["pseudonymize"] = own["pseudonymize"]
 		b.writePart(exportGuardrails, guardrails, "guardrails that have secrets; to restore them, set the environment variables used in %s, then apply that file before account.yaml")
 	}
@@ -158,7 +164,8 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	return b.err
 }
 
-// writePart writes a file that is applied beside account.yaml, unless it is empty. advice has a %s for its name.
+// writePart writes a companion file of account.yaml, unless the part is empty. advice tells the user how to apply the
+// file, and has a %s for the file's name.
 func (b *specBuilder) writePart(name string, part fileObject, advice string) {
 	if len(part) > 0 {
 		part["id"] = b.Account
@@ -167,11 +174,11 @@ func (b *specBuilder) writePart(name string, part fileObject, advice string) {
 	}
 }
 
-// section returns the lists of the account or of the cluster, by the file that they go into.
+// section returns the exported entries of the account or of the cluster, grouped by the name of their file.
 func (b *specBuilder) section(ctx context.Context, part section) map[string]fileObject {
 	files := map[string]fileObject{exportConfiguration: {}, exportGuardrails: {}, exportServices: {}, exportMembers: {}}
 	for _, k := range Kinds() {
-		// Of the cluster's, a customer gets only the types and metrics that arrange finds in use.
+		// Of the cluster's settings, a customer's export includes only the entity types and metrics in use.
 		isOperators := part.entry == nil && k.arrange == nil
 		isWanted := b.isOfCluster || !isOperators
 		if !part.allows(k) || !isWanted || b.err != nil {
@@ -195,7 +202,7 @@ func (b *specBuilder) section(ctx context.Context, part section) map[string]file
 	return files
 }
 
-// read lists a kind, and writes its records.
+// read lists the stored objects of one resource type, masks their secret URLs, and writes their records file.
 func (b *specBuilder) read(ctx context.Context, k *kind, account string) []any {
 	if k.List == nil {
 		return nil
@@ -214,7 +221,7 @@ func (b *specBuilder) read(ctx context.Context, k *kind, account string) []any {
 	return stored
 }
 
-// entries returns a stored object as files have it, by their names.
+// entries converts a stored object to file entries, keyed by file name. An object with secrets may be in two files.
 func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[string]fileObject {
 	setting, o := k.Declare(), change.ObjectOf(stored)
 	if !b.dropReferences(ctx, setting, o) {
@@ -238,7 +245,7 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 	switch {
 	case b.isOfCluster:
 		return map[string]fileObject{exportConfiguration: complete}
-	case hasMask(stored) && k.file == "": // the file for git keeps the stored secrets, and a restore gives them
+	case hasMask(stored) && k.file == "": // account.yaml keeps the stored secrets; the other file restores them.
 		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
 	case hasSecrets && slices.Contains(marksFor(stored), updateOnly):
 		out[updateOnly] = true
@@ -249,18 +256,19 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 	return map[string]fileObject{cmp.Or(k.file, exportConfiguration): out}
 }
 
-// dropReferences removes what names an entity that the file lacks, or one that has moved away.
+// dropReferences removes an object's references to entities that are not exported or have moved. It reports whether the
+// object is still meaningful without those references.
 func (b *specBuilder) dropReferences(ctx context.Context, s *change.Setting, o change.Object) (stays bool) {
 	return s.DropReferences(o, func(r change.Reference) bool { return !b.has(r.ID) || b.tree.Fault(ctx, r) != "" })
 }
 
-func writeYAML(w io.Writer, file fileObject) error {
-	out := yaml.NewEncoder(w)
-	out.SetIndent(2)
-	return errors.Join(out.Encode(file), out.Close())
+// decimals returns a metric's number of decimal places, and records that the export must define the metric.
+func (b *specBuilder) decimals(capability string) int {
+	b.capabilities[capability] = true
+	return b.allCapabilities[capability].Decimals
 }
 
-// noteDifferences reports each setting that the file would not give an empty cluster as the account has it.
+// noteDifferences compares an exported file with the account, and lists the differences in the manifest.
 func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error {
 	quiet := *e.s
 	quiet.Warnings = io.Discard
@@ -283,10 +291,4 @@ func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error 
 		}
 	}
 	return nil
-}
-
-// decimals returns those of a capability, which the file then defines.
-func (b *specBuilder) decimals(capability string) int {
-	b.capabilities[capability] = true
-	return b.allCapabilities[capability].Decimals
 }

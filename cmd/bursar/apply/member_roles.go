@@ -14,7 +14,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// memberEntry is a member in a file: a row of a spreadsheet, with what no row can say. Roles are only added.
+// memberEntry is a member as a configuration file lists them: a spreadsheet row, plus further roles and an end date.
+// Apply adds the listed roles and removes none.
 type memberEntry struct {
 	client.MemberRow
 	Roles  []roleEntry `json:"roles,omitempty"`
@@ -23,26 +24,28 @@ type memberEntry struct {
 
 type roleEntry struct {
 	Role   string     `json:"role"`
-	Entity string     `json:"entity" entity:"entity"` // default: the account
+	Entity string     `json:"entity" entity:"entity"` // An empty Entity means the account.
 	EndsAt *time.Time `json:"ends_at,omitempty"`
 }
 
-// hasRow reports whether an import writes the member. One with roles and no team has nothing for it.
+func (r roleEntry) lasts() bool { return r.EndsAt == nil }
+
+// hasRow reports whether the member goes through the spreadsheet import. An entry with only a list of roles does not.
 func (m memberEntry) hasRow() bool { return len(m.Roles) == 0 || m.Team+m.Role != "" }
 
-// joinsByRoles reports whether the list of roles gives the member their place. Otherwise their row does.
+// joinsByRoles reports whether the member joins through the entry's list of roles, not through the import.
 func (m memberEntry) joinsByRoles() bool {
 	isInTeam := func(r roleEntry) bool { return r.lasts() && m.Team != "" && r.Entity == m.Team }
 	return !m.hasRow() || slices.ContainsFunc(m.Roles, isInTeam)
 }
 
-// addsToRow reports whether the entry has more to write after the import.
+// addsToRow reports whether roles or an end date remain to be written after the member has been imported.
 func (m memberEntry) addsToRow() bool {
 	hasMore := len(m.Roles) > 0 || m.EndsAt != nil
 	return hasMore && !m.joinsByRoles()
 }
 
-// rows returns the members whom an import writes.
+// rows returns the spreadsheet rows of the members who go through the import.
 func (a *accountEntry) rows() (all []client.MemberRow) {
 	for _, m := range a.Members {
 		if m.hasRow() {
@@ -52,7 +55,13 @@ func (a *accountEntry) rows() (all []client.MemberRow) {
 	return all
 }
 
-// members invites those who join by their roles first, because an import would give them the role member.
+func (a *accountEntry) hasRole(name string) bool {
+	isMeant := func(r client.Role) bool { return refersTo(name, r.ID, r.Name) }
+	return name != "" && slices.ContainsFunc(a.Roles, isMeant)
+}
+
+// members writes an account's members. Members who join through a list of roles are invited before the import, which
+// would otherwise give them the role "member".
 func (w *fileWriter) members(ctx context.Context, k *kind) error {
 	err := w.skipFormerAddresses(ctx)
 	if err == nil {
@@ -74,8 +83,8 @@ func (w *fileWriter) members(ctx context.Context, k *kind) error {
 	return nil
 }
 
-// endMembers takes those whose end date has passed out of the file, so that it invites nobody who has left. The cluster
-// has suspended them, unless it never had the date.
+// endMembers drops the entries of members whose end date has passed, so that apply invites nobody who has left. It also
+// suspends any such member whom the cluster has not yet suspended.
 func (w *fileWriter) endMembers(ctx context.Context) error {
 	if !slices.ContainsFunc(w.entry.Members, func(m memberEntry) bool { return m.EndsAt != nil }) {
 		return nil
@@ -104,12 +113,12 @@ func (w *fileWriter) endMembers(ctx context.Context) error {
 		fmt.Fprintf(w.s.Warnings, "warning: %s is now suspended, because their end date (ends_at) has passed\n",
 			cli.Visible(m.Email))
 	}
-	w.entry = new(*w.entry) // the file itself still lists them
+	w.entry = new(*w.entry) // Work on a copy, since the parsed file must still list these members.
 	w.entry.Members = slices.DeleteFunc(slices.Clone(w.entry.Members), hasEnded)
 	return nil
 }
 
-// addRoles gives some members the roles and the end dates that they lack.
+// addRoles gives the members selected by isChosen the roles and end dates that they lack.
 func (w *fileWriter) addRoles(ctx context.Context, isChosen func(memberEntry) bool) error {
 	if !slices.ContainsFunc(w.entry.Members, isChosen) {
 		return nil
@@ -129,7 +138,7 @@ func (w *fileWriter) addRoles(ctx context.Context, isChosen func(memberEntry) bo
 	return nil
 }
 
-// member writes what a stored member, who may be empty, lacks of an entry.
+// member gives one member the entry's missing roles and end date. For a new member, stored is the zero Member.
 func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Member) error {
 	zone, err := w.s.ZoneOf(ctx, w.account)
 	if err != nil {
@@ -155,7 +164,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 			inTeam = append(inTeam, want)
 		case r.EndsAt == nil:
 			lasting = append(lasting, want)
-		default: // an invitation has one date
+		default: // An invitation has only one end date, so each temporary role needs its own invitation.
 			invitations = append(invitations, client.Member{Roles: []client.HeldRole{want}, EndsAt: r.EndsAt})
 			words += " until " + cli.FormatTime(r.EndsAt)
 		}
@@ -176,7 +185,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 		return nil
 	}
 
-	var link string // each invitation replaces the one before
+	var link string // Each invitation replaces the previous invitation's link.
 	for _, x := range invitations {
 		x.Email = m.Email
 		x.Name = m.Name
@@ -197,7 +206,8 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 
 func hasPassed(t *time.Time) bool { return t != nil && t.Before(time.Now()) }
 
-// member exports the roles that were given by hand. An invitation would undo a suspension, so those members are left out.
+// member exports a member with the roles that were assigned by hand. It returns nil for a member with no such permanent
+// role, and for a suspended member, because an invitation would undo the suspension.
 func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 	entry := memberEntry{Email: m.Email, Name: m.Name, EndsAt: m.EndsAt}
 	for _, r := range m.Roles {
@@ -210,7 +220,8 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		return nil
 	}
 	slices.SortFunc(entry.Roles, func(x, y roleEntry) int { return cmp.Compare(x.Entity+" "+x.Role, y.Entity+" "+y.Role) })
-	for _, r := range entry.Roles { // only a role can place them, so it is their own team, or else the first that they are in
+	// Only a permanent role can place a member in a team. The member's own team is preferred to the first team.
+	for _, r := range entry.Roles {
 		isFirst := entry.Team == "" && slices.Contains([]string{people.TypeTeam, people.TierProject}, b.tree.known[r.Entity].Type)
 		isTheirs := r.Entity == m.Team || isFirst
 		if isTheirs && r.lasts() && r.Entity != b.Account {
@@ -223,8 +234,6 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 	return objectIn(b.form, entry)
 }
 
-func (r roleEntry) lasts() bool { return r.EndsAt == nil }
-
 func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 	if len(m.Roles) == 0 {
 		return
@@ -232,7 +241,7 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 	if !people.IsAddress(m.Email) {
 		c.add(where, message.New("This is not an email address. Write it like ada@example.com."))
 	}
-	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // the cluster would end the membership
+	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // The membership would end with the roles.
 		c.add(where, message.New("All of this member's roles have an end date, but a member needs at least one permanent role. Add a role without ends_at, or give the member a team."))
 	}
 	for _, r := range m.Roles {
@@ -255,9 +264,4 @@ func (c *fileCheck) directory(ctx context.Context, where string, d *client.Direc
 	for _, r := range d.Roles {
 		c.role(ctx, where, r.Role)
 	}
-}
-
-func (a *accountEntry) hasRole(name string) bool {
-	isMeant := func(r client.Role) bool { return refersTo(name, r.ID, r.Name) }
-	return name != "" && slices.ContainsFunc(a.Roles, isMeant)
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// newInvitation is a link that no mail has delivered.
+// newInvitation is an invitation link that was not sent by email, so apply prints the link.
 type newInvitation struct {
 	Account string `json:"account"`
 	Email   string `json:"email"`
 	Link    string `json:"link"`
 }
 
-// noteInvitation adds a link, in place of an earlier one of the same member, which has ended.
+// noteInvitation records an invitation link. The link replaces any earlier link for the same member, which is now void.
 func (a *applied) noteInvitation(i newInvitation) {
 	key := [2]string{i.Account, strings.ToLower(i.Email)}
 	if earlier, isInvited := a.invited[key]; isInvited {
@@ -35,7 +35,7 @@ func (a *applied) noteInvitation(i newInvitation) {
 	a.Invitations = append(a.Invitations, i)
 }
 
-// importMembers imports the account's members. Like all of apply, it leaves alone those whom the file does not list.
+// importMembers imports the members that the account's entry lists. Members absent from the file are left alone.
 func (a *accountEntry) importMembers(ctx context.Context, s *cli.Conn, done *applied) error {
 	if len(a.rows()) == 0 {
 		return nil
@@ -64,14 +64,45 @@ func (a *accountEntry) importMembers(ctx context.Context, s *cli.Conn, done *app
 	return FailedRows(result)
 }
 
-// splitMembers returns the members whose rows the cluster can judge before the file is applied, and those whose team or
-// role the file is still to create.
+// FailedRows returns an error that names the first row that an import failed to write, or nil if no row failed.
+func FailedRows(result client.ImportedMembers) error {
+	for _, m := range result.Items {
+		if m.Action == "failed" {
+			return message.New("Some rows were not imported. Run the command again to retry them. The first row that failed is for %s: %s", m.Email, m.Note)
+		}
+	}
+	return nil
+}
+
+// skipFormerAddresses drops entries that use a member's former email address, which may now belong to a newcomer.
+func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
+	stored, err := membersByAddress(ctx, w.s, w.account)
+	if err != nil && !cli.IsHidden(err) { // If members cannot be listed, the import skips such entries itself.
+		return err
+	}
+	var kept []memberEntry
+	for _, entry := range w.entry.Members {
+		m, exists := stored[strings.ToLower(entry.Email)]
+		if exists && !strings.EqualFold(m.Email, entry.Email) {
+			fmt.Fprintf(w.s.Warnings, "warning: skipped %s, which %s\n", cli.Visible(entry.Email),
+				people.FormerAddressAdvice)
+			continue
+		}
+		kept = append(kept, entry)
+	}
+	w.entry = new(*w.entry) // Work on a copy, since the parsed file must still list these members.
+	w.entry.Members = kept
+	return nil
+}
+
+// splitMembers divides the members' rows into those that the cluster can validate now, and those that must wait until
+// the file has created their team or role.
 func (a *accountEntry) splitMembers(ctx context.Context, s *cli.Conn) (ready, waiting []client.MemberRow) {
 	var stored accountEntry
 	if len(a.Roles) > 0 {
-		stored.Roles, _ = client.Collect(s.Roles(ctx, a.ID)) // without them, each counts as new
+		stored.Roles, _ = client.Collect(s.Roles(ctx, a.ID)) // If the roles cannot be read, every role counts as new.
 	}
-	named := map[string][]string{} // the ids of the file's entities, by what a row may call them
+	named := map[string][]string{} // A row may name an entity by ID or name, so both map to entity IDs.
 	for _, e := range a.Entities {
 		for _, cell := range []string{strings.ToLower(e.ID), strings.ToLower(e.Name)} {
 			named[cell] = append(named[cell], e.ID)
@@ -93,7 +124,7 @@ func (a *accountEntry) splitMembers(ctx context.Context, s *cli.Conn) (ready, wa
 	return ready, waiting
 }
 
-// members finds the rows that the import would refuse.
+// members reports the members' rows that the import would refuse.
 func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 	if len(a.rows()) == 0 {
 		return
@@ -105,7 +136,7 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 			for _, row := range problem.Errors {
 				c.add(in+": members", errors.New(row.Message))
 			}
-		} else if err != nil { // such as of an account that is new
+		} else if err != nil { // The account may not exist yet.
 			waiting = a.rows()
 		}
 	}
@@ -119,14 +150,14 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 	}
 }
 
-// compareMembers notes what the import of an account's members would change. s sends its requests.
+// compareMembers records the changes that importing an account's members would make. Requests on s are really sent.
 func (d *dryRun) compareMembers(ctx context.Context, s *cli.Conn, a *accountEntry) error {
 	ready, waiting := a.splitMembers(ctx, s)
 	var result client.ImportedMembers
 	if len(ready) > 0 {
 		var err error
 		result, err = s.ImportMembers(ctx, a.ID, client.MemberImport{Members: ready, DryRun: true})
-		if cli.IsHidden(err) { // the account is new, or the caller may only read
+		if cli.IsHidden(err) { // The account is new, or the caller may only read.
 			waiting = a.rows()
 		} else if err != nil {
 			return err
@@ -161,7 +192,40 @@ func (d *dryRun) compareMembers(ctx context.Context, s *cli.Conn, a *accountEntr
 	return nil
 }
 
-// noteMember notes a member once, although their row and their roles are compared one after the other.
+// compareWithList predicts the import's result from the list of members, for rows that the cluster cannot validate.
+func compareWithList(
+	ctx context.Context, s *cli.Conn, account string, rows []client.MemberRow,
+) ([]client.ImportedMember, error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	members, err := membersByAddress(ctx, s, account)
+	if err != nil {
+		return nil, err
+	}
+	roleNames := map[string]string{}
+	for r := range s.Roles(ctx, account) { // If the roles cannot be read, roles match only by ID.
+		roleNames[r.ID] = r.Name
+	}
+	var all []client.ImportedMember
+	tree := NewEntityTree(s, account)
+	for _, row := range rows {
+		m, exists := members[strings.ToLower(row.Email)]
+		x := client.ImportedMember{Email: row.Email, From: m.Team, Team: row.Team}
+		if !slices.ContainsFunc(m.Roles, func(r client.HeldRole) bool { return refersTo(row.Role, r.Role, roleNames[r.Role]) }) {
+			x.Role = row.Role
+		}
+		if !exists {
+			x.Action = "invited"
+		} else if row.Team != "" && !refersTo(row.Team, m.Team, tree.get(ctx, cmp.Or(m.Team, account)).Name) {
+			x.Action = "moved"
+		}
+		all = append(all, x)
+	}
+	return all, nil
+}
+
+// noteMember records a member's planned changes. Repeated calls for one member are merged into a single change.
 func (d *dryRun) noteMember(account, email string, isNew bool, fields []fieldChange) {
 	const unchanged = -1
 	key := account + " " + strings.ToLower(email)
@@ -183,33 +247,12 @@ func (d *dryRun) noteMember(account, email string, isNew bool, fields []fieldCha
 	d.note(c, false)
 }
 
-// AddressesOf returns a member's present and former addresses.
+// AddressesOf returns a member's current and former email addresses.
 func AddressesOf(m *client.Member) []string {
 	return append([]string{m.Email, cmp.Or(m.LedgerEmail, m.Email)}, m.FormerEmails...)
 }
 
-// skipFormerAddresses takes the entries with a former address out of the file, because each may mean a newcomer.
-func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
-	stored, err := membersByAddress(ctx, w.s, w.account)
-	if err != nil && !cli.IsHidden(err) { // for a caller who cannot list members, the import skips them
-		return err
-	}
-	var kept []memberEntry
-	for _, entry := range w.entry.Members {
-		m, exists := stored[strings.ToLower(entry.Email)]
-		if exists && !strings.EqualFold(m.Email, entry.Email) {
-			fmt.Fprintf(w.s.Warnings, "warning: skipped %s, which %s\n", cli.Visible(entry.Email),
-				people.FormerAddressAdvice)
-			continue
-		}
-		kept = append(kept, entry)
-	}
-	w.entry = new(*w.entry) // the file itself still lists them
-	w.entry.Members = kept
-	return nil
-}
-
-// membersByAddress has each member under every address that they have had.
+// membersByAddress returns an account's members, keyed by each of their current and former email addresses.
 func membersByAddress(ctx context.Context, s *cli.Conn, account string) (map[string]client.Member, error) {
 	members := map[string]client.Member{}
 	stored, err := storedAs[client.Member](ctx, s, "members", account)
@@ -224,50 +267,7 @@ func membersByAddress(ctx context.Context, s *cli.Conn, account string) (map[str
 	return members, nil
 }
 
-// compareWithList compares rows that the cluster cannot judge with its list of members.
-func compareWithList(
-	ctx context.Context, s *cli.Conn, account string, rows []client.MemberRow,
-) ([]client.ImportedMember, error) {
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	members, err := membersByAddress(ctx, s, account)
-	if err != nil {
-		return nil, err
-	}
-	roleNames := map[string]string{}
-	for r := range s.Roles(ctx, account) { // without them, only ids match
-		roleNames[r.ID] = r.Name
-	}
-	var all []client.ImportedMember
-	tree := NewEntityTree(s, account)
-	for _, row := range rows {
-		m, exists := members[strings.ToLower(row.Email)]
-		x := client.ImportedMember{Email: row.Email, From: m.Team, Team: row.Team}
-		if !slices.ContainsFunc(m.Roles, func(r client.HeldRole) bool { return refersTo(row.Role, r.Role, roleNames[r.Role]) }) {
-			x.Role = row.Role
-		}
-		if !exists {
-			x.Action = "invited"
-		} else if row.Team != "" && !refersTo(row.Team, m.Team, tree.get(ctx, cmp.Or(m.Team, account)).Name) {
-			x.Action = "moved"
-		}
-		all = append(all, x)
-	}
-	return all, nil
-}
-
-// refersTo reports whether a row's team or role is the one with an id and a name.
+// refersTo reports whether a spreadsheet cell equals the ID or the name of a team or role, ignoring case.
 func refersTo(cell, id, name string) bool {
 	return strings.EqualFold(cell, id) || strings.EqualFold(cell, name)
-}
-
-// FailedRows returns the error of an import that has not written all of its rows, or nil.
-func FailedRows(result client.ImportedMembers) error {
-	for _, m := range result.Items {
-		if m.Action == "failed" {
-			return message.New("Some rows were not imported. Run the command again to retry them. The first row that failed is for %s: %s", m.Email, m.Note)
-		}
-	}
-	return nil
 }

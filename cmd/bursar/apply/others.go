@@ -18,40 +18,43 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// unlisted is a stored object that a list of the file lacks.
+// unlisted is a stored object that is missing from the configuration file's list of such objects.
 type unlisted struct {
-	Kind    string `json:"kind"` // as --prune names it
+	Kind    string `json:"kind"` // Kind is the resource type, as --prune spells it.
 	Account string `json:"account,omitempty"`
 	ID      string `json:"id"`
 	Name    string `json:"name"`
-	Kept    string `json:"kept,omitempty"` // why --prune leaves it; empty: it does not
+	Kept    string `json:"kept,omitempty"` // Kept is the reason why --prune keeps the object; empty means remove.
 
-	Disabled bool `json:"disabled,omitempty"` // it is a key that has called lately, which --prune does not revoke
+	Disabled bool `json:"disabled,omitempty"` // Disabled marks a key in recent use, which --prune only disables.
 
 	kind  *kind
-	key   *client.Key // with Disabled
-	depth int         // of an allocation's entity
+	key   *client.Key // key is the stored API key, if the object is a key that --prune removes.
+	depth int         // depth is the depth in the tree of an allocated budget's entity, and otherwise 0.
 }
 
-// survey finds what else the cluster or one account has. It only reads. After an error its result is not to be pruned.
+// survey is a read-only search of the cluster, or of one account, for stored objects that the file does not list. After
+// an error the result is incomplete, and must not be used for pruning.
 type survey struct {
-	s         *cli.Conn
-	account   string
-	sections  []section    // an account may be listed twice
-	file      accountEntry // the policies, keys and trusts of all sections
-	marks     entryMarks
-	named     []string                   // the kinds that --prune names
-	listed    map[string]bool            // the entities that the file defines; the account, if it gives its name
-	bound     map[string]client.Bindings // by policy
+	s        *cli.Conn
+	account  string
+	sections []section    // A file may list the same account more than once.
+	file     accountEntry // file merges the policies, keys and trusts of all the account's sections.
+	marks    entryMarks
+	named    []string // named lists the resource types given to --prune.
+	// listed holds the file's entities, and the account if the file gives its name.
+	listed    map[string]bool
+	bound     map[string]client.Bindings // bound caches each policy's bindings.
 	tree      *entityTree
-	prepaid   map[string]bool // see hasCredits
-	heldRoles map[string]bool // see keepsRole
+	prepaid   map[string]bool // prepaid caches the owners of prepaid budgets for hasCredits.
+	heldRoles map[string]bool // heldRoles caches the roles in use for keepsRole.
 
 	found []unlisted
 	err   error
 }
 
-// others returns what exists besides the entries of each list that the file has, in the order of kinds.
+// others returns the stored objects that the file's lists omit. named holds the resource types given to --prune. Unless
+// needsAll is set, long lists are read only in part.
 func (f *configuration) others(
 	ctx context.Context, s *cli.Conn, named []string, needsAll bool,
 ) (all []unlisted, err error) {
@@ -62,7 +65,7 @@ func (f *configuration) others(
 	for _, account := range slices.Sorted(maps.Keys(sections)) {
 		v := &survey{s: s.Quiet(), account: account, sections: sections[account], named: named, marks: f.marks}
 		v.tree = NewEntityTree(v.s, account)
-		v.s.IsDryRun = true // so that budgets are named as the cluster stores them
+		v.s.IsDryRun = true // A dry run names budgets as the cluster stores them.
 		if !needsAll {
 			v.s.MaxListed = maxOthersRead
 		}
@@ -96,7 +99,7 @@ func (v *survey) run(ctx context.Context) {
 	}
 }
 
-// fail notes an error. What is not found has nothing else in it.
+// fail records the first error. ErrNotFound is ignored, because a missing account contains no unlisted objects.
 func (v *survey) fail(err error) {
 	if !errors.Is(err, client.ErrNotFound) {
 		v.err = cmp.Or(v.err, err)
@@ -114,10 +117,11 @@ func (v *survey) entries(k *kind) (all []any) {
 	return all
 }
 
-// stored lists a kind. If that is too long, it still has the objects of the file's first entities.
+// stored lists the stored objects of one resource type. If the list is cut short, stored adds the objects at the first
+// maxAsked entities in places.
 func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []any {
 	bound := v.s.MaxListed
-	if k.key == "prices" { // prices are read whole
+	if k.key == "prices" { // Prices are always read in full.
 		bound = 0
 	}
 	all, err := storedObjects(ctx, v.s, k, v.account, bound)
@@ -125,7 +129,7 @@ func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []
 	if errors.Is(err, errLongList) && k.at != nil {
 		seen := map[string]bool{}
 		for _, entity := range slices.Sorted(maps.Keys(places))[:min(len(places), maxAsked)] {
-			more, _ := k.at(entity).List(v.s, ctx, v.account) // the survey has its error
+			more, _ := k.at(entity).List(v.s, ctx, v.account) // The survey has already failed with errLongList.
 			all = append(all, more...)
 		}
 		all = slices.DeleteFunc(all, func(x any) bool {
@@ -146,7 +150,8 @@ func (v *survey) bindingsOf(ctx context.Context, policy string) client.Bindings 
 	return v.bound[policy]
 }
 
-// byName notes the stored objects whose name no entry has. keys are further listed entities.
+// byName records the stored objects whose name matches no entry of the file. keys holds the IDs of API keys that count
+// as entities listed in the file.
 func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored func(stored any) bool, keys ...string) {
 	names, places := map[string]bool{}, maps.Clone(v.listed)
 	for _, id := range keys {
@@ -156,7 +161,7 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	for _, entry := range entries {
 		names[k.NameOf(v.account, entry)] = true
 		budget, isBudget := entry.(*client.Assignment)
-		isException := isBudget && budget.Subject != "" // which says nothing of the entity's own budgets
+		isException := isBudget && budget.Subject != "" // An exception does not put its entity in scope.
 		if k.Place == "" || isException {
 			continue
 		}
@@ -167,7 +172,7 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	}
 	setting := k.Declare()
 	isDormant := func(r change.Reference) bool { return v.tree.Fault(ctx, r) != "" }
-	matched := map[string]bool{} // an entry stands for one object, though two keys can have one name
+	matched := map[string]bool{} // An entry matches only one object, though two keys can share a name.
 	for _, x := range v.stored(ctx, k, places) {
 		name := k.NameOf(v.account, x)
 		if isIgnored(x) {
@@ -178,7 +183,7 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 			continue
 		}
 		o := change.ObjectOf(x)
-		if !setting.DropReferences(o, isDormant) { // no export has it
+		if !setting.DropReferences(o, isDormant) { // Exports omit objects of archived or moved entities too.
 			continue
 		}
 		u := unlisted{Kind: k.plural(), Account: v.account, ID: cmp.Or(idOf(x), name), Name: name, kind: k}
@@ -202,18 +207,18 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	}
 }
 
-// partOf returns what an entry lists besides itself: its like at its entity. So a budget lists no exception, and a default
-// only those of its own type or subject.
+// partOf returns the scope that a file's entry opens to pruning: the entry's entity, type and subject. So an ordinary
+// budget never causes an exception to be pruned, and a default affects only defaults of the same type or subject.
 func partOf(k *kind, o change.Object) string {
 	return fmt.Sprintf("%q %q %q", change.Text(o[k.Place]), change.Text(o["type"]), change.Text(o["subject"]))
 }
 
-// lastCall returns when a key last called, or nil. A key whose calls are refused is in use, too.
+// lastCall returns the time of a key's last call, or nil if there was none. Refused calls count as use too.
 func (v *survey) lastCall(ctx context.Context, k *client.Key) *time.Time {
-	if isRecent(k.LastUsedAt) || v.s.MaxListed > 0 { // nothing is pruned from a list that may be cut
+	if isRecent(k.LastUsedAt) || v.s.MaxListed > 0 { // A survey with a bound on its lists prunes nothing.
 		return k.LastUsedAt
 	}
-	refused, _ := v.s.Refusals(ctx, v.account, client.RefusalFilter{Key: k.ID, Limit: 1}) // the caller may not read them
+	refused, _ := v.s.Refusals(ctx, v.account, client.RefusalFilter{Key: k.ID, Limit: 1}) // The caller may lack access.
 	if len(refused) > 0 {
 		return &refused[0].At
 	}
@@ -222,22 +227,11 @@ func (v *survey) lastCall(ctx context.Context, k *client.Key) *time.Time {
 
 func isRecent(call *time.Time) bool { return call != nil && time.Since(*call) < recentCall }
 
-// describeBudget adds the limit to a budget's name, and names its key as a file does.
-func (v *survey) describeBudget(ctx context.Context, budget *client.Assignment, name string) string {
-	if holder := v.tree.get(ctx, budget.Entity); holder.Type == schema.TypeKey {
-		name = strings.Replace(name, holder.ID, "key "+holder.Name+" of "+cli.TextOf(holder.Parent), 1)
-	}
-	if budget.Limit != nil {
-		name += " (" + cli.FormatAmount(*budget.Limit, v.s.Decimals(ctx, budget.Capability).Decimals) + ")"
-	}
-	return name
-}
-
-// budgets compares the file's own list, and those of its keys, which a write only adds to.
+// budgets finds the stored budgets that the file omits, from the account's list of budgets or from a key's list.
 func (v *survey) budgets(ctx context.Context, k *kind) {
 	ofKeys, keys := v.budgetsOfKeys(ctx)
 	isOrdinary := func(entry any) bool { return v.marks[entry] != createOnly }
-	// A large export has only its customers' budgets here, and the others in tree.ndjson.
+	// In a large export, account.yaml lists only the budgets that customers manage. The rest are in tree.ndjson.
 	hasOnlyMarked := len(v.entries(k)) > 0 && !slices.ContainsFunc(v.entries(k), isOrdinary)
 	isBesideTree := hasOnlyMarked && !v.hasList(kindOf("entities"))
 	hasList := v.hasList(k) && !isBesideTree
@@ -260,7 +254,7 @@ func (v *survey) budgets(ctx context.Context, k *kind) {
 		slices.Collect(maps.Keys(keys))...)
 }
 
-// budgetsOfKeys returns the budgets that the file gives to stored keys, and the ids of the keys that have such a list.
+// budgetsOfKeys returns the budgets that the file gives to stored keys, and the IDs of the keys with a list of budgets.
 func (v *survey) budgetsOfKeys(ctx context.Context) (all []client.Assignment, ids map[string]bool) {
 	lists := map[[2]string][]client.Budget{}
 	for _, k := range v.file.Keys {
@@ -280,7 +274,7 @@ func (v *survey) budgetsOfKeys(ctx context.Context) (all []client.Assignment, id
 		if !isListed || !isSharedKey(&k) {
 			continue
 		}
-		delete(lists, name) // apply writes only the first of a name
+		delete(lists, name) // Apply writes only the first of several keys with the same name.
 		if k.CustomerManaged {
 			continue
 		}
@@ -293,7 +287,19 @@ func (v *survey) budgetsOfKeys(ctx context.Context) (all []client.Assignment, id
 	return all, ids
 }
 
-// bindings notes where a policy that the file lacks is bound to an entity that it lists. Its own policies have bind.
+// describeBudget returns a budget's name and limit for display. A key is shown by its name and entity, not by its ID.
+func (v *survey) describeBudget(ctx context.Context, budget *client.Assignment, name string) string {
+	if holder := v.tree.get(ctx, budget.Entity); holder.Type == schema.TypeKey {
+		name = strings.Replace(name, holder.ID, "key "+holder.Name+" of "+cli.TextOf(holder.Parent), 1)
+	}
+	if budget.Limit != nil {
+		name += " (" + cli.FormatAmount(*budget.Limit, v.s.Decimals(ctx, budget.Capability).Decimals) + ")"
+	}
+	return name
+}
+
+// bindings finds bindings between a policy that the file omits and an entity that the file lists. The bindings of the
+// file's own policies are handled by fileWriter.bind.
 func (v *survey) bindings(ctx context.Context, k *kind) {
 	for _, u := range slices.Clone(v.found) {
 		if u.Kind != "policies" {
@@ -311,7 +317,7 @@ func (v *survey) bindings(ctx context.Context, k *kind) {
 	}
 }
 
-// members also knows a member by their former addresses.
+// members finds the stored members that the file does not list under any current or former email address.
 func (v *survey) members(ctx context.Context, k *kind) {
 	if !v.hasList(k) {
 		return
@@ -327,18 +333,18 @@ func (v *survey) members(ctx context.Context, k *kind) {
 	v.byName(ctx, k, entries, hasFormerAddress)
 }
 
-// otherGroup is the unlisted objects of one kind that have the same fate.
+// otherGroup summarizes an account's unlisted objects of one resource type that --prune treats in the same way.
 type otherGroup struct {
 	Kind    string   `json:"kind"`
 	Account string   `json:"account,omitempty"`
 	Count   int      `json:"count"`
-	Names   []string `json:"names"` // the first maxOthersNamed
+	Names   []string `json:"names"` // Names holds the first maxOthersNamed names.
 	Kept    string   `json:"kept,omitempty"`
 }
 
-// Bounds of the notes on what else exists.
+// These constants limit the notes about stored objects that the file does not list.
 const (
-	maxOthersRead  = 5_000 // of a list, so that a small file stays quick in a large account
+	maxOthersRead  = 5_000 // Only this many items of a list are read, so that a small file applies quickly.
 	maxOthersNamed = 10
 	maxOtherGroups = 50
 )

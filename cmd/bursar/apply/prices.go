@@ -17,25 +17,16 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// priceEntry is a model's override in a file.
+// priceEntry is the override of one model's prices in a configuration file.
 type priceEntry struct {
 	Model  string      `json:"model"`
 	Prices priceValues `json:"prices"`
 }
 
-// priceValues is a model's object in a price map. Its numbers are of the type json.Number, and never floats.
+// priceValues holds one model's prices, in the format of a price map. Numbers are json.Number, never floats.
 type priceValues map[string]any
 
-type discountEntry struct {
-	Name    string `json:"name"`
-	Percent string `json:"percent"`
-}
-
-type refreshEntry struct {
-	URL string `json:"url" secret:"url"`
-}
-
-// readPrices reads a value of a price map.
+// readPrices converts the YAML of a model's prices to JSON values, keeping each number's exact text.
 func readPrices(n *yaml.Node) (value any, err error) {
 	inner := func(n *yaml.Node) any {
 		value, failure := readPrices(n)
@@ -65,7 +56,7 @@ func readPrices(n *yaml.Node) (value any, err error) {
 	return value, err
 }
 
-// priceEntries lists the overrides, each alias after the model that it needs.
+// priceEntries lists the stored price overrides. An alias follows the model that the alias refers to.
 func priceEntries(s *cli.Conn, ctx context.Context, _ string) ([]priceEntry, error) {
 	stored, err := client.Collect(s.ModelPrices(ctx, client.ModelPriceFilter{Source: client.SourceOverride}))
 	waiting := map[string]priceValues{}
@@ -108,6 +99,11 @@ func normalPrice(o change.Object) {
 	delete(o, "model")
 }
 
+type discountEntry struct {
+	Name    string `json:"name"`
+	Percent string `json:"percent"`
+}
+
 func discountEntries(s *cli.Conn, ctx context.Context, _ string) ([]discountEntry, error) {
 	layers, err := s.PriceLayers(ctx)
 	if layers.Discounts == nil {
@@ -135,6 +131,10 @@ func normalDiscount(o change.Object) {
 		o["percent"] = percent.String()
 	}
 	delete(o, "name")
+}
+
+type refreshEntry struct {
+	URL string `json:"url" secret:"url"`
 }
 
 func storedRefresh(s *cli.Conn, ctx context.Context, _ string) (refreshEntry, error) {

@@ -23,16 +23,16 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// exitDrift is the status of --exit-code if the cluster differs from the file.
+// exitDrift is the exit status with --exit-code when the cluster differs from the file.
 const exitDrift cli.ExitStatus = 4
 
-// pruneFlag is --prune, or --prune=KIND,….
+// pruneFlag is the value of --prune, which takes an optional comma-separated list of resource types.
 type pruneFlag struct {
 	on    bool
 	kinds []string
 }
 
-// IsBool implements kong.BoolMapperValue: the value is optional.
+// IsBool implements kong.BoolMapperValue. It returns true so that --prune may be given without a value.
 func (*pruneFlag) IsBool() bool { return true }
 
 // Decode implements kong.MapperValue.
@@ -61,25 +61,74 @@ func (p *pruneFlag) Decode(ctx *kong.DecodeContext) error {
 	return nil
 }
 
-// pruning is a run with --prune. A nil one stands for a run without.
+// pruning is the state of one run of apply --prune. A nil *pruning means that --prune was not given.
 //
-// Invariant: nothing is removed before the whole file is written, and nothing that its preview did not show.
+// Nothing is removed before the whole file is written, and no object is removed that the user was not shown.
 type pruning struct {
-	confirmed map[string]bool         // by unlisted.identity
-	written   map[string]bool         // the kinds and ids of what bulk writes have returned
-	unbinds   map[string]func() error // of the entities that a bind no longer has, by account and policy
+	confirmed map[string]bool         // confirmed holds the approved removals, by unlisted.identity.
+	written   map[string]bool         // written holds the type and ID of each object that a bulk write returned.
+	unbinds   map[string]func() error // unbinds holds the postponed removals of bindings, by account and policy.
 }
 
 func (u unlisted) identity() string { return u.Account + " " + u.Kind + " " + u.ID }
 
-// noteWritten protects an object of the file, even if the cluster spells its name otherwise.
+// noteWritten protects a written object from pruning, even if the cluster spells its name differently from the file.
 func (p *pruning) noteWritten(k *kind, id string) {
 	if p != nil {
 		p.written[k.key+" "+id] = true
 	}
 }
 
-// splitOthers returns what --prune removes, and the rest.
+// prune shows the objects to be removed, asks for confirmation, applies the file, and then removes those objects.
+func (c *Command) prune(ctx context.Context, k *kong.Context, s *cli.Conn, file *configuration, doc *yaml.Node) error {
+	others, err := c.others(ctx, s, file)
+	if err != nil {
+		return message.New("%w\nNothing was applied.", err)
+	}
+	p := &pruning{confirmed: map[string]bool{}, written: map[string]bool{}, unbinds: map[string]func() error{}}
+	removals, _ := splitOthers(others)
+	for _, u := range removals {
+		p.confirmed[u.identity()] = true
+	}
+	printRemovals(k.Stderr, k.Stderr, removals)
+	c.rehearse(ctx, s, doc, removals)
+	question := fmt.Sprintf("Apply the file, and remove the items listed above (%d in total)?", len(removals))
+	if err := cli.Confirm(k, c.Yes || len(removals) == 0, question); err != nil {
+		return err
+	}
+
+	if len(removals) > 0 { // The cached lists may have gone stale while the prompt waited.
+		s.Lists.Forget()
+	}
+
+	done := &applied{pruning: p}
+	if err := file.apply(ctx, s, done); err != nil {
+		return done.report(s, message.New("%w\nNothing was pruned.", err))
+	}
+	for _, unbind := range p.unbinds {
+		if err := unbind(); err != nil {
+			return done.report(s, err)
+		}
+	}
+	// Search again, because a budget may have received credits while the prompt waited.
+	if others, err = c.others(ctx, s, file); err != nil {
+		return done.report(s, err)
+	}
+	var due, left []unlisted
+	for _, u := range others {
+		switch {
+		case p.written[u.kind.key+" "+u.ID]:
+		case u.Kept == "" && p.confirmed[u.identity()]:
+			due = append(due, u)
+		default:
+			left = append(left, u)
+		}
+	}
+	done.Others = groupOthers(left)
+	return done.report(s, removeAll(ctx, s, due, done))
+}
+
+// splitOthers divides unlisted objects into those that --prune removes and those that --prune keeps.
 func splitOthers(all []unlisted) (removed, kept []unlisted) {
 	for _, u := range all {
 		if u.Kept == "" {
@@ -103,56 +152,7 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 	}
 }
 
-// prune shows what would be removed, asks, applies the file, and then removes that.
-func (c *Command) prune(ctx context.Context, k *kong.Context, s *cli.Conn, file *configuration, doc *yaml.Node) error {
-	others, err := c.others(ctx, s, file)
-	if err != nil {
-		return message.New("%w\nNothing was applied.", err)
-	}
-	p := &pruning{confirmed: map[string]bool{}, written: map[string]bool{}, unbinds: map[string]func() error{}}
-	removals, _ := splitOthers(others)
-	for _, u := range removals {
-		p.confirmed[u.identity()] = true
-	}
-	printRemovals(k.Stderr, k.Stderr, removals)
-	c.rehearse(ctx, s, doc, removals)
-	question := fmt.Sprintf("Apply the file, and remove the items listed above (%d in total)?", len(removals))
-	if err := cli.Confirm(k, c.Yes || len(removals) == 0, question); err != nil {
-		return err
-	}
-
-	if len(removals) > 0 { // the question may have been open for long
-		s.Lists.Forget()
-	}
-
-	done := &applied{pruning: p}
-	if err := file.apply(ctx, s, done); err != nil {
-		return done.report(s, message.New("%w\nNothing was pruned.", err))
-	}
-	for _, unbind := range p.unbinds {
-		if err := unbind(); err != nil {
-			return done.report(s, err)
-		}
-	}
-	// While the question was open, a budget may have got credits.
-	if others, err = c.others(ctx, s, file); err != nil {
-		return done.report(s, err)
-	}
-	var due, left []unlisted
-	for _, u := range others {
-		switch {
-		case p.written[u.kind.key+" "+u.ID]:
-		case u.Kept == "" && p.confirmed[u.identity()]:
-			due = append(due, u)
-		default:
-			left = append(left, u)
-		}
-	}
-	done.Others = groupOthers(left)
-	return done.report(s, removeAll(ctx, s, due, done))
-}
-
-// inRemovalOrder has keys before the limits that are over them, and allocations before their pools.
+// inRemovalOrder sorts objects for removal: keys before the budgets that limit them, and allocations before pools.
 func inRemovalOrder(all []unlisted) (ordered []unlisted) {
 	for _, k := range slices.Backward(Kinds()) {
 		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
@@ -162,7 +162,7 @@ func inRemovalOrder(all []unlisted) (ordered []unlisted) {
 	return ordered
 }
 
-// removeAll stops at the first failure, so that no limit goes while a key below it stays.
+// removeAll removes objects in order. It stops at the first failure, so that no remaining key loses a limit.
 func removeAll(ctx context.Context, s *cli.Conn, all []unlisted, done *applied) (err error) {
 	for _, u := range inRemovalOrder(all) {
 		if u.Disabled {
@@ -178,7 +178,7 @@ func removeAll(ctx context.Context, s *cli.Conn, all []unlisted, done *applied) 
 	return nil
 }
 
-// removal returns the write that removes an object of a previewed kind.
+// removal returns the API request that would remove the object, so that the cluster can preview the removal.
 func (u unlisted) removal() client.Write {
 	switch {
 	case u.kind.key == "bindings":
@@ -191,10 +191,10 @@ func (u unlisted) removal() client.Write {
 	return client.Write{Method: http.MethodDelete, Path: cli.AccountPath(u.Account, u.kind.route, u.ID)}
 }
 
-// recentCall is how long after its last call a key counts as in use. It covers a monthly job.
+// recentCall is how long after its last call a key still counts as in use. The span covers a monthly job.
 const recentCall = 35 * 24 * time.Hour
 
-// retireKey ends a key in a way that can be undone. It frees the name, so that a file which lists it again gets a new key.
+// retireKey renames and disables a key, which can be undone. A file that lists the old name again gets a new key.
 func retireKey(ctx context.Context, s *cli.Conn, account string, k *client.Key) error {
 	const suffix = " (pruned)"
 	name := strings.TrimSuffix(k.Name, suffix)
@@ -210,7 +210,7 @@ func retireKey(ctx context.Context, s *cli.Conn, account string, k *client.Key) 
 	return err
 }
 
-// unbinding returns the edit that removes the binding "POLICY ENTITY", and undoes no other write.
+// unbinding returns the edit that removes one binding, given as "POLICY ENTITY", without undoing concurrent writes.
 func unbinding(account, binding string) client.Write {
 	policy, entity, _ := strings.Cut(binding, " ")
 	return client.Write{

@@ -12,8 +12,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// The hazard: a file knows only what its author wrote. The setup, customers and members write to the same account, and
-// some budgets hold what was paid for. Each function here says why something stays, or returns "".
+// Pruning is hazardous because a file lists only what its author wrote. The first-time setup, customers and members
+// write to the same account, and some budgets hold credits that were paid for. Each keeps method returns the reason why
+// a stored object must stay, or "" if the object may be removed.
 
 const (
 	keptAlways    = "never pruned"
@@ -26,7 +27,8 @@ const (
 	keptNamesake  = "--prune keeps these duplicates, because the file lists an item with the same name"
 )
 
-// keeps decides about a stored object that the file lacks. isListed: the file lists its entity.
+// keeps returns why --prune keeps a stored object that the file omits, or "" if the object is to be removed. isListed
+// says whether the file lists the object's entity.
 func (v *survey) keeps(ctx context.Context, k *kind, stored any, isListed bool) string {
 	if k.remove == nil {
 		return keptAlways
@@ -52,12 +54,14 @@ func keptIf(condition bool, reason string) string {
 	return ""
 }
 
-// awaitsCredits reports whether a budget refuses every call until it gets a grant. Without it, calls would be free.
+// awaitsCredits reports whether a budget refuses all calls until credits are granted. Removing it would make calls
+// free.
 func awaitsCredits(limit *int64, c client.Cadence) bool {
 	return limit != nil && *limit == 0 && c.Every == string(schema.EveryNever)
 }
 
-// hasCredits reports whether a prepaid budget would go with something: a noun, and its ids.
+// hasCredits reports whether removing an object would also remove a prepaid budget. The object is given as a noun and
+// its IDs, such as "binding", policy, entity.
 func (v *survey) hasCredits(ctx context.Context, owner ...string) bool {
 	if v.prepaid == nil {
 		v.prepaid = map[string]bool{}
@@ -100,7 +104,7 @@ func (v *survey) keepsKey(ctx context.Context, k *client.Key) string {
 	switch {
 	case k.CustomerManaged:
 		return keptCustomers
-	case k.Status != string(access.Active): // no export has it
+	case k.Status != string(access.Active): // Exports omit inactive keys, so a file cannot be expected to list them.
 		return "disabled or expired, so not pruned"
 	case slices.ContainsFunc(v.file.Trusts, isTrusted):
 		return keptInUse
@@ -108,7 +112,7 @@ func (v *survey) keepsKey(ctx context.Context, k *client.Key) string {
 	return keptIf(v.hasCredits(ctx, "entity", k.ID), keptPrepaid)
 }
 
-// isOfSetup reports whether the setup makes a policy with this id.
+// isOfSetup reports whether a policy ID is the ID of the policy that the first-time setup creates.
 func (v *survey) isOfSetup(policy string) bool { return policy == "strict-"+v.account }
 
 func (v *survey) keepsPolicy(ctx context.Context, p *client.Policy) string {
@@ -143,7 +147,7 @@ func (v *survey) keepsBinding(ctx context.Context, policy, entity string, bound 
 	return keptIf(v.hasCredits(ctx, "binding", policy, entity), keptPrepaid)
 }
 
-// keepsGuardrail keeps one that a policy of the file has, or a stored policy that stays.
+// keepsGuardrail keeps a guardrail that is used by a policy in the file, or by a stored policy that is not pruned.
 func (v *survey) keepsGuardrail(ctx context.Context, g *client.Guardrail) string {
 	isUser := func(p policyEntry) bool { return slices.Contains(p.Guardrails, g.ID) }
 	policies := kindOf("policies")
@@ -164,7 +168,7 @@ func (v *survey) keepsGuardrail(ctx context.Context, g *client.Guardrail) string
 	return keptIf(slices.ContainsFunc(v.file.Policies, isUser), keptInUse)
 }
 
-// keepsRole keeps a role that a member holds or a group gives, in the cluster or in the file.
+// keepsRole keeps a role that a member holds or a group grants, whether in the cluster or in the file.
 func (v *survey) keepsRole(ctx context.Context, r *client.Role) string {
 	if v.heldRoles == nil {
 		v.heldRoles = map[string]bool{}
@@ -180,7 +184,7 @@ func (v *survey) keepsRole(ctx context.Context, r *client.Role) string {
 	return keptIf(v.heldRoles[r.ID], keptInUse)
 }
 
-// keepsChannel keeps the setup's mail to members, and the leader's mail to operators.
+// keepsChannel keeps two built-in email channels: the setup's channel to members, and the leader's to operators.
 func (v *survey) keepsChannel(_ context.Context, c *client.Channel) string {
 	return keptIf(c.ID == "members" || c.ID == "cluster", keptSetup)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/preset"
 )
 
-// storedProviders leaves out the providers of a node's environment, which files neither have nor remove.
+// storedProviders lists providers, except those set in a node's environment, which apply neither exports nor prunes.
 func storedProviders(s *cli.Conn, ctx context.Context, account string) iter.Seq2[client.Provider, error] {
 	return func(yield func(client.Provider, error) bool) {
 		for p, err := range s.Providers(ctx, account) {
@@ -47,6 +47,14 @@ func (c *fileCheck) provider(_ context.Context, where string, p *client.Provider
 	}
 	converted := togateway.Provider(c.part.account, *p)
 	c.add(c.in()+"providers", converted.Validate())
+}
+
+// FillFromPreset fills in a provider's unset fields from the provider's preset.
+func FillFromPreset(x *client.Provider) error {
+	return preset.Fill(preset.Settings{
+		Preset: &x.Preset, Kind: &x.Kind, BaseURL: &x.BaseURL, PricePrefix: &x.PricePrefix, OnHangup: &x.OnHangup,
+		APIs: &x.APIs, StandInPrices: &x.StandInPrices,
+	})
 }
 
 func (c *fileCheck) mcpServer(_ context.Context, where string, m *client.MCPServer) {
@@ -86,18 +94,18 @@ func (w *fileWriter) directory(ctx context.Context, d *client.Directory) error {
 	return err
 }
 
-// showOnce notes a secret that the cluster has made. It is empty unless its object is new.
-func (w *fileWriter) showOnce(name, secret string) {
-	if secret != "" {
-		w.done.OtherSecrets = append(w.done.OtherSecrets, otherSecret{w.account, name, secret})
-	}
-}
-
-// otherSecret is a new secret that is no API key.
+// otherSecret is a newly created secret other than an API key, such as a SCIM token.
 type otherSecret struct {
 	Account string `json:"account"`
 	Name    string `json:"name"`
 	Secret  string `json:"secret"`
+}
+
+// showOnce records a new secret for the final report. The cluster returns a secret only for a newly created object.
+func (w *fileWriter) showOnce(name, secret string) {
+	if secret != "" {
+		w.done.OtherSecrets = append(w.done.OtherSecrets, otherSecret{w.account, name, secret})
+	}
 }
 
 func signInRule(s *cli.Conn, ctx context.Context, account string) (client.SignInRule, error) {
@@ -114,7 +122,7 @@ func (w *fileWriter) signInRule(ctx context.Context, r *client.SignInRule) error
 		_, err := w.s.RequireSignIn(ctx, w.account, r.Require)
 		return err
 	}
-	// A dry run would take the request for one of the whole account, so it only asks whom the rule stops.
+	// A dry run would mistake this request for a write of the whole account, so only ask whom the rule locks out.
 	if d.previews != nil {
 		body := change.Encode(change.Object{"sign_in": r})
 		_, _ = d.sender.WarnOf(ctx, client.Write{
@@ -122,12 +130,4 @@ func (w *fileWriter) signInRule(ctx context.Context, r *client.SignInRule) error
 		})
 	}
 	return nil
-}
-
-// FillFromPreset gives a provider the settings of a preset that it lacks.
-func FillFromPreset(x *client.Provider) error {
-	return preset.Fill(preset.Settings{
-		Preset: &x.Preset, Kind: &x.Kind, BaseURL: &x.BaseURL, PricePrefix: &x.PricePrefix, OnHangup: &x.OnHangup,
-		APIs: &x.APIs, StandInPrices: &x.StandInPrices,
-	})
 }

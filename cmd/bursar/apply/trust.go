@@ -16,33 +16,17 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// ParseKeySet returns the public keys of a key set. A private key does not leave this machine.
-func ParseKeySet(text []byte) (set *client.KeySet, err error) {
-	keys, err := jwt.ParseKeys(text)
-	if err != nil {
-		return nil, err
-	}
-	return set, json.Unmarshal(keys.JSON(), &set)
-}
-
-func PutTrust(ctx context.Context, s *cli.Conn, account string, t client.Trust) (client.Trust, error) {
-	t, err := s.PutTrust(ctx, account, t)
-	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
-		fmt.Fprintf(s.Warnings, "bursar: warning: trusted issuer %s: the nodes could not fetch the issuer's keys. They retry whenever a token from this issuer arrives. If its tokens are refused, run bursar refusals to see why.\n", cli.Visible(t.ID))
-	}
-	return t, err
-}
-
-// trustEntry is a trust in a file. Its key is an id, or ENTITY/NAME, since a file cannot know the id of a new key.
+// trustEntry is a trusted issuer in a configuration file. Key is an API key's ID or ENTITY/NAME, since a file cannot
+// know the ID of a new key.
 type trustEntry struct {
 	client.Trust
-	JWKS map[string]any `json:"jwks"` // as its issuer has written it
+	JWKS map[string]any `json:"jwks"` // JWKS is the key set in the form that the issuer publishes.
 }
 
 func (t *trustEntry) wire() (x client.Trust, err error) {
 	x = t.Trust
 	if t.JWKS != nil {
-		text, _ := json.Marshal(t.JWKS) // what it cannot write is no key set
+		text, _ := json.Marshal(t.JWKS) // If Marshal fails, ParseKeySet rejects the empty text.
 		if x.JWKS, err = ParseKeySet(text); err != nil {
 			return x, cli.UsageError{Err: fmt.Errorf("jwks: %w", err)}
 		}
@@ -50,7 +34,7 @@ func (t *trustEntry) wire() (x client.Trust, err error) {
 	return x, nil
 }
 
-// keyNamed returns the id of the key ENTITY/NAME. An id, or nothing, is returned as it is.
+// keyNamed resolves ENTITY/NAME to the ID of an API key. A key ID or an empty name is returned unchanged.
 func keyNamed(ctx context.Context, s *cli.Conn, account, name string) (string, error) {
 	if name == "" || strings.HasPrefix(name, access.IDPrefix) {
 		return name, nil
@@ -67,12 +51,12 @@ func keyNamed(ctx context.Context, s *cli.Conn, account, name string) (string, e
 	return "", cli.UsageError{Err: message.New("The API key named for this trusted issuer was not found in the file or in the cluster. Check the key's name, written as ENTITY/NAME, or use the key's ID (key_…).")}
 }
 
-// trust checks a trust of an account in a file.
+// trust validates a trusted issuer's entry, and checks that the entry's API key is in the file or in the cluster.
 func (c *fileCheck) trust(ctx context.Context, where string, t *trustEntry) {
 	a := c.part.entry
-	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
-	c.fields(where, x.CheckForm)
-	c.fields(where, x.CheckOwner)
+	form := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
+	c.fields(where, form.CheckForm)
+	c.fields(where, form.CheckOwner)
 	_, err := t.wire()
 	c.add(where, err)
 	if !slices.ContainsFunc(a.Keys, func(k client.Key) bool { return k.Entity+"/"+k.Name == t.Key }) {
@@ -87,11 +71,30 @@ func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {
 	if err == nil {
 		x.Key, err = keyNamed(ctx, s, account, t.Key)
 	}
-	if _, missing := errors.AsType[cli.UsageError](err); missing && s.IsDryRun { // the file would have created it
+	// A real run would have created the key.
+	if _, missing := errors.AsType[cli.UsageError](err); missing && s.IsDryRun {
 		x.Key, err = t.Key, nil
 	}
 	if err == nil && !skipsListed(ctx, s, &x) {
 		_, err = PutTrust(ctx, s, account, x)
 	}
 	return err
+}
+
+// ParseKeySet parses a JSON Web Key Set and returns only public keys, so that no private key is sent to the cluster.
+func ParseKeySet(text []byte) (set *client.KeySet, err error) {
+	keys, err := jwt.ParseKeys(text)
+	if err != nil {
+		return nil, err
+	}
+	return set, json.Unmarshal(keys.JSON(), &set)
+}
+
+// PutTrust writes a trusted issuer, and warns if the nodes could not fetch the issuer's signing keys.
+func PutTrust(ctx context.Context, s *cli.Conn, account string, t client.Trust) (client.Trust, error) {
+	t, err := s.PutTrust(ctx, account, t)
+	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
+		fmt.Fprintf(s.Warnings, "bursar: warning: trusted issuer %s: the nodes could not fetch the issuer's keys. They retry whenever a token from this issuer arrives. If its tokens are refused, run bursar refusals to see why.\n", cli.Visible(t.ID))
+	}
+	return t, err
 }
