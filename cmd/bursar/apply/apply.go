@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	MaxConfiguration = 10 << 20 // bytes of a file given to apply
-	MaxBulk          = 1_000    // items in one bulk write, by the API
+	MaxConfiguration = 10 << 20 // MaxConfiguration is the largest size of a YAML or JSON file, in bytes.
+	MaxBulk          = 1_000    // MaxBulk is the most items that the API accepts in one bulk write.
 )
 
-// Command creates or changes what a file lists. To apply it again changes nothing. What the file
-// does not list stays as it is, unless --prune is given.
+// Command is "bursar apply", which creates or changes the objects that a configuration file lists. Applying the same
+// file again changes nothing. Objects that the file does not list are left alone, unless --prune is given.
 type Command struct {
 	File     string    `short:"f" required:"" help:"Configuration file to apply, in YAML or JSON. For a very large configuration, use NDJSON (.ndjson or .jsonl), which has no size limit. Use - to read standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
@@ -34,7 +34,7 @@ type Command struct {
 	cli.AdminFlags
 }
 
-// Help is shown below the flags' summary.
+// Help returns the text that "bursar apply --help" prints below the summary.
 func (*Command) Help() string {
 	return `Creates or updates what the file lists, and reports what exists but is not in the file. An entry has the fields of the API,
 and amounts are decimals:
@@ -68,7 +68,7 @@ hundred lines after; entities and budgets belong to the account named last. Appl
 `
 }
 
-// Validate implements kong's hook.
+// Validate rejects flags that do not work together. The command-line parser calls Validate before Run.
 func (c *Command) Validate() error {
 	switch c.Lines = c.Lines || IsLines(c.File); {
 	case c.FromLine < 1:
@@ -83,6 +83,7 @@ func (c *Command) Validate() error {
 	return nil
 }
 
+// Run reads and checks the configuration file, and then applies the file or prints a dry run.
 func (c *Command) Run(ctx context.Context, k *kong.Context) error {
 	if c.Lines {
 		return c.runLines(ctx, k)
@@ -124,7 +125,8 @@ func (c *Command) runLines(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *cli.Conn) error {
 		s.KeepLists()
 		s.Changes.IsNeedless = isNeedless
-		if info, err := os.Stat(c.File); err == nil && c.File != cli.ToStdio && info.Mode().IsRegular() { // a pipe can be read only once
+		// Only a regular file is checked in advance, because a pipe cannot be read twice.
+		if info, err := os.Stat(c.File); err == nil && c.File != cli.ToStdio && info.Mode().IsRegular() {
 			if err := checkLines(ctx, s, c.File, c.FromLine); err != nil {
 				return err
 			}
@@ -140,8 +142,8 @@ func (c *Command) runLines(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-// applyOrCompare calls write with a connection, or for a dry run with one that sends no writes. It then names what the
-// file's lists lack.
+// applyOrCompare calls write, and prints the result and the stored objects that the file does not list. In a dry run,
+// write gets a connection that compares each write with the stored object and sends no write.
 func (c *Command) applyOrCompare(
 	ctx context.Context, s *cli.Conn, file *configuration, write func(*cli.Conn, *applied) error,
 ) error {
@@ -177,7 +179,8 @@ func (c *Command) applyOrCompare(
 	return nil
 }
 
-// others fails only if a flag depends on its result: a token may be allowed to write what it cannot list.
+// others returns the stored objects that the file does not list. A failure to list them is only a note, because a token
+// may be allowed to write objects that it cannot list. With --prune or --exit-code, the failure is an error.
 func (c *Command) others(ctx context.Context, s *cli.Conn, file *configuration) ([]unlisted, error) {
 	if file.isPart() {
 		return nil, nil
@@ -195,6 +198,7 @@ func (c *Command) others(ctx context.Context, s *cli.Conn, file *configuration) 
 	return all, nil
 }
 
+// ReadConfiguration parses a YAML or JSON file of at most MaxConfiguration bytes.
 func ReadConfiguration(path string) (*yaml.Node, error) {
 	in, err := cli.OpenBytes(path)
 	if err != nil {
@@ -211,14 +215,15 @@ func ReadConfiguration(path string) (*yaml.Node, error) {
 	return input.Tree(text)
 }
 
+// DecodeConfiguration converts a parsed file to API types. One error lists the mistakes in all the file's values.
 func DecodeConfiguration(ctx context.Context, s *cli.Conn, doc *yaml.Node) (*configuration, error) {
 	file := &configuration{marks: entryMarks{}}
 	return file, (&fileReader{Conn: s, marks: file.marks}).readFile(ctx, doc, change.Of[configuration](), file)
 }
 
-// PutAccount writes an account. Without a name it must exist, and keeps the name that it has.
+// PutAccount creates or updates an account. If no name is given, the account must exist, and keeps its stored name.
 func PutAccount(ctx context.Context, s *cli.Conn, a client.Account) error {
-	if a.Timezone != "" { // a dry run does not write it, so it cannot read it back
+	if a.Timezone != "" { // Remember the time zone, because a dry run cannot read it back from the cluster.
 		noteAlignment(s, a)
 	}
 	if a.Name == "" {

@@ -13,40 +13,127 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// A dry run creates nothing, so each preview brings along the file's earlier creations that it needs: those that it
-// names, and the rules that hold at its place, which its warnings may be about.
+// A dry run creates nothing, so the preview of a write cannot see the objects that earlier entries of the file would
+// create. Each preview request therefore asks the cluster to assume the earlier writes that matter. Those writes create
+// the objects that the previewed write refers to, and the rules (such as budgets) that apply at its entity.
 
-// Bounds of the earlier writes that one preview assumes.
+// These constants limit the number and the total size of the earlier writes that are sent with one preview request.
 const (
-	maxAssumed      = 100 // by the API
+	maxAssumed      = 100 // The API accepts no more writes.
 	maxAssumedBytes = 256 << 10
 )
 
-// creation is an object that the file would create. Items of one bulk write share their write, which then has no body.
+// plannedWrite is a write that a dry run has intercepted, with the resource type, account and ID from its URL path.
+type plannedWrite struct {
+	client.Write
+	kind        *kind
+	account, id string
+	isBulk      bool
+	items       []change.Object // items lists the objects in the request body.
+	isStored    bool            // isStored is true if the object to be written is known to exist.
+}
+
+// isRule reports whether an object, such as a budget, can affect the preview of a write that does not refer to it.
+func (w *plannedWrite) isRule(item change.Object) bool {
+	if w.kind.key == "policies" {
+		return item["default"] == true
+	}
+	return slices.Contains([]string{"assignments", "defaults", "bindings", "providers", "discounts", "identity_providers"}, w.kind.key)
+}
+
+// placesOf returns the IDs of the entities at which an object takes effect.
+func (w *plannedWrite) placesOf(item change.Object) []string {
+	switch place := change.Text(item[w.kind.Place]); {
+	case w.kind.key == "bindings":
+		return change.Texts(item["entities"])
+	case place != "":
+		return []string{place}
+	case w.isRule(item), w.kind.key == "policies" && w.isStored: // An existing policy may be bound to any entity.
+		return []string{w.account}
+	}
+	return nil
+}
+
+// namesIn returns every string in the write's path and in item, since each may be the ID of an object that item needs.
+func (w *plannedWrite) namesIn(item change.Object) []string {
+	names := []string{w.id}
+	for segment := range strings.SplitSeq(w.Path, "/") {
+		name, _ := url.PathUnescape(segment) // The client escaped the path, so unescaping cannot fail.
+		names = append(names, name)
+	}
+	return appendTexts(names, item)
+}
+
+// appendTexts appends every string in a JSON value. Object keys are included, because a key may be a metric's ID.
+func appendTexts(all []string, value any) []string {
+	switch value := value.(type) {
+	case string:
+		all = append(all, value)
+	case []any:
+		for _, item := range value {
+			all = appendTexts(all, item)
+		}
+	case change.Object:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			all = appendTexts(append(all, key), value[key])
+		}
+	}
+	return all
+}
+
+// creation is an object that the file would create. The items of a bulk write share one Write, which has no body.
 type creation struct {
 	write  *client.Write
 	kind   *kind
-	item   json.RawMessage // of a bulk write, or an entity of a policy's bindings
-	names  []string        // the texts in its path and body
-	number int             // in the order of the file
+	item   json.RawMessage // item is one item of a bulk write, or one entity that a policy is bound to.
+	names  []string        // names lists the strings in the path and the body, which may be IDs.
+	number int             // number orders the creations as the file would write them.
 }
 
-// creations indexes what a file would create in one account, or in the cluster.
+// creations indexes the objects that a file would create in one account, or at the cluster level.
 type creations struct {
 	byID    map[string][]*creation
-	at      map[string][]*creation    // the rules that hold from an entity downwards
-	below   map[[2]string][]*creation // the first rules below an entity, by entity and kind
-	parents map[string]string         // of the entities
+	at      map[string][]*creation    // at lists new rules, such as budgets, by the entity they are set on.
+	below   map[[2]string][]*creation // below lists the first new rules under an entity, by entity and kind.
+	parents map[string]string         // parents maps the ID of each new entity to its parent's ID.
 	stored  *entityTree
 }
 
-// assumptions has the creations of a dry run.
+func (in *creations) addRule(ctx context.Context, c *creation, places []string) {
+	for _, place := range places {
+		in.at[place] = append(in.at[place], c)
+		for _, above := range in.chain(ctx, place)[1:] {
+			if key := [2]string{above, familyOf(c.kind)}; len(in.below[key]) < maxAssumed {
+				in.below[key] = append(in.below[key], c)
+			}
+		}
+	}
+}
+
+// chain returns the IDs of an entity and its ancestors up to the account, as they would be after the file is applied.
+func (in *creations) chain(ctx context.Context, place string) (ids []string) {
+	account := in.stored.account
+	for place != "" && place != account && !slices.Contains(ids, place) {
+		ids = append(ids, place)
+		if parent, isKnown := in.parents[place]; isKnown {
+			place = parent
+		} else {
+			place = cli.TextOf(in.stored.get(ctx, place).Parent)
+		}
+	}
+	return append(ids, account)
+}
+
+// familyOf names the group of resource types whose rules can override each other. Policies and bindings are one group.
+func familyOf(k *kind) string { return strings.Replace(k.key, "bindings", "policies", 1) }
+
+// assumptions records the objects that a dry run would have created so far, for later previews to assume.
 type assumptions struct {
 	reader    *cli.Conn
 	byAccount map[string]*creations
 	count     int
 
-	ofCluster      []client.Write // the first ones, whole
+	ofCluster      []client.Write // ofCluster lists the first writes that create objects outside any account.
 	ofClusterBytes int
 }
 
@@ -60,19 +147,9 @@ func (a *assumptions) in(account string) *creations {
 	return a.byAccount[account]
 }
 
-// plannedWrite is a write of a dry run, with what its path says.
-type plannedWrite struct {
-	client.Write
-	kind        *kind
-	account, id string
-	isBulk      bool
-	items       []change.Object // the objects in its body
-	isStored    bool            // it changes an object that is known to exist
-}
-
-// add notes a write that creates something.
+// add records a write that would create objects, so that later previews can assume those objects.
 func (a *assumptions) add(ctx context.Context, w *plannedWrite) {
-	if w.kind.key == "keys" { // its id is still unknown, so nothing names it
+	if w.kind.key == "keys" { // A new API key has no ID yet, so no later write can refer to the key.
 		return
 	}
 	hasRoom := len(a.ofCluster) < maxAssumed && a.ofClusterBytes+len(w.Body) <= maxAssumedBytes
@@ -81,7 +158,7 @@ func (a *assumptions) add(ctx context.Context, w *plannedWrite) {
 		a.ofClusterBytes += len(w.Body)
 	}
 	in, write := a.in(w.account), new(w.Write)
-	if w.kind.key == "bindings" { // a preview needs only those near its own place
+	if w.kind.key == "bindings" { // Record each binding separately: a preview needs only the bindings near its entity.
 		write.Body = nil
 		for _, entity := range w.placesOf(w.items[0]) {
 			a.count++
@@ -113,93 +190,8 @@ func (a *assumptions) add(ctx context.Context, w *plannedWrite) {
 	}
 }
 
-func (in *creations) addRule(ctx context.Context, c *creation, places []string) {
-	for _, place := range places {
-		in.at[place] = append(in.at[place], c)
-		for _, above := range in.chain(ctx, place)[1:] {
-			if key := [2]string{above, familyOf(c.kind)}; len(in.below[key]) < maxAssumed {
-				in.below[key] = append(in.below[key], c)
-			}
-		}
-	}
-}
-
-// chain returns a place and those above it, as the file would leave them. The last is the account.
-func (in *creations) chain(ctx context.Context, place string) (ids []string) {
-	account := in.stored.account
-	for place != "" && place != account && !slices.Contains(ids, place) {
-		ids = append(ids, place)
-		if parent, isKnown := in.parents[place]; isKnown {
-			place = parent
-		} else {
-			place = cli.TextOf(in.stored.get(ctx, place).Parent)
-		}
-	}
-	return append(ids, account)
-}
-
-// familyOf returns the same name for kinds whose rules can overrule each other.
-func familyOf(k *kind) string { return strings.Replace(k.key, "bindings", "policies", 1) }
-
-// isRule reports whether an object concerns writes that do not name it.
-func (w *plannedWrite) isRule(item change.Object) bool {
-	if w.kind.key == "policies" {
-		return item["default"] == true
-	}
-	return slices.Contains([]string{"assignments", "defaults", "bindings", "providers", "discounts", "identity_providers"}, w.kind.key)
-}
-
-// placesOf returns the entities at which an object takes effect.
-func (w *plannedWrite) placesOf(item change.Object) []string {
-	switch place := change.Text(item[w.kind.Place]); {
-	case w.kind.key == "bindings":
-		return change.Texts(item["entities"])
-	case place != "":
-		return []string{place}
-	case w.isRule(item), w.kind.key == "policies" && w.isStored: // which may be bound anywhere
-		return []string{w.account}
-	}
-	return nil
-}
-
-// namesIn returns all that may be the id of something that an object of the write needs.
-func (w *plannedWrite) namesIn(item change.Object) []string {
-	names := []string{w.id}
-	for segment := range strings.SplitSeq(w.Path, "/") {
-		name, _ := url.PathUnescape(segment) // the client has escaped it
-		names = append(names, name)
-	}
-	return appendTexts(names, item)
-}
-
-// appendTexts adds the texts in a value, and the keys of its objects, which may be metrics.
-func appendTexts(all []string, value any) []string {
-	switch value := value.(type) {
-	case string:
-		all = append(all, value)
-	case []any:
-		for _, item := range value {
-			all = appendTexts(all, item)
-		}
-	case change.Object:
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			all = appendTexts(append(all, key), value[key])
-		}
-	}
-	return all
-}
-
-// needs gathers the creations for one preview.
-type needs struct {
-	scopes  []*creations // the cluster's, and the account's
-	isNamed map[string]bool
-	isTaken map[*creation]bool
-	writes  map[*client.Write]bool
-	bytes   int
-	isCut   bool // it lacks one, because of the bounds
-}
-
-// before returns the earlier writes that a write's preview needs, and whether the bounds have kept one out.
+// before returns the earlier writes that the preview of a write must assume. isCut is true if some needed writes were
+// left out, because of maxAssumed or maxAssumedBytes.
 func (a *assumptions) before(ctx context.Context, w *plannedWrite) (writes []client.Write, isCut bool) {
 	cluster, in := a.in(""), a.in(w.account)
 	n := &needs{
@@ -227,6 +219,16 @@ func (a *assumptions) before(ctx context.Context, w *plannedWrite) (writes []cli
 	return n.inOrder(), n.isCut
 }
 
+// needs collects the not yet created objects that the preview of one write must assume.
+type needs struct {
+	scopes  []*creations // scopes indexes the new objects of the cluster and of the write's account.
+	isNamed map[string]bool
+	isTaken map[*creation]bool
+	writes  map[*client.Write]bool
+	bytes   int
+	isCut   bool // isCut is true if a needed object was left out to keep the request small.
+}
+
 func (n *needs) takeNamed(names []string) {
 	for _, name := range names {
 		if n.isNamed[name] {
@@ -239,7 +241,7 @@ func (n *needs) takeNamed(names []string) {
 	}
 }
 
-// take adds creations, each after those that it names.
+// take adds new objects to the preview's assumptions. The objects that a new object refers to are added first.
 func (n *needs) take(all []*creation) {
 	for _, c := range all {
 		if n.isCut {
@@ -248,7 +250,7 @@ func (n *needs) take(all []*creation) {
 		if !n.isTaken[c] {
 			n.takeNamed(c.names)
 		}
-		if n.isTaken[c] { // also by its own name
+		if n.isTaken[c] { // takeNamed may just have added this object, whose names include its own ID.
 			continue
 		}
 		n.bytes += len(c.item) + len(c.write.Body)
@@ -262,7 +264,7 @@ func (n *needs) take(all []*creation) {
 	}
 }
 
-// inOrder returns the writes of the creations. A bulk write has only the items that were taken.
+// inOrder returns the writes that create the collected objects, in file order. A bulk write keeps only collected items.
 func (n *needs) inOrder() (writes []client.Write) {
 	all := slices.SortedFunc(maps.Keys(n.isTaken), func(a, b *creation) int { return a.number - b.number })
 	var items []json.RawMessage

@@ -22,18 +22,18 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// fileCheck finds the errors of a configuration before any of it is written: amounts, periods, ids, variables, and
-// references to what neither the file nor the cluster has. It only reads from the cluster.
+// fileCheck finds the errors in a configuration file before anything is written. It checks amounts, periods, IDs and
+// environment variables, and that each referenced object is in the file or the cluster. fileCheck never writes.
 type fileCheck struct {
 	*cli.Conn
-	part     section                   // that is being checked
-	ids      map[[2]string]*references // by account and kind; an account may be listed twice
-	accounts map[string]bool           // that have been checked
+	part     section                   // part is the section of the file that is being checked.
+	ids      map[[2]string]*references // ids holds the known IDs by account and resource type.
+	accounts map[string]bool           // accounts marks checked accounts; a file may list one twice.
 	marks    entryMarks
 	problems []string
 }
 
-// check returns everything that is wrong with the file, as one UsageError.
+// check returns all the mistakes in the file as one cli.UsageError, or nil if the file is valid.
 func (f *configuration) check(ctx context.Context, s *cli.Conn) error {
 	c := &fileCheck{Conn: s.Quiet(), ids: map[[2]string]*references{}, accounts: map[string]bool{}, marks: f.marks}
 	c.section(ctx, sectionOf(f))
@@ -57,7 +57,7 @@ func (c *fileCheck) section(ctx context.Context, part section) {
 	c.part = outer
 }
 
-// in begins the place of a mistake.
+// in returns the prefix of an error message, such as "account acme: ". The prefix is empty outside an account.
 func (c *fileCheck) in() string {
 	if c.part.entry == nil {
 		return ""
@@ -67,7 +67,7 @@ func (c *fileCheck) in() string {
 
 func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 	known, setting := c.references(ctx, k.key), change.OfType(reflect.TypeOf(entries[0]))
-	for _, entry := range entries { // a parent may come after its child
+	for _, entry := range entries { // Collect all IDs first, because a file may list a parent after its child.
 		if g, ok := entry.(*client.Guardrail); ok && c.marks.cannotCreate(g) && known.lacks(g.ID) {
 			const format = "This guardrail cannot be created, because its full URL or its secrets are missing from the file. " +
 				"Add the missing values, or first apply %s from your account export."
@@ -91,7 +91,8 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 		}
 		if c.part.entry != nil {
 			for _, r := range setting.References(change.ObjectOf(entry)) {
-				if r.Field != "scope" && r.Field != "markups" { // their write refuses them, with the status that releases have
+				// The cluster itself refuses a bad scope or markup, which keeps the exit status of earlier releases.
+				if r.Field != "scope" && r.Field != "markups" {
 					c.refers(ctx, where, r.Noun, r.ID, "entities")
 				}
 			}
@@ -110,29 +111,6 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 	}
 }
 
-// bounds checks the choices and the ranges that an entry's fields declare.
-func (c *fileCheck) bounds(where string, setting *change.Setting, o change.Object) {
-	for _, f := range setting.Fields {
-		if f.ReadOnly {
-			continue
-		}
-		switch value := o[f.Name].(type) {
-		case string:
-			if choices := f.Tag("enum"); choices != "" && !slices.Contains(strings.Split(choices, ","), value) {
-				c.add(where, message.New("The field %s cannot be %q. Use one of: %s.", f.Name, value, strings.ReplaceAll(strings.Trim(choices, ","), ",", ", ")))
-			}
-		case json.Number:
-			n, _ := value.Float64() // no amount has a range
-			least, errLeast := strconv.ParseFloat(f.Tag("minimum"), 64)
-			most, errMost := strconv.ParseFloat(f.Tag("maximum"), 64)
-			isOutside := n < least || n > most
-			if errLeast == nil && errMost == nil && isOutside {
-				c.add(where, message.New("The field %s cannot be %s. Use %v to %v.", f.Name, value, least, most))
-			}
-		}
-	}
-}
-
 func nothingApplied(problems []string) error {
 	text := strings.Join(problems[:min(len(problems), MaxProblemsShown)], "\n  ")
 	if more := len(problems) - MaxProblemsShown; more > 0 {
@@ -147,14 +125,15 @@ func (c *fileCheck) add(where string, err error) {
 	}
 }
 
-// addUsage is add for a step that may ask the cluster. An error that is not the file's is left to the write to report.
+// addUsage records an error only if the file is at fault. Other errors, such as a failed request, are left for the
+// later write to report.
 func (c *fileCheck) addUsage(where string, err error) {
 	if _, ok := errors.AsType[cli.UsageError](err); ok {
 		c.add(where, err)
 	}
 }
 
-// fields applies the cluster's own rules for ids, names and periods.
+// fields runs one of the cluster's own validators, such as for IDs, names or periods, and records each fault.
 func (c *fileCheck) fields(where string, check func(*schema.Faults)) {
 	var faults schema.Faults
 	check(&faults)
@@ -165,18 +144,18 @@ func (c *fileCheck) fields(where string, check func(*schema.Faults)) {
 	}
 }
 
-// references are the ids of one kind that a file may refer to: its own, and the cluster's.
+// maxAsked is how many IDs are looked up with one request each. Beyond that, listing all objects is probably faster.
+const maxAsked = 50
+
+// references holds the IDs of one resource type that a file may refer to: the file's own IDs, and the cluster's IDs.
 type references struct {
 	declared map[string]bool
-	stored   func() (complete bool) // adds the cluster's to declared, when the first is needed
-	get      func(id string) error  // asks for one id; nil: they are always listed
+	stored   func() (complete bool) // stored adds the cluster's IDs to declared, on its first call only.
+	get      func(id string) error  // get looks up one ID in the cluster. If get is nil, all IDs are listed.
 	asked    int
 }
 
-// maxAsked is how many ids are asked for one by one. After that, listing all of them is likely to be faster.
-const maxAsked = 50
-
-// references returns the ids of the kind with a key, in the account that is being checked.
+// references returns the known IDs for a list of the file, such as "policies", in the account that is being checked.
 func (c *fileCheck) references(ctx context.Context, key string) *references {
 	account := c.part.account
 	if !c.part.lists[key].IsValid() {
@@ -192,7 +171,8 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 		for _, x := range all {
 			r.declared[idOf(x)] = true
 		}
-		return err == nil || errors.Is(err, client.ErrNotFound) // a token may be allowed to write what it cannot list
+		// A failed listing proves no ID wrong: a token may be allowed to write objects that it cannot list.
+		return err == nil || errors.Is(err, client.ErrNotFound)
 	})
 	if key == "entities" {
 		r.declared[account] = true
@@ -211,8 +191,32 @@ func (r *references) lacks(id string) bool {
 }
 
 func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
-	if !strings.HasPrefix(id, access.IDPrefix) && c.references(ctx, key).lacks(id) { // a budget may be a key's
+	// An API key's ID is not checked. A budget may name a key in place of an entity.
+	if !strings.HasPrefix(id, access.IDPrefix) && c.references(ctx, key).lacks(id) {
 		c.add(where, message.New("The %s %q is neither in the file nor in the cluster. Check its spelling, or add it to the file.", what, id))
+	}
+}
+
+// bounds checks an entry's fields against the enum, minimum and maximum tags of the entry's API type.
+func (c *fileCheck) bounds(where string, setting *change.Setting, entry change.Object) {
+	for _, f := range setting.Fields {
+		if f.ReadOnly {
+			continue
+		}
+		switch value := entry[f.Name].(type) {
+		case string:
+			if choices := f.Tag("enum"); choices != "" && !slices.Contains(strings.Split(choices, ","), value) {
+				c.add(where, message.New("The field %s cannot be %q. Use one of: %s.", f.Name, value, strings.ReplaceAll(strings.Trim(choices, ","), ",", ", ")))
+			}
+		case json.Number:
+			n, _ := value.Float64() // A float is safe here, because no amount field declares a range.
+			least, errLeast := strconv.ParseFloat(f.Tag("minimum"), 64)
+			most, errMost := strconv.ParseFloat(f.Tag("maximum"), 64)
+			isOutside := n < least || n > most
+			if errLeast == nil && errMost == nil && isOutside {
+				c.add(where, message.New("The field %s cannot be %s. Use %v to %v.", f.Name, value, least, most))
+			}
+		}
 	}
 }
 
@@ -236,7 +240,7 @@ func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEn
 
 func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
 	c.fields(where, func(f *schema.Faults) { f.Name("name", "name", e.Name) })
-	if e.Type != schema.TypeAccount { // the root's is built in
+	if e.Type != schema.TypeAccount { // The type of an account's root entity is built in.
 		c.refers(ctx, where, "entity type", e.Type, "entity_types")
 	}
 }
@@ -289,7 +293,7 @@ func checkTerms(f *schema.Faults, b client.Budget) {
 	}
 }
 
-// budgets checks those of a default, a policy or a key. timezone is for those that have none.
+// budgets checks the budgets of a default, a policy or a key. A budget without a time zone is checked with timezone.
 func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone string) {
 	for _, b := range budgets {
 		b.Cadence.Timezone = cmp.Or(b.Cadence.Timezone, timezone)
@@ -322,7 +326,7 @@ func (c *fileCheck) policy(ctx context.Context, where string, p *policyEntry) {
 	}
 }
 
-// checkLines reads a file of lines without writing anything. It finds what is wrong with a line by itself.
+// checkLines reads an NDJSON file without writing anything. It finds only the errors that a single line shows.
 func checkLines(ctx context.Context, s *cli.Conn, path string, from int) error {
 	in, err := cli.OpenInput(path)
 	if err != nil {

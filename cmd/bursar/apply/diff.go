@@ -12,14 +12,15 @@ import (
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
-// fieldChange is a field that a file would change. An empty value is the field's default.
+// fieldChange describes a field that applying the file would change. An empty From or To means the field's default.
 type fieldChange struct {
 	Field string `json:"field"`
 	From  string `json:"from,omitempty"`
 	To    string `json:"to,omitempty"`
 }
 
-// fieldChanges returns what a body changes of a stored object, which may be nil, as a file spells it.
+// fieldChanges returns the fields that a request body would change in a stored object, with values formatted as in a
+// configuration file. stored is nil if the object does not exist yet.
 func fieldChanges(scope change.Scope, setting *change.Setting, stored, body change.Object) []fieldChange {
 	after := setting.Writable(maps.Clone(body))
 	if stored != nil {
@@ -31,7 +32,7 @@ func fieldChanges(scope change.Scope, setting *change.Setting, stored, body chan
 		switch {
 		case f.IsDefault:
 			return ""
-		case isList: // whole, and in any order
+		case isList: // A list is compared as one value, and the order of its items is ignored.
 			items := cli.Mapped(list, func(x any) string { return fmt.Sprint(x) })
 			slices.Sort(items)
 			return "[" + strings.Join(slices.Compact(items), ", ") + "]"
@@ -53,7 +54,8 @@ func fieldChanges(scope change.Scope, setting *change.Setting, stored, body chan
 	return changes
 }
 
-// urlChange returns the change of a marked URL, if one can be seen. It has only masks, because jobs log their dry runs.
+// urlChange describes the change of a URL that may contain a token, or returns nil if the URL may be unchanged. Both
+// URLs are masked, because CI jobs log the output of dry runs.
 func urlChange(d change.Difference) []fieldChange {
 	from, to := change.Text(d.From.Value), change.Text(d.To.Value)
 	switch {
@@ -65,7 +67,8 @@ func urlChange(d change.Difference) []fieldChange {
 	return []fieldChange{{d.Path, secreturl.Mask(from), secreturl.Mask(to)}}
 }
 
-// meansSame reports whether two texts of a field differ at most in spelling. A caller who may only read has no preview to say so.
+// meansSame reports whether two values of a field differ at most in spelling, such as 1.5 and 1.50. The cluster's
+// preview would also say so, but a read-only user cannot request a preview.
 func meansSame(d change.Difference, from, to string) bool {
 	name := d.To.Setting.Name
 	isDecimal := strings.HasSuffix(name, "percent") || strings.HasSuffix(name, "price") || name == "exchange_rate"

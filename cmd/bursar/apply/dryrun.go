@@ -17,74 +17,71 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// dryRun is the transport of apply --dry-run. The same code runs as without the flag, and each of its writes
-// is compared with what is stored instead of being sent.
+// dryRun is the HTTP transport of "bursar apply --dry-run". The command runs the same code as without the flag, but
+// dryRun compares each write with the stored object and does not send the write.
 //
 // Invariant: only GET requests, previews and dry runs of imports reach the cluster.
 type dryRun struct {
-	sender   *cli.Conn // whose requests are sent
-	writer   *cli.Conn // whose writes are compared
+	sender   *cli.Conn // sender is the real connection to the cluster.
+	writer   *cli.Conn // writer is the connection whose writes are intercepted.
 	over     http.RoundTripper
 	decimals func(capability string) int
-	declared func(client.Capability) // that the file would write
-	previews *cli.ChangeTransport    // nil: the command only reads, as an export does
+	declared func(client.Capability) // declared records a metric that the file would write.
+	previews *cli.ChangeTransport    // previews is nil if the command only reads, as an export does.
 
 	mu         sync.Mutex
-	stored     map[string]map[string]change.Object // the items of a list by name, by the list's path
+	stored     map[string]map[string]change.Object // stored caches objects by list URL and by name.
 	assumed    assumptions
-	isNew      map[[2]string]bool // the accounts and policies that the file would create, by account and policy
-	part       *batchPart         // that is being written; may be nil
-	refusals   map[string]bool    // that have been printed
+	isNew      map[[2]string]bool // isNew marks new accounts and policies, by account and policy ID.
+	part       *batchPart         // part locates the current bulk write's items, or is nil.
+	refusals   map[string]bool    // refusals holds the error messages already printed.
 	changes    []plannedChange
-	members    map[string]int             // see noteMember
-	isReadOnly bool                       // a preview was forbidden
-	removals   []unlisted                 // of --prune
-	effects    map[string]*accountEffects // by account
+	members    map[string]int             // members maps a member to an index in changes.
+	isReadOnly bool                       // isReadOnly is set once a preview was forbidden.
+	removals   []unlisted                 // removals lists the objects that --prune would remove.
+	effects    map[string]*accountEffects // effects collects the writes of each account.
 	same       int
-	secrets    int // objects with a secret, which cannot be compared
+	secrets    int // secrets counts the existing objects whose secrets could not be compared.
 }
 
-// dryRunOf returns the dry run to which a connection belongs, or nil if the connection sends its writes.
+// compareWrites performs a dry run. It calls write with a connection that sends no writes, and returns the changes that
+// the writes would make.
+func compareWrites(ctx context.Context, s *cli.Conn, write func(*cli.Conn, *applied) error) (*dryRun, error) {
+	d := &dryRun{
+		sender: s, over: http.DefaultTransport, previews: s.Changes,
+		stored: map[string]map[string]change.Object{}, members: map[string]int{}, refusals: map[string]bool{},
+		effects: map[string]*accountEffects{}, isNew: map[[2]string]bool{},
+		assumed: assumptions{reader: s.Quiet(), byAccount: map[string]*creations{}},
+	}
+	d.assumed.reader.MaxListed = maxOthersRead
+	a, err := s.Reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
+	if err != nil {
+		return nil, err
+	}
+	defer a.Close()
+	dry := *s
+	dry.Admin, dry.IsDryRun, dry.Comparison = a, true, d
+	d.writer = &dry
+	// Metrics are looked up on a separate connection, because an NDJSON file is read while its writes are compared.
+	units := s.Quiet()
+	d.decimals = func(capability string) int { return units.Decimals(ctx, capability).Decimals }
+	d.declared = func(c client.Capability) { units.KnownCapabilities()[c.ID] = c }
+	return d, write(&dry, &applied{})
+}
+
+// dryRunOf returns the dry run that intercepts a connection's writes, or nil if the connection really sends its writes.
 func dryRunOf(s *cli.Conn) *dryRun {
 	d, _ := s.Comparison.(*dryRun)
 	return d
 }
 
-// plannedChange is an object that a file would create or change.
-type plannedChange struct {
-	Action  string        `json:"action"` // create or change
-	Kind    string        `json:"kind"`
-	Account string        `json:"account,omitempty"`
-	Name    string        `json:"name"`
-	Fields  []fieldChange `json:"fields"`
-}
-
-// resourceAt returns the kind at a path, in which collections and ids alternate, with its account and last id.
-func resourceAt(path string) (k *kind, account, id string) {
-	_, rest, _ := strings.Cut(path, "/v1/")
-	segments := strings.Split(rest, "/")
-	for i := 1; i < len(segments); i += 2 {
-		if id, _ = url.PathUnescape(segments[i]); i == 1 && segments[0] == "accounts" {
-			account = id
-		}
-	}
-	route := segments[(len(segments)-1)/2*2]
-	if segments[0] == "prices" && len(segments) > 1 { // a model's name may have slashes
-		route = segments[1]
-	}
-	for _, k := range Kinds() {
-		if k.route == route {
-			return k, account, id
-		}
-	}
-	return new(kind), account, id
-}
-
-// RoundTrip implements http.RoundTripper.
+// RoundTrip forwards a GET request to the cluster. Any other request is compared with the stored objects, and is
+// answered with its own body. A GET below an account or policy that the file would create yields an empty object.
 func (d *dryRun) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method == http.MethodGet {
 		resp, err := d.over.RoundTrip(r)
-		isMissing := err == nil && (resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusForbidden) // as it is for a member
+		// A member gets 403, not 404, for an account that does not exist.
+		isMissing := err == nil && (resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusForbidden)
 		if isMissing && d.isBelowNew(r.URL.EscapedPath()) {
 			resp.Body.Close()
 			return cli.Respond(r, []byte("{}")), nil
@@ -96,27 +93,57 @@ func (d *dryRun) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil {
 		err = d.compare(r, body)
 	}
-	if refused, ok := err.(readRefused); ok { // as it is: nobody wraps it
+	if refused, ok := err.(readRefused); ok { // A type assertion is enough, because readRefused is never wrapped.
 		return refused.Response, nil
 	}
 	return cli.Respond(r, body), err
 }
 
-// isBelowNew reports whether a path is in an account, or of the bindings of a policy, that the file would create.
+// resourceAt parses an API path, in which collection names and IDs alternate. It returns the resource type, the account
+// and the last ID in the path. An unknown path yields an empty kind, never nil.
+func resourceAt(path string) (k *kind, account, id string) {
+	_, rest, _ := strings.Cut(path, "/v1/")
+	segments := strings.Split(rest, "/")
+	for i := 1; i < len(segments); i += 2 {
+		if id, _ = url.PathUnescape(segments[i]); i == 1 && segments[0] == "accounts" {
+			account = id
+		}
+	}
+	route := segments[(len(segments)-1)/2*2]
+	if segments[0] == "prices" && len(segments) > 1 { // A model's name may contain slashes.
+		route = segments[1]
+	}
+	for _, k := range Kinds() {
+		if k.route == route {
+			return k, account, id
+		}
+	}
+	return new(kind), account, id
+}
+
+// isBulk reports whether a request writes a list of objects, as in {"entities": [...]}, and not a single object.
+func isBulk(write *http.Request, k *kind) bool {
+	_, rest, _ := strings.Cut(write.URL.EscapedPath(), "/v1/")
+	endsWithCollection := strings.Count(rest, "/")%2 == 0
+	return k.PutAll != nil && endsWithCollection
+}
+
+// isBelowNew reports whether a URL path lies inside an account that the file would create, or names the bindings of a
+// policy that the file would create.
 func (d *dryRun) isBelowNew(path string) bool {
-	r, account, id := resourceAt(path)
+	k, account, id := resourceAt(path)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	isItsPolicy := r.key == "bindings" && d.isNew[[2]string{account, id}]
+	isItsPolicy := k.key == "bindings" && d.isNew[[2]string{account, id}]
 	return d.isNew[[2]string{account, ""}] || isItsPolicy
 }
 
-// readRefused is the response to a read that a comparison needs. It becomes the response to the write.
+// readRefused holds the error response to a GET that a dry run needed. The intercepted write gets that response.
 type readRefused struct{ *http.Response }
 
 func (e readRefused) Error() string { return e.Status }
 
-// read gets the path of a write. It returns nil after a 404.
+// read sends a GET to the URL of an intercepted write, and returns the response's object, or nil after a 404.
 func (d *dryRun) read(write *http.Request, query url.Values) (change.Object, error) {
 	r := write.Clone(write.Context())
 	r.Method, r.Body, r.GetBody, r.ContentLength, r.URL.RawQuery = http.MethodGet, nil, nil, 0, query.Encode()
@@ -136,23 +163,23 @@ func (d *dryRun) read(write *http.Request, query url.Values) (change.Object, err
 	return change.Decode(body), err
 }
 
-// compare notes what a write would change. The comparison needs only the right to read. Where there is a preview, that
-// rules out what differs only in spelling, and spares reading what is new or unchanged.
+// compare records what an intercepted write would change. The comparison needs only read permission. If the cluster
+// gives a preview, compare uses it to drop differences in spelling, and to avoid reading new or unchanged objects.
 func (d *dryRun) compare(write *http.Request, body []byte) error {
-	r, account, id := resourceAt(write.URL.EscapedPath())
+	k, account, id := resourceAt(write.URL.EscapedPath())
 	planned := &plannedWrite{
-		Write: cli.WriteOf(write, body), kind: r, account: account, id: id, isBulk: isBulk(write, r),
+		Write: cli.WriteOf(write, body), kind: k, account: account, id: id, isBulk: isBulk(write, k),
 	}
 	planned.items = []change.Object{change.Decode(body)}
 	if planned.isBulk {
-		planned.items = change.Objects(planned.items[0][r.key])
+		planned.items = change.Objects(planned.items[0][k.key])
 	}
-	if r.key == "prices" { // a model's name may have slashes
+	if k.key == "prices" { // A model's name may contain slashes.
 		_, planned.id, _ = strings.Cut(write.URL.Path, "/overrides/")
 	}
-	planned.isStored = d.listed(r, id) != nil
+	planned.isStored = d.listed(k, id) != nil
 	preview := d.preview(write, planned)
-	if !r.previewed { // fileWriter.differs has compared it, so this is for the warnings
+	if !k.previewed { // fileWriter.differs has already compared this entry, so only the preview's warnings are needed.
 		ofCallers := slices.DeleteFunc(preview.Warnings,
 			func(w client.WriteWarning) bool { return !cli.IsOfCallers(w) })
 		if len(ofCallers) > 0 {
@@ -163,19 +190,20 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 		}
 		return nil
 	}
-	setting, items := r.Declare(), planned.items
+	setting, items := k.Declare(), planned.items
 	isWhole := !preview.Sample && len(preview.Resources) >= len(items)
-	isAssumed := d.isBelowNew(write.URL.EscapedPath()) // there, the preview compares with what is only assumed
+	// Below a new account or policy, the preview compares only with assumed objects, not with stored objects.
+	isAssumed := d.isBelowNew(write.URL.EscapedPath())
 	scope := change.Scope{Account: account, Decimals: d.decimals, Numbered: true}
 	creates, changes := false, false
 	for i, item := range items {
-		c := plannedChange{Action: "change", Kind: r.Noun, Account: account, Name: cmp.Or(setting.NameOf(item), id)}
-		switch r.Noun {
+		c := plannedChange{Action: "change", Kind: k.Noun, Account: account, Name: cmp.Or(setting.NameOf(item), id)}
+		switch k.Noun {
 		case "key":
 			c.Name = keyName(item)
 		case "capability":
 			var x client.Capability
-			_ = json.Unmarshal(change.Encode(item), &x) // it was written from one
+			_ = json.Unmarshal(change.Encode(item), &x) // The item was encoded from a Capability, so it decodes.
 			d.declared(x)
 		}
 		previewed := ""
@@ -185,7 +213,7 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 		var stored change.Object
 		if previewed != "create" && previewed != "none" && !isAssumed {
 			var err error
-			if stored, err = d.storedAt(write, r, setting, c.Name); err != nil {
+			if stored, err = d.storedAt(write, k, setting, c.Name); err != nil {
 				return err
 			}
 		}
@@ -210,20 +238,13 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	return nil
 }
 
-// isBulk reports whether a write's body lists objects under their kind's key.
-func isBulk(write *http.Request, k *kind) bool {
-	_, rest, _ := strings.Cut(write.URL.EscapedPath(), "/v1/")
-	endsWithCollection := strings.Count(rest, "/")%2 == 0
-	return k.PutAll != nil && endsWithCollection
-}
-
-// hasChange reports whether a preview has a change of a resource in the field with which a path begins.
-func hasChange(p *client.Preview, of client.WriteResult, path string) bool {
+// hasChange reports whether a preview shows a change to a resource in the top-level field of path.
+func hasChange(p *client.Preview, resource client.WriteResult, path string) bool {
 	top := func(path string) string { return path[:strings.IndexAny(path+".", ".[")] }
-	return slices.ContainsFunc(p.Changes, func(c client.FieldChange) bool { return c.ID == of.ID && top(c.Field) == top(path) })
+	return slices.ContainsFunc(p.Changes, func(c client.FieldChange) bool { return c.ID == resource.ID && top(c.Field) == top(path) })
 }
 
-// listed returns an object from the list that the file is being compared with, or nil.
+// listed returns the named object from the list that readList has fetched, or nil if that list lacks the object.
 func (d *dryRun) listed(k *kind, name string) any {
 	if l := d.writer.Listed; l != nil && l.Kind == k.key {
 		return l.ByName[name]
@@ -231,15 +252,16 @@ func (d *dryRun) listed(k *kind, name string) any {
 	return nil
 }
 
-// storedAt returns the object that a write would replace, or nil.
-func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting, name string) (change.Object, error) {
+// storedAt returns the stored object that a write would replace, or nil if the write would create the object.
+func (d *dryRun) storedAt(write *http.Request, k *kind, setting *change.Setting, name string) (change.Object, error) {
 	if write.Method != http.MethodPut {
 		return nil, nil
 	}
-	if listed := d.listed(r, name); listed != nil && r.key != "keys" { // a key's path says which one it is
+	// API keys can share a name, so a key is read by the ID in the write's path.
+	if listed := d.listed(k, name); listed != nil && k.key != "keys" {
 		return change.ObjectOf(listed), nil
 	}
-	if !isBulk(write, r) {
+	if !isBulk(write, k) {
 		return d.read(write, nil)
 	}
 	if l := d.writer.Listed; l != nil && l.IsWhole {
@@ -257,7 +279,7 @@ func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting,
 			return nil, err
 		}
 		for _, item := range change.Objects(page["items"]) {
-			if item["policy"] == nil { // a file cannot name a policy's budget
+			if item["policy"] == nil { // Skip the budgets that a policy created, which a file cannot name.
 				all[setting.NameOf(item)] = item
 			}
 		}
@@ -267,8 +289,8 @@ func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting,
 	return all[name], nil
 }
 
-// preview asks the cluster what a write would do after the earlier ones, and prints its warnings. The preview is empty
-// if the caller may only read.
+// preview asks the cluster what a write would do after the file's earlier writes, and prints the warnings. The preview
+// is empty if the user has only read permission.
 func (d *dryRun) preview(write *http.Request, planned *plannedWrite) client.Preview {
 	if d.previews == nil {
 		return client.Preview{}
@@ -276,15 +298,16 @@ func (d *dryRun) preview(write *http.Request, planned *plannedWrite) client.Prev
 	earlier, isCut := d.assumed.before(write.Context(), planned)
 	ask := client.PreviewRequest{Write: planned.Write, After: earlier}
 	p := d.previews.Preview(write, ask)
-	d.previews.Print(slices.DeleteFunc(slices.Clone(p.Warnings), cli.IsOfCallers)) // see warnOfEffects
+	// Warnings about blocked or newly allowed calls are printed later, by warnOfEffects.
+	d.previews.Print(slices.DeleteFunc(slices.Clone(p.Warnings), cli.IsOfCallers))
 	if !isCut {
 		d.warnOfRefusal(write, d.previews.Refusal)
 	}
 	return p
 }
 
-// warnOfRefusal prints why a write's preview was refused. It is no error, because a preview assumes only what the file
-// creates, and not what it changes.
+// warnOfRefusal prints why the cluster refused the preview of a write. The refusal is only a warning, because the real
+// write may still succeed: a preview assumes the objects that the file creates, but not the file's changes.
 func (d *dryRun) warnOfRefusal(write *http.Request, refusal client.Problem) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -293,9 +316,19 @@ func (d *dryRun) warnOfRefusal(write *http.Request, refusal client.Problem) {
 	if refusal.Detail == "" || hasNoPreview || d.refusals[refusal.Detail] {
 		return
 	}
-	d.refusals[refusal.Detail] = true // each write that assumes this one fails alike
+	// Print the message once: every preview that assumes the refused write fails in the same way.
+	d.refusals[refusal.Detail] = true
 	_, path, _ := strings.Cut(write.URL.Path, "/v1/")
 	d.previews.Print([]client.WriteWarning{{Detail: "apply may fail at " + path + ": " + refusal.Error()}})
+}
+
+// plannedChange is an object that a file would create or change.
+type plannedChange struct {
+	Action  string        `json:"action"` // Action is "create" or "change".
+	Kind    string        `json:"kind"`
+	Account string        `json:"account,omitempty"`
+	Name    string        `json:"name"`
+	Fields  []fieldChange `json:"fields"`
 }
 
 func (d *dryRun) note(c plannedChange, hasSecret bool) {
@@ -318,7 +351,7 @@ func (d *dryRun) note(c plannedChange, hasSecret bool) {
 	}
 }
 
-// report prints the changes, as a diff or as JSON.
+// report prints the dry run's result, as a diff or as JSON.
 func (d *dryRun) report(s *cli.Conn, others []*otherGroup) error {
 	if s.Format == cli.OutputJSON {
 		printRemovals(io.Discard, s.Warnings, d.removals)
@@ -357,27 +390,4 @@ func (d *dryRun) report(s *cli.Conn, others []*otherGroup) error {
 	}
 	_, err := fmt.Fprintf(s.Out, "Dry run: %s, %d unchanged. Nothing was written.\n", counts, d.same)
 	return err
-}
-
-// compareWrites calls write with a connection that sends no writes, and returns what they would change.
-func compareWrites(ctx context.Context, s *cli.Conn, write func(*cli.Conn, *applied) error) (*dryRun, error) {
-	d := &dryRun{
-		sender: s, over: http.DefaultTransport, previews: s.Changes,
-		stored: map[string]map[string]change.Object{}, members: map[string]int{}, refusals: map[string]bool{},
-		effects: map[string]*accountEffects{}, isNew: map[[2]string]bool{},
-		assumed: assumptions{reader: s.Quiet(), byAccount: map[string]*creations{}},
-	}
-	d.assumed.reader.MaxListed = maxOthersRead
-	a, err := s.Reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
-	if err != nil {
-		return nil, err
-	}
-	defer a.Close()
-	dry := *s
-	dry.Admin, dry.IsDryRun, dry.Comparison = a, true, d
-	d.writer = &dry
-	units := s.Quiet() // a file of lines is read while its writes are compared
-	d.decimals = func(capability string) int { return units.Decimals(ctx, capability).Decimals }
-	d.declared = func(c client.Capability) { units.KnownCapabilities()[c.ID] = c }
-	return d, write(&dry, &applied{})
 }

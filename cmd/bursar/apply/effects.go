@@ -17,22 +17,23 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// The hazard: one write of a file lifts a limit that the next one gives back, or two lift it only together. So who is stopped
-// or freed comes from one preview of all that the file changes and removes in an account.
+// The warnings of single writes can mislead. One write may lift a limit that the next write restores, and two writes
+// may lift a limit only together. So the warnings about blocked and newly allowed calls come from one combined preview
+// of all the file's changes and removals in an account.
 
-// Bounds of such a preview.
+// These constants limit the previews that show the combined effect of a file.
 const (
-	maxCombined      = 1_000 // writes, by the API
+	maxCombined      = 1_000 // The API accepts no more writes in one preview.
 	maxCombinedBytes = 2 << 20
-	maxPricePreviews = 20 // of removals, each of which compares the whole price book
+	maxPricePreviews = 20 // Each preview of a price's removal compares the whole price book.
 )
 
-// accountEffects is what a file does in one account, or in the cluster.
+// accountEffects collects the writes and removals that a file would make in one account, or at the cluster level.
 type accountEffects struct {
 	writes   []client.Write
 	bytes    int
 	removals []client.Write
-	single   []client.WriteWarning // of each write by itself, for when they cannot be previewed together
+	single   []client.WriteWarning // single holds each write's own warnings, in case the combined preview fails.
 }
 
 func (d *dryRun) effectsIn(account string) *accountEffects {
@@ -42,7 +43,7 @@ func (d *dryRun) effectsIn(account string) *accountEffects {
 	return d.effects[account]
 }
 
-// noteWrite takes a write that changes something, with its own warnings.
+// noteWrite records a write that would change something, and the warnings from that write's own preview.
 func (d *dryRun) noteWrite(account string, w client.Write, warnings []client.WriteWarning) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -54,7 +55,7 @@ func (d *dryRun) noteWrite(account string, w client.Write, warnings []client.Wri
 	}
 }
 
-// warnOfEffects prints whom the writes and the removals stop or free.
+// warnOfEffects prints whose calls would be blocked or newly allowed by the file's writes and removals together.
 func (d *dryRun) warnOfEffects(ctx context.Context) {
 	prices := 0
 	for _, u := range inRemovalOrder(d.removals) {
@@ -78,7 +79,8 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 		}
 		d.previews.Print(e.single)
 		unseen := len(e.removals)
-		if last := e.removals[max(0, unseen-maxCombined):]; unseen > 0 && d.previewTogether(ctx, account, last) { // limits come last
+		// If there are too many removals, the last are previewed, because limits are removed last.
+		if last := e.removals[max(0, unseen-maxCombined):]; unseen > 0 && d.previewTogether(ctx, account, last) {
 			unseen -= len(last)
 		}
 		if unseen > 0 {
@@ -105,9 +107,10 @@ func (d *dryRun) previewTogether(ctx context.Context, account string, writes []c
 	return err == nil
 }
 
-// rehearse prints what a file means for callers before it is applied. If the caller may not read enough, each write warns by itself.
+// rehearse makes a silent dry run before the file is applied, and prints whose calls the whole file would block or
+// newly allow. If the dry run fails, as when the user lacks read permission, each real write prints its own warnings.
 func (c *Command) rehearse(ctx context.Context, s *cli.Conn, doc *yaml.Node, removals []unlisted) {
-	// A run changes its file and what its connection remembers, so this one has copies.
+	// A run modifies the decoded file and the connection's state, so this dry run works on copies of both.
 	silent := &cli.ChangeTransport{Stderr: io.Discard}
 	quiet := &cli.Conn{Admin: s.Admin, Warnings: io.Discard, Reconnect: s.Reconnect, Changes: silent, Lists: s.Lists}
 	file, err := DecodeConfiguration(ctx, quiet, doc)
@@ -125,13 +128,14 @@ func (c *Command) rehearse(ctx context.Context, s *cli.Conn, doc *yaml.Node, rem
 	s.Changes.IsRehearsed = true
 }
 
-// mayHandOver reports whether one entry of the file may take over the rules that another gives up.
+// mayHandOver reports whether a rule could move from one policy or default in the file to another. The warnings of the
+// single writes would then mislead.
 func (f *configuration) mayHandOver() bool {
 	return slices.ContainsFunc(f.Accounts, func(a accountEntry) bool { return len(a.Policies)+len(a.Defaults) > 1 })
 }
 
-// isNeedless reports whether a file's write would only add to the audit trail. Lists, bindings and keys never do that,
-// and their writes also say who has set them.
+// isNeedless reports whether a write can be dropped, because its only effect would be an entry in the audit trail. Bulk
+// writes, bindings and keys are never dropped: repeating them adds no audit entry, and records who set them.
 func isNeedless(write *http.Request, body []byte, preview client.Preview) bool {
 	k, _, _ := resourceAt(write.URL.EscapedPath())
 	if write.Method != http.MethodPut || !k.previewed || isBulk(write, k) || k.key == "bindings" || k.key == "keys" {

@@ -21,11 +21,11 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A file of apply has the API's own objects, so a new setting needs no code here. It differs only in spelling: amounts
-// are decimals, a time may be a date, and a budget, a rate limit and a period may be a text as their flags take it.
-// fileReader reads that spelling, and fileForm writes it.
+// A configuration file holds the API's own objects, so a new API field needs no code here. Only the notation differs:
+// amounts are decimals, a time may be a date, and a budget, rate limit or period may be a string as on the command
+// line, such as usd=50/day. fileReader reads this notation, and fileForm writes it.
 
-// fileKey returns a setting's key in a file, or "" if a file cannot have it.
+// fileKey returns the key of an API field in a configuration file, or "" if files cannot contain the field.
 func fileKey(s *change.Setting) string {
 	switch key := s.Tag("file"); {
 	case key == "-":
@@ -38,18 +38,9 @@ func fileKey(s *change.Setting) string {
 	return s.Name
 }
 
-// fileReader fills wire types from a file. It goes on after a mistake, so that one run names all.
-type fileReader struct {
-	*cli.Conn
-	line     int        // of a file of lines, whose objects do not know it; 0: it is a whole file
-	marks    entryMarks // nil: the file can have none
-	problems []string
-	failure  error // of the cluster, which is no mistake of the file
-}
-
-// place is where a value is, and what it takes from there.
+// place is the position of a value in the file, with the context that the enclosing objects give to the value.
 type place struct {
-	where      string // such as "account acme: policy careful: "
+	where      string // where begins error messages, as in "account acme: policy careful: ".
 	capability string
 	isInKey    bool
 }
@@ -59,7 +50,16 @@ func (p place) in(name string) place {
 	return p
 }
 
-// readFile reads a document into the value that into points to. declared is its declaration.
+// fileReader decodes a configuration file into API types. It continues after a mistake, to report all mistakes at once.
+type fileReader struct {
+	*cli.Conn
+	line     int        // line is the number of the NDJSON line being decoded, or 0 for a YAML or JSON file.
+	marks    entryMarks // marks receives flags such as create_only. It is nil for NDJSON, which allows none.
+	problems []string
+	failure  error // failure is the first error from the cluster, as opposed to a mistake in the file.
+}
+
+// readFile decodes a parsed document into the struct that into points to. declared describes that struct's fields.
 func (r *fileReader) readFile(ctx context.Context, doc *yaml.Node, declared *change.Setting, into any) error {
 	r.problems, r.failure = nil, nil
 	r.read(ctx, doc, declared, reflect.ValueOf(into).Elem(), place{})
@@ -72,7 +72,7 @@ func (r *fileReader) readFile(ctx context.Context, doc *yaml.Node, declared *cha
 	return nothingApplied(r.problems)
 }
 
-// fail notes an error of a value. It may be nil.
+// fail records an error in decoding a value, with the value's position in the file. A nil error is ignored.
 func (r *fileReader) fail(n *yaml.Node, at place, err error) {
 	_, isUsage := errors.AsType[cli.UsageError](err)
 	switch {
@@ -95,7 +95,7 @@ func usage(err error) error {
 	return cli.UsageError{Err: err}
 }
 
-// read fills v, which is the setting's value or one item of it.
+// read decodes a YAML node into v, which is the value of an API field, or one item of a field's list or map.
 func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, v reflect.Value, at place) {
 	isAmount := s.CapabilityOf("any", "any") != ""
 	switch {
@@ -131,14 +131,16 @@ func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, 
 			r.read(ctx, &member, s, entry, place{where: at.in(key).where, capability: s.CapabilityOf("", key)})
 			v.SetMapIndex(reflect.ValueOf(key), entry)
 		}
-	case v.Kind() == reflect.String && n.ShortTag() == "!!str": // most values, of which there may be millions
+	// This is a fast path for strings, of which a file may hold millions.
+	case v.Kind() == reflect.String && n.ShortTag() == "!!str":
 		v.SetString(n.Value)
 	default:
 		r.fail(n, at, usage(input.Part(n, v.Addr().Interface())))
 	}
 }
 
-// object reads the fields in the order of their declaration, in which a capability comes before its amounts.
+// object decodes a YAML mapping into a struct. Fields are decoded in the order of their declaration, so that a metric
+// is known before the amounts that are given in that metric.
 func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting, v reflect.Value, at place) {
 	members, err := input.Members(n)
 	if err != nil {
@@ -174,26 +176,28 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 		r.fail(new(members[key]), at, cli.UsageError{Err: message.New("There is no field %q here. Check its spelling and indentation.", key)})
 	}
 	switch x := v.Addr().Interface().(type) {
-	case *client.Capability: // the amounts that follow are written so, if the cluster takes it
+	// Later amounts in the file are parsed with the decimal places that this entry gives the metric.
+	case *client.Capability:
 		r.KnownCapabilities()[x.ID] = *x
 	case *client.Assignment:
 		x.NoBackfill = given["backfill"] && !x.Backfill
 	}
 }
 
-// isRequiredAmount reports whether leaving a setting out would be read as 0 or as unlimited.
+// isRequiredAmount reports whether a field is an amount that is required, since omitting it would mean 0 or unlimited.
 func isRequiredAmount(f *change.Setting) bool {
 	return f.Tag("unit") == "capability" && !strings.Contains(f.Tag("json"), "omitempty")
 }
 
-// take removes a setting's member from an object. If the object has it under two keys, the other is left to be refused.
+// take removes a field's value from a YAML mapping, and returns the value. If the mapping gives the field under two
+// names, the second name stays in the mapping and is later reported as unknown.
 func (r *fileReader) take(members map[string]yaml.Node, f *change.Setting) (member yaml.Node, found bool) {
 	if len(members) == 0 || fileKey(f) == "" {
 		return member, false
 	}
 	keys := []string{fileKey(f), f.Name, cmp.Or(f.Tag("alias"), f.Name)}
 	for key := range members {
-		if r.line > 0 && strings.EqualFold(key, f.Name) { // as JSON's decoder does
+		if r.line > 0 && strings.EqualFold(key, f.Name) { // NDJSON keys ignore case, as in encoding/json.
 			keys = append(keys, key)
 		}
 	}
@@ -206,7 +210,7 @@ func (r *fileReader) take(members map[string]yaml.Node, f *change.Setting) (memb
 	return member, found
 }
 
-// nameInFile names an object for errors: policy careful, or usd budget of web. It may be empty.
+// nameInFile names an object in an error message, as in "policy careful" or "usd budget of web". The name may be empty.
 func nameInFile(s *change.Setting, members map[string]yaml.Node) string {
 	if id := members["id"].Value; id != "" {
 		return change.Singular(change.Noun(s.Name)) + " " + id
@@ -217,12 +221,12 @@ func nameInFile(s *change.Setting, members map[string]yaml.Node) string {
 	return ""
 }
 
-// amount reads a decimal, which never becomes a float. An amount that can be nil may be unlimited.
-func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, of string) error {
+// amount parses a decimal amount without going through a float. A pointer field stays nil for the value "unlimited".
+func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, metric string) error {
 	if n.Kind != yaml.ScalarNode {
 		return cli.UsageError{Err: message.New("This must be an amount, such as 250.00.")}
 	}
-	capability, err := r.CapabilityByID(ctx, of)
+	capability, err := r.CapabilityByID(ctx, metric)
 	isUnlimited := v.Kind() == reflect.Pointer && n.Value == cli.Unlimited
 	if err != nil || isUnlimited {
 		return err
@@ -239,7 +243,7 @@ func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, 
 
 func (r *fileReader) lineOf(n *yaml.Node) string { return fmt.Sprint("line ", cmp.Or(r.line, n.Line)) }
 
-// shortForm reads an object from a text.
+// shortForm parses an object that the file gives as a string, such as the budget usd=50/day.
 func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err error) {
 	switch x := into.(type) {
 	case *client.Cadence:
@@ -259,7 +263,7 @@ func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err
 	return err
 }
 
-// readTime also takes YAML's other forms of a time.
+// readTime parses a date or a time, written as on the command line or in any of YAML's timestamp formats.
 func readTime(n *yaml.Node, into *time.Time) (err error) {
 	if *into, err = cli.ParseTime(n.Value); err != nil && n.Decode(into) != nil {
 		return message.New("%q is not a date or a time. Write it as 2026-01-31 or 2026-01-31T12:00:00Z.", n.Value)
@@ -267,13 +271,13 @@ func readTime(n *yaml.Node, into *time.Time) (err error) {
 	return nil
 }
 
-// fileForm writes wire types as a file has them.
+// fileForm converts API objects to the notation of a configuration file, for exports.
 type fileForm struct {
 	decimals    func(capability string) int
-	omittedZone string // that a budget without a time zone gets
+	omittedZone string // omittedZone is the time zone that a budget gets if the file gives none.
 }
 
-// objectIn returns the fields of a wire type that a file can have, and that say something.
+// objectIn converts an API object to a file entry. It omits unset fields, and fields that a file cannot contain.
 func objectIn[T any](form fileForm, wire T) fileObject {
 	return form.object(change.Of[T](), change.ObjectOf(wire), "")
 }
@@ -296,7 +300,7 @@ func (form fileForm) object(s *change.Setting, o change.Object, capability strin
 	return out
 }
 
-// value writes a setting's value, or one item of it.
+// value converts a field's value, or one item of a field's list or map, to the notation of a configuration file.
 func (form fileForm) value(s *change.Setting, value any, capability string) any {
 	switch value := value.(type) {
 	case []any:
@@ -310,16 +314,17 @@ func (form fileForm) value(s *change.Setting, value any, capability string) any 
 			entries[key] = form.value(s, entry, s.CapabilityOf("", key))
 		}
 		return entries
-	case json.Number: // which YAML would write as a text
+	case json.Number: // The YAML encoder would write a json.Number as a string.
 		if s.Type == reflect.TypeFor[priceValues]() {
 			return &yaml.Node{Kind: yaml.ScalarNode, Value: string(value)}
 		}
 		n, err := value.Int64()
-		if err != nil && s.Type == reflect.TypeFor[json.Number]() { // a price must not pass through a float
+		// A price stays a string, because a float could round it.
+		if err != nil && s.Type == reflect.TypeFor[json.Number]() {
 			return string(value)
 		}
 		if err != nil {
-			x, _ := value.Float64() // no amount: those are integers
+			x, _ := value.Float64() // This number is no amount, because amounts are integers.
 			return x
 		}
 		if capability != "" {
@@ -330,7 +335,7 @@ func (form fileForm) value(s *change.Setting, value any, capability string) any 
 	return value
 }
 
-// shortest writes a budget or a rate limit as a text, if that says all of it.
+// shortest returns a budget or rate limit as a string such as usd=50/day, or as an object if a string would lose data.
 func (form fileForm) shortest(s *change.Setting, o change.Object, capability string) any {
 	whole := form.object(s, o, capability)
 	hasOnly := func(names ...string) bool {

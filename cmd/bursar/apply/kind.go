@@ -17,55 +17,55 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// kind is a row of the table that drives apply, its check, its dry run, its pruning and exports. It needs a key, a noun,
-// a route, a source and a way to put. Entries of a file and stored objects are passed as pointers.
+// kind describes one resource type, such as policies: how to check, write, compare, prune and export its objects. The
+// functions of a kind take file entries and stored objects as pointers.
 type kind struct {
-	key     string // in a file
-	Noun    string // before a name
-	route   string // the last segment of its PUT that is no id
-	countAs string // its field in applied, if not key
+	key     string // key names the resource type's list in a file, such as "policies".
+	Noun    string // Noun comes before an object's name in messages, such as "policy".
+	route   string // route is the last segment of the PUT's URL path that is not an ID.
+	countAs string // countAs names the counter in the command's summary, if that name differs from key.
 	source
-	name  func(change.Object) string // what identifies one; nil: its id
-	omits func(stored any) bool      // something else keeps it, so it is neither exported nor missed in a file
+	name func(change.Object) string // name identifies an object. If name is nil, the object's ID is used.
+	// omits selects objects, such as built-in roles, that are neither exported nor reported as missing from a file.
+	omits func(stored any) bool
 
-	check  func(c *fileCheck, ctx context.Context, where string, entry any) // besides its id, variables and entities
+	// check validates an entry, beyond the common checks of the entry's ID, variables and entity references.
+	check  func(c *fileCheck, ctx context.Context, where string, entry any)
 	put    func(w *fileWriter, ctx context.Context, entry any) error
-	PutAll listWriter // in place of put
+	PutAll listWriter // PutAll writes a whole list of entries, and is used in place of put.
 
-	// previewed entries are always written, and a dry run compares their requests; see dryRun. Others are compared
-	// with source first, and written if they differ. normal then spells an object as the cluster does.
+	// previewed is true if an entry's write goes through the cluster's preview, and a dry run compares the request.
+	// Otherwise the entry is first compared with the stored object, and is written only if the two differ. Before that
+	// comparison, normal rewrites both objects in the cluster's canonical spelling.
 	previewed bool
 	normal    func(change.Object)
 
-	record  string                                                           // its file among an export's records
-	file    string                                                           // of an export, if not the usual one
-	export  func(b *specBuilder, ctx context.Context, stored any) fileObject // may return nil
-	arrange func(b *specBuilder, ctx context.Context, stored []any) any      // in place of export
+	// record names the export's file records/NAME.ndjson, which lists the objects as the API returns them.
+	record string
+	// file names the export's file that gets the entries. The default is account.yaml.
+	file string
+	// export converts a stored object to a file entry, or returns nil to leave the object out of the export.
+	export func(b *specBuilder, ctx context.Context, stored any) fileObject
+	// arrange converts the whole list of stored objects at once, and is used in place of export.
+	arrange func(b *specBuilder, ctx context.Context, stored []any) any
 
-	remove func(s *cli.Conn, ctx context.Context, account, id string) error // nil: it is never pruned
-	Place  string                                                           // the field with its entity; empty: --prune must name the kind
-	keeps  func(v *survey, ctx context.Context, stored any) string          // why it is not pruned; may be empty
-	others func(v *survey, ctx context.Context, k *kind)                    // in place of survey.byName
+	// remove deletes a stored object. If remove is nil, the resource type is never pruned.
+	remove func(s *cli.Conn, ctx context.Context, account, id string) error
+	// Place names the field that holds an object's entity. If Place is empty, --prune must name the type to prune it.
+	Place string
+	// keeps returns the reason why --prune must leave a stored object alone, or "" if the object may be removed.
+	keeps func(v *survey, ctx context.Context, stored any) string
+	// others finds the stored objects that the file does not list. If others is nil, objects are matched by name.
+	others func(v *survey, ctx context.Context, k *kind)
 }
 
-// listWriter writes all of a section's entries of a kind.
-type listWriter func(w *fileWriter, ctx context.Context, k *kind) error
-
-// source reads a kind's stored objects. The account "" stands for the cluster.
-type source struct {
-	Declare  func() *change.Setting
-	List     func(s *cli.Conn, ctx context.Context, account string) ([]any, error)
-	at       func(entity string) source // of one entity; may be nil
-	isSingle bool                       // an account has at most one
-}
-
-// kindOf returns the row with a key, which the table must have.
+// kindOf returns the resource type whose list in a file is named key. It panics if there is no such type.
 func kindOf(key string) *kind {
 	table := Kinds()
 	return table[slices.IndexFunc(table, func(k *kind) bool { return k.key == key })]
 }
 
-// NameOf returns what identifies an entry or a stored object in its account.
+// NameOf returns the name that identifies a file entry or a stored object within an account, usually the object's ID.
 func (k *kind) NameOf(account string, object any) string {
 	switch {
 	case k.isSingle:
@@ -76,7 +76,7 @@ func (k *kind) NameOf(account string, object any) string {
 	return idOf(object)
 }
 
-// idOf returns an object's id, or "" if its type has none.
+// idOf returns the ID field of a struct, or "" if the struct has no such field.
 func idOf(object any) string {
 	if id := reflect.ValueOf(object).Elem().FieldByName("ID"); id.IsValid() {
 		return id.String()
@@ -84,7 +84,7 @@ func idOf(object any) string {
 	return ""
 }
 
-// normalized changes an object, which may be nil, and returns it.
+// normalized rewrites an object in place in the cluster's canonical spelling, and returns the object. Nil stays nil.
 func (k *kind) normalized(o change.Object) change.Object {
 	if o != nil && k.normal != nil {
 		k.normal(o)
@@ -94,17 +94,17 @@ func (k *kind) normalized(o change.Object) change.Object {
 
 func (k *kind) isOmitted(stored any) bool { return k.omits != nil && k.omits(stored) }
 
-// plural is the kind's name in --prune.
+// plural returns the resource type's name in the --prune flag, such as "budgets".
 func (k *kind) plural() string { return strings.Replace(k.key, "assignments", "budgets", 1) }
 
-// section is the part of a file that is the cluster's, or one account's.
+// section is one part of a configuration file: either the top level, which configures the cluster, or one account.
 type section struct {
 	account string
-	entry   *accountEntry            // nil: it is the cluster's
-	lists   map[string]reflect.Value // by key
+	entry   *accountEntry            // entry is nil for the top level of the file.
+	lists   map[string]reflect.Value // lists holds the section's lists by their keys, such as "policies".
 }
 
-// sectionOf takes a *configuration or an *accountEntry.
+// sectionOf returns the section for a *configuration, which is the file's top level, or for an *accountEntry.
 func sectionOf(part any) section {
 	s, value := section{lists: map[string]reflect.Value{}}, reflect.ValueOf(part).Elem()
 	if a, ok := part.(*accountEntry); ok {
@@ -116,7 +116,8 @@ func sectionOf(part any) section {
 	return s
 }
 
-// allows reports whether a kind belongs in such a section, and hasList whether the file has its list, even an empty one.
+// allows reports whether this section of a file may list a resource type. hasList reports whether the section does list
+// the type, even with an empty list.
 func (s section) allows(k *kind) bool  { return s.lists[k.key].IsValid() }
 func (s section) hasList(k *kind) bool { return s.allows(k) && !s.lists[k.key].IsNil() }
 
@@ -133,9 +134,17 @@ func (s section) entries(k *kind) (all []any) {
 	return all
 }
 
+// source reads the stored objects of one resource type. The account "" means the objects at the cluster level.
+type source struct {
+	Declare  func() *change.Setting
+	List     func(s *cli.Conn, ctx context.Context, account string) ([]any, error)
+	at       func(entity string) source // at narrows the list to one entity. It is nil if the API has no such filter.
+	isSingle bool                       // isSingle is true if an account or the cluster has at most one such object.
+}
+
 var errLongList = message.New("The cluster's configuration is very large, so only part of it was compared with the file. To compare everything, use --dry-run --prune.")
 
-// collect gathers a list. Beyond the connection's bound, it returns the first items with errLongList.
+// collect reads a list into a slice. If the list has over s.MaxListed items, it returns that many with errLongList.
 func collect[T any](s *cli.Conn, list iter.Seq2[T, error]) (all []T, _ error) {
 	for item, err := range list {
 		if err != nil {
@@ -149,7 +158,7 @@ func collect[T any](s *cli.Conn, list iter.Seq2[T, error]) (all []T, _ error) {
 	return all, nil
 }
 
-// The functions below fit typed functions, most of them the client's, into a row.
+// The functions below adapt typed functions, mostly the API client's methods, to the untyped fields of kind.
 
 func listOf[T any](list func(*cli.Conn, context.Context, string) iter.Seq2[T, error]) source {
 	return sliceOf(func(s *cli.Conn, ctx context.Context, account string) ([]T, error) {
@@ -157,7 +166,7 @@ func listOf[T any](list func(*cli.Conn, context.Context, string) iter.Seq2[T, er
 	})
 }
 
-// listByEntity is for a list that can be narrowed to an entity. The entity "" stands for all.
+// listByEntity adapts an API list that can be filtered by entity. The entity "" means all entities.
 func listByEntity[T any](list func(*cli.Conn, context.Context, string, string) iter.Seq2[T, error]) source {
 	at := func(entity string) source {
 		return listOf(func(s *cli.Conn, ctx context.Context, account string) iter.Seq2[T, error] {
@@ -218,7 +227,10 @@ func putBy[T any](
 	}
 }
 
-// batchesOf writes a list in bulk. Each batch is all or none.
+// listWriter writes all the entries of one resource type in one section of a file.
+type listWriter func(w *fileWriter, ctx context.Context, k *kind) error
+
+// batchesOf returns a function that writes a list in bulk requests of up to MaxBulk items. Each request is atomic.
 func batchesOf[T any](put func(*cli.Conn, context.Context, string, []T) ([]T, error)) listWriter {
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
 		entries, err := w.entriesToWrite(ctx, k)
@@ -248,7 +260,9 @@ func batchesOfCluster[T any](put func(*cli.Conn, context.Context, []T) ([]T, err
 		return putChanged(ctx, s, all, func(changed []T) ([]T, error) { return put(s, ctx, changed) })
 	})
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
-		if dryRunOf(w.s) == nil && w.isAllStored(ctx, k) { // an account's admin may not even repeat these, and its export has them
+		// An account's export lists the entity types and metrics in use, but the account's admin may not write them. So
+		// the write is skipped if nothing would change.
+		if dryRunOf(w.s) == nil && w.isAllStored(ctx, k) {
 			w.done.count(k, len(w.entries(k)))
 			return nil
 		}
@@ -262,7 +276,7 @@ func removeOfCluster(
 	return func(s *cli.Conn, ctx context.Context, _, id string) error { return remove(s, ctx, id) }
 }
 
-// nameIn names objects by a field in which the letter case does not count.
+// nameIn returns a function that identifies an object by one field, ignoring letter case.
 func nameIn(field string) func(change.Object) string {
 	return func(o change.Object) string { return strings.ToLower(change.Text(o[field])) }
 }

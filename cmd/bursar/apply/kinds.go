@@ -6,7 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// configuration is the file. Its entries are wire types, and some have further keys; see fileReader.
+// configuration is a decoded configuration file. Its entries are API types, some of them with extra keys.
 type configuration struct {
 	EntityTypes  []client.EntityType `json:"entity_types"`
 	Capabilities []client.Capability `json:"capabilities" alias:"metrics"`
@@ -33,7 +33,7 @@ type accountEntry struct {
 	serviceEntries
 
 	Invoice           *client.InvoiceSettings   `json:"invoice"`
-	Buyers            map[string]client.Party   `json:"buyers"` // by entity
+	Buyers            map[string]client.Party   `json:"buyers"` // The keys of Buyers are entity IDs.
 	Retention         *client.Retention         `json:"retention"`
 	Channels          []client.Channel          `json:"channels"`
 	Sinks             []client.Sink             `json:"sinks"`
@@ -42,15 +42,16 @@ type accountEntry struct {
 	SignIn            *client.SignInRule        `json:"sign_in"`
 }
 
-// serviceEntries are what an account and the cluster both can have.
+// serviceEntries holds the lists that may appear both at the top level of a file and inside an account.
 type serviceEntries struct {
 	Providers   []client.Provider   `json:"providers"`
 	MCPServers  []client.MCPServer  `json:"mcp_servers"`
 	CostReports []client.CostReport `json:"cost_reports"`
 }
 
-// Kinds is the table of all kinds of configuration. Each comes after those that it may refer to: apply writes in this
-// order, and prunes in the opposite one. The structs above say whether a kind is the cluster's, an account's, or both.
+// Kinds returns all the resource types that a file can configure. Each type comes after the types that it may refer to:
+// apply writes in this order, and prunes in reverse. The fields of configuration and accountEntry decide whether a type
+// belongs to the cluster, to an account, or to both.
 func Kinds() []*kind {
 	return []*kind{{
 		key: "entity_types", Noun: "entity type", route: "entity-types", previewed: true,
@@ -124,7 +125,8 @@ func Kinds() []*kind {
 		keeps:  typed((*survey).keepsPolicy),
 		remove: (*cli.Conn).DeletePolicy,
 	}, {
-		key: "bindings", Noun: "bindings of policy", route: "bindings", previewed: true, // a file has them in its policies
+		// A file gives bindings inside each policy, under the key "bind".
+		key: "bindings", Noun: "bindings of policy", route: "bindings", previewed: true,
 		Declare: change.Of[client.Bindings],
 		others:  (*survey).bindings,
 		Place:   "entities",
@@ -234,7 +236,8 @@ func Kinds() []*kind {
 		put:    typed((*fileWriter).directory),
 		export: typed((*specBuilder).directory),
 	}, {
-		key: "sign_in", Noun: "sign-in rule of", file: exportServices, // it may need an identity provider
+		// A sign-in rule is exported to services.yaml, because the rule may need an identity provider from that file.
+		key: "sign_in", Noun: "sign-in rule of", file: exportServices,
 		source: oneOf(signInRule),
 		put:    typed((*fileWriter).signInRule),
 		omits:  omitIf(func(r *client.SignInRule) bool { return r.Require == "" }),

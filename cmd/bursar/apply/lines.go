@@ -23,27 +23,69 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A configuration of any size is a file of lines, each a JSON object with one key, which says what it is:
-//
-//	{"entity_type": {"id": "team"}}
-//	{"account": {"id": "acme", "name": "Acme"}}
-//	{"entity": {"id": "team-a", "type": "team"}}
-//	{"assignment": {"entity": "team-a", "capability": "usd", "limit": 250.00, "cadence": "month"}}
-//
-// Entities and assignments are of the account named last. It is read as it is written: memory does not
-// grow with the file, only with the account's lists that it is compared with.
+// An NDJSON configuration file may be of any size; doc.go shows the format. The file is decoded while its earlier lines
+// are being written. So memory use does not grow with the file, but only with the account's stored objects that the
+// lines are compared with.
 
 const (
-	maxConfigurationLine = 1 << 20 // bytes
-	linesAhead           = 2       // writes that are decoded while another one is under way
+	maxConfigurationLine = 1 << 20 // A line of an NDJSON file may have this many bytes.
+	linesAhead           = 2       // This many writes may wait, decoded, while another write is being sent.
 )
 
-// IsLines reports whether a file with this name is a file of lines.
+// IsLines reports whether a file's name says that it is NDJSON: .ndjson or .jsonl, optionally followed by .gz.
 func IsLines(name string) bool {
 	return slices.Contains([]string{".ndjson", ".jsonl"}, filepath.Ext(strings.TrimSuffix(strings.ToLower(name), ".gz")))
 }
 
-// configurationLine is a line.
+// applyLines applies an NDJSON file, starting at line number from. Decoding and writing run concurrently.
+func applyLines(ctx context.Context, s *cli.Conn, in io.Reader, from int, live *cli.Progress, done *applied) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	writes := make(chan *lineWrite, linesAhead)
+	var reading error
+	go func() {
+		defer close(writes)
+		r := &lineReader{s: s, from: from, send: func(w *lineWrite) error {
+			select {
+			case writes <- w:
+				return nil
+			case <-ctx.Done():
+				return errWriting
+			}
+		}}
+		reading = r.read(ctx, in)
+	}()
+	began, written := time.Now(), from-1
+	var stored lineLists
+	for w := range writes {
+		stored.choose(ctx, s, w)
+		if err := w.put(ctx, s, done); err != nil {
+			cancel()
+			for range writes {
+				continue // Drain the channel until the decoding goroutine has stopped.
+			}
+			return cutOff(err, written)
+		}
+		written = max(written, w.read)
+		if items := done.Entities + done.Assignments; items > 0 {
+			live.Step("line %d: %d entities, %d budgets, %.0f per second", written, done.Entities, done.Assignments, float64(items)/time.Since(began).Seconds())
+		}
+	}
+	if reading != nil {
+		return cutOff(reading, written)
+	}
+	return nil
+}
+
+// cutOff extends an error with the --from-line value that resumes an interrupted NDJSON load.
+func cutOff(err error, written int) error {
+	if written == 0 {
+		return err
+	}
+	return message.New("%w\nEverything before line %d was applied. Run the same command again, or add --from-line %d.", err, written+1, written+1)
+}
+
+// configurationLine is one line of an NDJSON file. Exactly one of the fields must be set.
 type configurationLine struct {
 	EntityType *client.EntityType `json:"entity_type"`
 	Capability *client.Capability `json:"capability" alias:"metric"`
@@ -52,19 +94,19 @@ type configurationLine struct {
 	Assignment *client.Assignment `json:"assignment" alias:"budget"`
 }
 
-// accountLine names the account of the lines that follow. If it has a name, the account is created,
-// or renamed. A time zone alone is set for an account that exists.
+// accountLine selects the account for the NDJSON lines that follow. With a Name, the account is created or renamed.
+// With only a Timezone, the account must exist, and its time zone is set.
 type accountLine struct {
 	ID       string `json:"id"`
 	Name     string `json:"name"`
 	Timezone string `json:"timezone"`
 }
 
-// lineWrite is one write: items of one kind from several lines.
+// lineWrite is one bulk request, which holds objects of a single type from several NDJSON lines.
 type lineWrite struct {
 	account string
-	lines   []int // of the items
-	read    int   // everything up to this line is in this write or an earlier one
+	lines   []int // lines holds the line number of each item.
+	read    int   // All lines up to line number read are in this request or in an earlier request.
 
 	types       []client.EntityType
 	caps        []client.Capability
@@ -73,20 +115,68 @@ type lineWrite struct {
 	assignments []client.Assignment
 }
 
-// lineReader reads lines and gathers them into writes.
+// put sends the bulk request, and adds its items to the counts in done.
+func (w *lineWrite) put(ctx context.Context, s *cli.Conn, done *applied) (err error) {
+	switch {
+	case w.types != nil:
+		_, err = s.PutEntityTypes(ctx, w.types)
+	case w.caps != nil:
+		_, err = s.PutCapabilities(ctx, w.caps)
+	case w.accounts != nil:
+		err = PutAccount(ctx, s, w.accounts[0])
+	case w.entities != nil:
+		_, err = putChangedEntities(s, ctx, w.account, w.entities)
+	case w.assignments != nil:
+		_, err = PutBudgets(s, ctx, w.account, w.assignments)
+	}
+	if err != nil {
+		return w.explain(err)
+	}
+	done.EntityTypes += len(w.types)
+	done.Capabilities += len(w.caps)
+	done.Accounts += len(w.accounts)
+	done.Entities += len(w.entities)
+	done.Assignments += len(w.assignments)
+	return nil
+}
+
+// itemField matches an item's index at the start of a field name in an API error, as in "entities[3]".
+var itemField = regexp.MustCompile(`^\w+\[(\d+)\]`)
+
+// explain prefixes a bulk request's error with the line of the item at fault, or else with the request's line range.
+func (w *lineWrite) explain(err error) error {
+	first, last := w.lines[0], w.lines[len(w.lines)-1]
+	where := fmt.Sprintf("lines %d to %d", first, last)
+	if first == last {
+		where = fmt.Sprintf("line %d", first)
+	}
+	if p, ok := errors.AsType[*client.Problem](err); ok {
+		for _, f := range p.Errors {
+			if m := itemField.FindStringSubmatch(f.Field); m != nil {
+				if i, _ := strconv.Atoi(m[1]); i < len(w.lines) {
+					where = fmt.Sprintf("line %d", w.lines[i])
+					break
+				}
+			}
+		}
+	}
+	return fmt.Errorf("%s: %w", where, err)
+}
+
+// lineReader decodes an NDJSON file, and groups the lines into bulk requests.
 type lineReader struct {
 	s       *cli.Conn
-	from    int // an earlier run has written the lines before it
+	from    int // from is the first line to write. An earlier run has written the lines before it.
 	send    func(*lineWrite) error
 	account string
-	line    int // the present line
+	line    int // line is the number of the line being decoded.
 
-	// Writes that are being gathered. Assignments may wait for entities that follow them in the
-	// file, but entities do not wait for assignments.
+	// These bulk requests are still being filled. Budgets may be held back until entities from later lines have been
+	// sent, but entities never wait for budgets.
 	types, caps, entities, assignments lineWrite
 }
 
-// read reads a file to its end.
+// read decodes an NDJSON file to its end, and passes each bulk request to r.send.
 func (r *lineReader) read(ctx context.Context, in io.Reader) error {
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 64<<10), maxConfigurationLine)
@@ -116,7 +206,7 @@ func (r *lineReader) read(ctx context.Context, in io.Reader) error {
 }
 
 func (r *lineReader) decode(ctx context.Context, text []byte, declared *change.Setting) (*configurationLine, error) {
-	if text[0] != '{' || !json.Valid(text) { // Tree would take YAML
+	if text[0] != '{' || !json.Valid(text) { // Check for JSON first, because input.Tree also accepts YAML.
 		return nil, cmp.Or[error](input.JSON(text, new(struct{})), message.New("Each line must be a JSON object."))
 	}
 	doc, err := input.Tree(text)
@@ -127,8 +217,10 @@ func (r *lineReader) decode(ctx context.Context, text []byte, declared *change.S
 	return l, (&fileReader{Conn: r.s, line: r.line}).readFile(ctx, doc, declared, l)
 }
 
-// at adds the present line to an error, unless the error comes from a write, which names its lines
-// itself.
+// errWriting stops the decoding of an NDJSON file after a write has failed.
+var errWriting = errors.New("a write failed")
+
+// at adds the current line number to an error, except after a failed write, whose error already names the lines.
 func (r *lineReader) at(err error) error {
 	if errors.Is(err, errWriting) {
 		return err
@@ -138,9 +230,6 @@ func (r *lineReader) at(err error) error {
 	}
 	return cli.UsageError{Err: fmt.Errorf("line %d: %w", r.line, err)}
 }
-
-// errWriting ends the reading after a write has failed.
-var errWriting = errors.New("a write failed")
 
 func (r *lineReader) take(l *configurationLine) error {
 	given := 0
@@ -185,20 +274,21 @@ func (r *lineReader) takeAccount(a *accountLine) error {
 	return r.send(&lineWrite{accounts: []client.Account{{ID: a.ID, Name: a.Name, Timezone: a.Timezone}}, lines: []int{r.line}, read: r.line})
 }
 
-// added notes the line of an item that was added to a write.
-func (r *lineReader) added(w *lineWrite, n int) error {
+// added records the line number of the item just added to a bulk request, and sends the request once it is full. An
+// item before --from-line is discarded.
+func (r *lineReader) added(w *lineWrite, items int) error {
 	if r.line < r.from {
 		*w = lineWrite{}
 		return nil
 	}
 	w.lines = append(w.lines, r.line)
-	if n < MaxBulk {
+	if items < MaxBulk {
 		return nil
 	}
 	return r.flush(w)
 }
 
-// flush sends a write, after those that it may refer to.
+// flush sends a pending bulk request. It first sends the pending requests whose objects that request may refer to.
 func (r *lineReader) flush(last *lineWrite) error {
 	order := []*lineWrite{&r.types, &r.caps, &r.entities, &r.assignments}
 	for i, w := range order {
@@ -222,13 +312,14 @@ func (r *lineReader) flush(last *lineWrite) error {
 	return nil
 }
 
-// lineLists has the lists of the present account that a file of lines is compared with, by kind.
+// lineLists caches the current account's stored entities and budgets, with which NDJSON lines are compared.
 type lineLists struct {
 	account string
 	byKind  map[string]*cli.StoredList
 }
 
-// choose gives the connection the list for a write. A few lines cost less than a list.
+// choose sets s.Listed to the stored objects that a bulk request is compared with. For a request of only a few lines,
+// no list is fetched, because sending the lines costs less.
 func (l *lineLists) choose(ctx context.Context, s *cli.Conn, w *lineWrite) {
 	if l.byKind == nil || l.account != w.account {
 		*l = lineLists{w.account, map[string]*cli.StoredList{}}
@@ -246,100 +337,4 @@ func (l *lineLists) choose(ctx context.Context, s *cli.Conn, w *lineWrite) {
 		readList(ctx, s, kindOf(key), w.account, len(w.lines))
 		l.byKind[key] = s.Listed
 	}
-}
-
-// put sends a write and counts it.
-func (w *lineWrite) put(ctx context.Context, s *cli.Conn, done *applied) (err error) {
-	switch {
-	case w.types != nil:
-		_, err = s.PutEntityTypes(ctx, w.types)
-	case w.caps != nil:
-		_, err = s.PutCapabilities(ctx, w.caps)
-	case w.accounts != nil:
-		err = PutAccount(ctx, s, w.accounts[0])
-	case w.entities != nil:
-		_, err = putChangedEntities(s, ctx, w.account, w.entities)
-	case w.assignments != nil:
-		_, err = PutBudgets(s, ctx, w.account, w.assignments)
-	}
-	if err != nil {
-		return w.explain(err)
-	}
-	done.EntityTypes += len(w.types)
-	done.Capabilities += len(w.caps)
-	done.Accounts += len(w.accounts)
-	done.Entities += len(w.entities)
-	done.Assignments += len(w.assignments)
-	return nil
-}
-
-// itemField matches the name of an item in an error.
-var itemField = regexp.MustCompile(`^\w+\[(\d+)\]`)
-
-// explain adds to an error the lines of the write, and the lines that the error names.
-func (w *lineWrite) explain(err error) error {
-	first, last := w.lines[0], w.lines[len(w.lines)-1]
-	where := fmt.Sprintf("lines %d to %d", first, last)
-	if first == last {
-		where = fmt.Sprintf("line %d", first)
-	}
-	if p, ok := errors.AsType[*client.Problem](err); ok {
-		for _, f := range p.Errors {
-			if m := itemField.FindStringSubmatch(f.Field); m != nil {
-				if i, _ := strconv.Atoi(m[1]); i < len(w.lines) {
-					where = fmt.Sprintf("line %d", w.lines[i])
-					break
-				}
-			}
-		}
-	}
-	return fmt.Errorf("%s: %w", where, err)
-}
-
-// applyLines applies a file of lines, beginning with a line.
-func applyLines(ctx context.Context, s *cli.Conn, in io.Reader, from int, live *cli.Progress, done *applied) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	writes := make(chan *lineWrite, linesAhead)
-	var reading error
-	go func() {
-		defer close(writes)
-		r := &lineReader{s: s, from: from, send: func(w *lineWrite) error {
-			select {
-			case writes <- w:
-				return nil
-			case <-ctx.Done():
-				return errWriting
-			}
-		}}
-		reading = r.read(ctx, in)
-	}()
-	began, written := time.Now(), from-1
-	var stored lineLists
-	for w := range writes {
-		stored.choose(ctx, s, w)
-		if err := w.put(ctx, s, done); err != nil {
-			cancel()
-			for range writes {
-				continue // until the reader has seen it
-			}
-			return cutOff(err, written)
-		}
-		written = max(written, w.read)
-		if items := done.Entities + done.Assignments; items > 0 {
-			live.Step("line %d: %d entities, %d budgets, %.0f per second", written, done.Entities, done.Assignments, float64(items)/time.Since(began).Seconds())
-		}
-	}
-	if reading != nil {
-		return cutOff(reading, written)
-	}
-	return nil
-}
-
-// cutOff adds to an error how to continue.
-func cutOff(err error, written int) error {
-	if written == 0 {
-		return err
-	}
-	return message.New("%w\nEverything before line %d was applied. Run the same command again, or add --from-line %d.", err, written+1, written+1)
 }

@@ -16,21 +16,24 @@ import (
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
-// An export serves a restore, and also as the file in git. Two marks let it do both.
+// A mark is a boolean key of a file entry that restricts how the entry is applied. Marks let one export serve both to
+// restore an account and as the configuration file that is kept in git.
 const (
-	createOnly = "create_only" // somebody else manages it, such as a customer, and may have changed it since
-	updateOnly = "update_only" // it lacks its secrets, which the stored one keeps
+	// createOnly leaves an existing object alone, because somebody else, such as a customer, may have changed it.
+	createOnly = "create_only"
+	// updateOnly never creates the object, because the entry lacks secrets that only the stored object has.
+	updateOnly = "update_only"
 )
 
-// partOfExport marks a whole file: it has some of the entries of an export that was too large for one.
+// partOfExport is the top-level key of a file that holds only part of an export, which was too large for one file.
 const partOfExport = "part"
 
 func (f *configuration) isPart() bool { return f.marks[f] == partOfExport }
 
-// entryMarks has the marks of a file's entries, by their addresses.
+// entryMarks maps a pointer to a file entry to the flag that is set on the entry, such as create_only.
 type entryMarks map[any]string
 
-// marksFor returns the marks that an entry may have.
+// marksFor returns the flags, such as create_only, that a file may set on an entry of this type.
 func marksFor(entry any) []string {
 	switch entry.(type) {
 	case *configuration:
@@ -44,10 +47,11 @@ func marksFor(entry any) []string {
 	return nil
 }
 
-// takeMark removes an entry's mark from its members.
+// takeMark removes flags such as create_only from an entry's YAML mapping, and records the flag that is set in r.marks.
 func (r *fileReader) takeMark(members map[string]yaml.Node, entry any, at place) {
 	_, isInnerBudget := entry.(*client.Budget)
-	isWrittenWhole := isInnerBudget && !at.isInKey // a default's or a policy's list
+	// The budgets of a default or a policy are written as one list, so a single budget there cannot be create_only.
+	isWrittenWhole := isInnerBudget && !at.isInKey
 	if r.marks == nil || isWrittenWhole {
 		return
 	}
@@ -69,7 +73,8 @@ func (r *fileReader) takeMark(members map[string]yaml.Node, entry any, at place)
 	}
 }
 
-// creating makes the puts of write only create. It reports whether an object existed, so that nothing was written.
+// creating calls write with a client whose PUTs may only create objects. It reports whether an object already existed,
+// in which case nothing was written.
 func (w *fileWriter) creating(write func() error) (existed bool, _ error) {
 	replacing := w.s.Admin
 	w.s.Admin = replacing.CreateOnly()
@@ -81,7 +86,8 @@ func (w *fileWriter) creating(write func() error) (existed bool, _ error) {
 	return false, err
 }
 
-// putEntry writes an entry. One that only creates leaves alone what somebody has made since entriesToWrite has looked.
+// putEntry writes one entry. A create_only entry never overwrites an object, even if somebody created the object after
+// entriesToWrite listed the existing objects.
 func (w *fileWriter) putEntry(ctx context.Context, k *kind, entry, complete any) error {
 	put := func() error { return k.put(w, ctx, complete) }
 	if w.marks[entry] != createOnly {
@@ -91,7 +97,7 @@ func (w *fileWriter) putEntry(ctx context.Context, k *kind, entry, complete any)
 	return err
 }
 
-// putBatch writes a batch's ordinary entries, and then those that only create.
+// putBatch writes the ordinary entries of a batch, and then the create_only entries.
 func (w *fileWriter) putBatch(batch []any, put func(batch []any) error) error {
 	var ordinary, marked []any
 	for _, entry := range batch {
@@ -105,14 +111,15 @@ func (w *fileWriter) putBatch(batch []any, put func(batch []any) error) error {
 		return put(batch)
 	}
 	if len(ordinary) > 0 {
-		if err := put(ordinary); err != nil { // they may need a marked parent or pool, which was missing a moment ago
+		// An ordinary entry may need a create_only parent or pool that is still missing, so retry the whole batch.
+		if err := put(ordinary); err != nil {
 			return put(batch)
 		}
 	}
 	return w.createAll(marked, put)
 }
 
-// createAll writes those entries of a batch whose objects do not exist.
+// createAll creates the objects of a batch that do not exist yet. It halves a batch that meets an existing object.
 func (w *fileWriter) createAll(batch []any, put func(batch []any) error) error {
 	existed, err := w.creating(func() error { return put(batch) })
 	if !existed || len(batch) == 1 {
@@ -125,7 +132,7 @@ func (w *fileWriter) createAll(batch []any, put func(batch []any) error) error {
 	return w.createAll(batch[half:], put)
 }
 
-// withoutCreateOnly returns the budgets that a file gives to a key which exists.
+// withoutCreateOnly drops the create_only budgets from a key's list, for a key that already exists.
 func (m entryMarks) withoutCreateOnly(all []client.Budget) (rest []client.Budget) {
 	for i := range all {
 		if m[&all[i]] != createOnly {
@@ -135,18 +142,20 @@ func (m entryMarks) withoutCreateOnly(all []client.Budget) (rest []client.Budget
 	return rest
 }
 
-// cannotCreate reports whether an entry can only change a stored object.
+// cannotCreate reports whether an entry can only update an existing object: it is update_only, or has a masked URL.
 func (m entryMarks) cannotCreate(entry any) bool { return m[entry] == updateOnly || hasMask(entry) }
 
-// hasOtherAddress reports whether an entry would send the secrets of a stored object, which may be nil, elsewhere.
+// hasOtherAddress reports whether an entry changes the URL or region to which a stored object's secrets are sent. It
+// returns false if stored is nil.
 func hasOtherAddress(entry, stored any) bool {
-	given, has := change.ObjectOf(entry), change.ObjectOf(stored)
+	given, existing := change.ObjectOf(entry), change.ObjectOf(stored)
 	return stored != nil && slices.ContainsFunc([]string{"url", "base_url", "region"}, func(field string) bool {
-		return given[field] != nil && !secreturl.MayBeSame(change.Text(given[field]), change.Text(has[field]))
+		return given[field] != nil && !secreturl.MayBeSame(change.Text(given[field]), change.Text(existing[field]))
 	})
 }
 
-// entriesToWrite leaves out the create-only entries whose objects exist. A revoked key counts, since its customer has ended it.
+// entriesToWrite returns the file's entries of one resource type, without the create_only entries whose objects exist.
+// A revoked key counts as existing, so that a key which a customer has revoked is not created again.
 func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error) {
 	entries := w.entries(k)
 	isMarked := func(entry any) bool { return w.marks[entry] == createOnly }
@@ -158,7 +167,8 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 		return nil, message.New("Bursar could not check which %s marked %s exist already: %w", change.Noun(k.plural()), createOnly, err)
 	}
 	name := func(x any) string {
-		if _, isBudget := x.(*client.Assignment); isBudget { // its periods may have followed a plan
+		// Ignore a budget's time zone and anchor, which a customer's plan may have changed.
+		if _, isBudget := x.(*client.Assignment); isBudget {
 			return change.BudgetOf(change.ObjectOf(x)).Kind()
 		}
 		return k.NameOf(w.account, x)

@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// applied counts what has been written. The counts are in the order in which they are printed.
+// applied is the result of "bursar apply": counts of the applied entries, in printing order, and any new secrets.
 type applied struct {
 	EntityTypes  int `json:"entity_types"`
 	Capabilities int `json:"capabilities"`
@@ -31,16 +31,16 @@ type applied struct {
 	CostReports  int `json:"cost_reports,omitempty"`
 	Members      int `json:"members,omitempty"`
 
-	More map[string]int `json:"more,omitempty"` // of every other kind, by its key
+	More map[string]int `json:"more,omitempty"` // More counts the remaining resource types, by their keys in the file.
 
 	Invitations  []newInvitation `json:"invitations,omitempty"`
-	Secrets      []newSecret     `json:"secrets,omitempty"` // of keys that were made
+	Secrets      []newSecret     `json:"secrets,omitempty"` // Secrets holds the secrets of new API keys.
 	OtherSecrets []otherSecret   `json:"other_secrets,omitempty"`
 	Removed      []unlisted      `json:"removed,omitempty"`
 	Others       []*otherGroup   `json:"not_in_file,omitempty"`
 
 	pruning *pruning
-	invited map[[2]string]int // the index in Invitations, by account and address
+	invited map[[2]string]int // invited maps an account and an email address to an index in Invitations.
 }
 
 func (a *applied) count(k *kind, n int) {
@@ -54,9 +54,10 @@ func (a *applied) count(k *kind, n int) {
 	a.More[k.key] += n
 }
 
-// report prints what has been written, or adds it to the error.
+// report prints the result of "bursar apply". After a failure, it adds the result so far to the returned error.
 func (a *applied) report(s *cli.Conn, err error) error {
-	if err != nil && s.Format == cli.OutputJSON { // a job stores the output, and logs the error, which thus gets no secret
+	// A CI job stores the JSON output but logs the error, so new secrets go only into the output.
+	if err != nil && s.Format == cli.OutputJSON {
 		return errors.Join(fmt.Errorf("%w\n%s", err, a.counts()), cli.WriteJSON(s.Out, a))
 	}
 	if err != nil {
@@ -92,7 +93,7 @@ func (a *applied) counts() string {
 	return text
 }
 
-// String has the secrets of what was made.
+// String returns the counts, followed by the new invitation links and secrets in plain text.
 func (a *applied) String() string {
 	var text strings.Builder
 	text.WriteString(a.counts())

@@ -16,10 +16,13 @@ import (
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
-// A file names a secret as $NAME, and one that it leaves out stays as it is stored. A secret is a field with the tag
-// writeOnly, or a marked URL. Such a URL cannot be left out, so its mask keeps it.
+// A file refers to a secret as $NAME, an environment variable. If the file omits a secret, the stored secret is kept. A
+// secret is a field with the tag writeOnly, or a URL that may contain a token. Such a URL cannot be omitted, so a file
+// keeps the stored URL by giving the masked form of the URL.
 
-// withSecrets returns a copy of an entry, with the values of its variables.
+func takesVariable(f *change.Setting) bool { return f.Secret || f.SecretURL }
+
+// withSecrets returns a copy of an entry in which each secret's $NAME is replaced by that environment variable's value.
 func (k *kind) withSecrets(entry any) (_ any, err error) {
 	complete := reflect.New(reflect.TypeOf(entry).Elem()).Elem()
 	complete.Set(reflect.ValueOf(entry).Elem())
@@ -41,12 +44,11 @@ func (k *kind) withSecrets(entry any) (_ any, err error) {
 	return complete.Addr().Interface(), nil
 }
 
-func takesVariable(f *change.Setting) bool { return f.Secret || f.SecretURL }
-
-// variableInText matches JSON such as "Bearer $TOKEN".
+// variableInText matches an environment variable inside a longer JSON string, such as "Bearer $TOKEN".
 var variableInText = regexp.MustCompile(`[^"]\$\{|[ =/]\$[A-Z]`)
 
-// literalVariables returns the fields of an entry that seem to have a variable inside a text, where none is replaced.
+// literalVariables returns an entry's secret fields that seem to have a $NAME inside a longer string. Such a variable
+// is sent literally, because only a whole value is replaced.
 func (k *kind) literalVariables(entry any) (fields []string) {
 	given := change.ObjectOf(entry)
 	for _, f := range k.Declare().Fields {
@@ -57,7 +59,8 @@ func (k *kind) literalVariables(entry any) (fields []string) {
 	return fields
 }
 
-// hasUncomparedSecret reports whether an entry has a secret that the stored object, which may be nil, does not show.
+// hasUncomparedSecret reports whether an entry sets a secret that cannot be compared, because the API hides the stored
+// value. stored is nil if the stored object is absent or unknown.
 func hasUncomparedSecret(s *change.Setting, stored, entry change.Object) bool {
 	return slices.ContainsFunc(s.Fields, func(f *change.Setting) bool {
 		if f.SecretURL {
@@ -67,14 +70,14 @@ func hasUncomparedSecret(s *change.Setting, stored, entry change.Object) bool {
 	})
 }
 
-// hasMask reports whether an entry has a mask in the place of a URL, so that it can change an object but not create one.
+// hasMask reports whether an entry has a masked URL. Such an entry can update an object, but cannot create the object.
 func hasMask(entry any) bool {
 	return slices.ContainsFunc(change.SecretURLs(entry), func(address *string) bool {
 		return secreturl.IsMasked(*address) && *address == secreturl.Mask(*address)
 	})
 }
 
-// maskURLs changes a stored object in place, before an export writes it anywhere.
+// maskURLs masks, in place, a stored object's URLs that may contain tokens, before an export writes the object.
 func maskURLs(stored any) {
 	for _, address := range change.SecretURLs(stored) {
 		if *address != preset.PublicPriceMap {
@@ -83,14 +86,15 @@ func maskURLs(stored any) {
 	}
 }
 
-// skipMasked warns of an entry that is new and lacks its secrets, as when an export is applied to an empty cluster.
+// skipMasked warns that an object was not created because its entry lacks the secrets. This happens when an export is
+// applied to an empty cluster.
 func (w *fileWriter) skipMasked(k *kind, name string) {
 	const format = "warning: %s %s was not created, because its full URL or its secrets are missing from the file. Add the missing values, and apply the file again. For an example, see %s in an account export.\n"
 	fmt.Fprintf(w.s.Warnings, format, k.Noun, cli.Visible(name), exportServices)
 }
 
-// fileOfSecrets returns the file of an export that has the kind's secrets. Guardrails have their own, because they must
-// exist before the policies that name them.
+// fileOfSecrets names the export's file for entries of this resource type that need secrets. Guardrails have a separate
+// file, because guardrails must exist before the policies that refer to them.
 func (k *kind) fileOfSecrets() string {
 	if k.key == "guardrails" {
 		return exportGuardrails
@@ -98,7 +102,8 @@ func (k *kind) fileOfSecrets() string {
 	return exportServices
 }
 
-// addVariables gives an exported object a variable for each secret of the stored one, and reports whether it has any.
+// addVariables puts a $NAME placeholder into an exported entry for each secret of the stored object. It reports whether
+// it added any placeholder.
 func (b *specBuilder) addVariables(k *kind, out fileObject, stored change.Object) (added bool) {
 	variable := func(field string) string {
 		added = true
@@ -118,7 +123,8 @@ func (b *specBuilder) addVariables(k *kind, out fileObject, stored change.Object
 				headers[name] = variable(name)
 			}
 			out.set(f.Name, headers)
-		case shownBy == "" || stored[shownBy] == true: // what nothing shows is required
+		// The field named by shownBy tells whether a secret is set. A secret without such a field is always set.
+		case shownBy == "" || stored[shownBy] == true:
 			out[f.Name] = variable(f.Name)
 		}
 	}
@@ -127,8 +133,8 @@ func (b *specBuilder) addVariables(k *kind, out fileObject, stored change.Object
 
 var notInVariable = regexp.MustCompile(`[^A-Z0-9]`)
 
-// variable returns a new reference to the environment, such as $PROVIDER_OPENAI_CREDENTIAL. No two secrets share one,
-// or the provider a-b would be sent the credential of a_b.
+// variable returns an unused environment variable name, such as $PROVIDER_OPENAI_CREDENTIAL. Two secrets must never
+// share a name, or the provider a-b would be sent the credential of the provider a_b.
 func (b *specBuilder) variable(parts ...string) string {
 	first := "$" + notInVariable.ReplaceAllString(strings.ToUpper(strings.Join(parts, "_")), "_")
 	name := first

@@ -11,8 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// storedObjects lists a kind, whose objects the caller must not change. If there are more than bound, it returns the
-// first with errLongList. The bound 0 stands for none.
+// storedObjects lists the stored objects of a resource type, which may be cached and must not be modified. If there are
+// more than bound objects, only that many are returned, with errLongList. A bound of 0 means no limit.
 func storedObjects(ctx context.Context, s *cli.Conn, k *kind, account string, bound int) ([]any, error) {
 	bounded := &cli.Conn{Admin: s.Admin, MaxListed: bound}
 	if s.Lists == nil {
@@ -36,25 +36,25 @@ func storedObjects(ctx context.Context, s *cli.Conn, k *kind, account string, bo
 	return slices.Clone(list.All[:bound]), errLongList
 }
 
-// storedAs is storedObjects for a whole list, as values.
+// storedAs returns all the stored objects of the resource type named key, as a typed slice.
 func storedAs[T any](ctx context.Context, s *cli.Conn, key, account string) ([]T, error) {
 	all, err := storedObjects(ctx, s, kindOf(key), account, 0)
 	return valuesOf[T](all), err
 }
 
-// caller returns who runs apply. It is empty if that is unknown.
+// caller returns the token or member that runs the command. The result is empty if the identity is unknown.
 func caller(ctx context.Context, s *cli.Conn) *client.Me {
 	if s.Lists == nil {
 		return new(client.Me)
 	}
 	if s.Lists.Caller == nil {
-		me, _ := s.Me(ctx) // an unknown caller counts as restricted
+		me, _ := s.Me(ctx) // After an error, the user is treated as having limited permissions.
 		s.Lists.Caller = &me
 	}
 	return s.Lists.Caller
 }
 
-// writesAll reports whether the caller may make every write in an account, or with "" those of the cluster.
+// writesAll reports whether the user has every write permission in an account. The account "" means the cluster.
 func writesAll(ctx context.Context, s *cli.Conn, account string) bool {
 	me := caller(ctx, s)
 	if token := me.Token; token != nil {
@@ -68,11 +68,12 @@ func writesAll(ctx context.Context, s *cli.Conn, account string) bool {
 	})
 }
 
-// listedPerEntry bounds how much of a long list is read to compare a file with it. A preview costs about as much.
+// listedPerEntry limits how many objects of a long list are fetched for each file entry that is compared with the list.
+// Fetching that many objects costs about as much as previewing one entry.
 const listedPerEntry = 100
 
-// readList has the connection compare the entries of a kind with one list, in place of previews. If the caller cannot
-// list them, each has its preview.
+// readList fetches the stored objects of a resource type into s.Listed, so that unchanged entries are found without a
+// preview request each. If the user may not list the objects, every entry is previewed.
 func readList(ctx context.Context, s *cli.Conn, k *kind, account string, entries int) {
 	s.Listed = nil
 	if entries == 0 || !maySkip(ctx, s, account) {
@@ -84,19 +85,21 @@ func readList(ctx context.Context, s *cli.Conn, k *kind, account string, entries
 		NameOf: k.NameOf, Repeats: k.repeats,
 	}
 	for _, x := range all {
-		if budget, isBudget := x.(*client.Assignment); isBudget && budget.Policy != "" { // a file cannot name it
+		// A file cannot name a budget that a policy created.
+		if budget, isBudget := x.(*client.Assignment); isBudget && budget.Policy != "" {
 			continue
 		}
 		if key, isKey := x.(*client.Key); isKey && !isSharedKey(key) {
 			continue
 		}
-		if name := k.NameOf(account, x); s.Listed.ByName[name] == nil { // of two keys with one name, a file means the first
+		// If two API keys share a name, the file's entry refers to the first key.
+		if name := k.NameOf(account, x); s.Listed.ByName[name] == nil {
 			s.Listed.ByName[name] = x
 		}
 	}
 }
 
-// listedOr returns an object from the connection's list, or else reads it.
+// listedOr returns an object from the list that readList has fetched. If the list lacks the object, listedOr calls get.
 func listedOr[T any](
 	ctx context.Context, s *cli.Conn, account, id string, get func(context.Context, string, string) (T, error),
 ) (T, error) {

@@ -16,19 +16,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// The hazard: a write that is left out by mistake is a limit that silently does not hold. So an entry is left out only if
-// it is spelled as it is stored. In any doubt it has its preview, and the cluster decides.
+// Apply saves requests by skipping unchanged entries. A write that is skipped by mistake can leave a limit silently
+// unenforced, so an entry is skipped only if it is spelled exactly like the stored object. In any doubt the entry is
+// previewed, and the cluster decides.
 //
-// So apply also writes, changed or not, what no list lets it compare: an entry with a secret, a policy's bind, a key with policies or
-// with a budget that never resets, a budget that a customer manages, a provider's cap that no operator has set, and members.
+// Some entries cannot be compared with a list, and are never skipped: entries with secrets, a policy's bindings, keys
+// with policies or with a budget that never resets, customer-managed budgets, provider caps that no operator has set,
+// and members.
 
-// maySkip reports whether unchanged entries may be left out. A restricted caller sends them all, since only the cluster
-// can say which of them it refuses. So an entry outside its role is refused even if it is unchanged.
+// maySkip reports whether unchanged entries may be skipped. A user with limited permissions sends every entry, because
+// only the cluster knows which entries to refuse. So an entry outside the user's role is refused even if unchanged.
 func maySkip(ctx context.Context, s *cli.Conn, account string) bool {
 	return s.IsDryRun || writesAll(ctx, s, account)
 }
 
-// skips reports whether a write would only repeat a stored object, which may be nil. A dry run counts it as unchanged.
+// skips reports whether a write can be skipped, because it would only repeat the stored object. A dry run counts a
+// skipped write as unchanged. If stored is nil, the write is not skipped.
 func skips(ctx context.Context, s *cli.Conn, repeats cli.RepeatsFunc, account string, stored, write any) bool {
 	if stored == nil || !repeats(account, stored, write) || !maySkip(ctx, s, account) {
 		return false
@@ -43,7 +46,8 @@ func noteUnchanged(s *cli.Conn) {
 	}
 }
 
-// skipsListed is skips for an object of the kind that readList has read. Otherwise the caller goes on to write it.
+// skipsListed reports whether a write can be skipped, because it repeats an object in the list that readList has
+// fetched. If not, the listed object is flagged as outdated, and the caller must send the write.
 func skipsListed(ctx context.Context, s *cli.Conn, write any) bool {
 	l := s.Listed
 	if l == nil {
@@ -61,14 +65,15 @@ func skipsListed(ctx context.Context, s *cli.Conn, write any) bool {
 	return false
 }
 
-// repeats reports whether a write is certain to leave a stored object as it is.
+// repeats reports whether a write is certain to leave the stored object unchanged.
 func (k *kind) repeats(account string, stored, write any) bool {
 	if k.isOmitted(stored) || changesHands(stored) {
 		return false
 	}
 	setting := k.Declare()
 	given := change.ObjectOf(write)
-	namesSecret := func(f *change.Setting) bool { return f.Secret && given[f.Name] != nil } // an empty one removes it
+	// An empty secret counts too, because writing an empty secret removes the stored secret.
+	namesSecret := func(f *change.Setting) bool { return f.Secret && given[f.Name] != nil }
 	if slices.ContainsFunc(setting.Fields, namesSecret) {
 		return false
 	}
@@ -81,7 +86,8 @@ func (k *kind) repeats(account string, stored, write any) bool {
 	return !slices.ContainsFunc(differences, func(d change.Difference) bool { return !d.OnlyDefault() && !isSameInstant(d) })
 }
 
-// emptyEntries returns the keys with an empty text in a resource's maps, such as its metadata. A Diff takes them for absent.
+// emptyEntries returns the keys whose value is "" in a resource's maps, such as its metadata. These keys need a
+// separate comparison, because change.Scope.Diff treats an empty value as absent.
 func emptyEntries(resource change.Object) (keys []string) {
 	for name, field := range resource {
 		entries, _ := field.(change.Object)
@@ -95,7 +101,8 @@ func emptyEntries(resource change.Object) (keys []string) {
 	return keys
 }
 
-// changesHands reports whether a write may make a budget its writer's: one of a customer, or a cap at a shared provider.
+// changesHands reports whether even an identical write may change who manages a budget. This applies to a
+// customer-managed budget, and to a cap on a shared provider that no operator manages yet.
 func changesHands(stored any) bool {
 	budget, isBudget := stored.(*client.Assignment)
 	if !isBudget {
@@ -112,7 +119,8 @@ func isSameInstant(d change.Difference) bool {
 	return d.Path == "expires_at" && errFrom == nil && errTo == nil && from.Equal(to)
 }
 
-// rewrite sends a write that can change only who has set something. No read shows that, and no preview warns of it.
+// rewrite sends a write whose only possible effect is to change who is recorded as having set an object. No read or
+// preview shows that change, so the write is not previewed, and a dry run skips the write.
 func rewrite(s *cli.Conn, write func() error) error {
 	if s.IsDryRun {
 		return nil
@@ -124,7 +132,8 @@ func rewrite(s *cli.Conn, write func() error) error {
 	return write()
 }
 
-// putChanged writes those items of a batch that differ from the connection's list. It returns all as they are stored.
+// putChanged writes only the items of a batch that differ from the stored objects in s.Listed. It returns the stored
+// form of every item, written or not.
 func putChanged[T any](ctx context.Context, s *cli.Conn, batch []T, put func([]T) ([]T, error)) ([]T, error) {
 	l := s.Listed
 	if l == nil {
@@ -135,7 +144,8 @@ func putChanged[T any](ctx context.Context, s *cli.Conn, batch []T, put func([]T
 		names[i] = l.NameOf(l.Account, &batch[i])
 		isNamed[names[i]] = true
 	}
-	hasTwins := len(isNamed) < len(batch) // which the cluster judges together
+	// If two items share a name, the whole batch is sent, because the cluster validates such items together.
+	hasTwins := len(isNamed) < len(batch)
 	var changed, unchanged []T
 	sent := &batchPart{list: l.Kind}
 	for i, name := range names {
@@ -164,15 +174,30 @@ func putChanged[T any](ctx context.Context, s *cli.Conn, batch []T, put func([]T
 	return append(written, unchanged...), err
 }
 
-// batchPart says where the items of a bulk write stand in the batch that they were picked from.
+func putChangedEntities(
+	s *cli.Conn, ctx context.Context, account string, all []client.Entity,
+) ([]client.Entity, error) {
+	return putChanged(ctx, s, all, func(changed []client.Entity) ([]client.Entity, error) {
+		return PutEntities(ctx, s, account, changed)
+	})
+}
+
+// PutEntities writes entities in bulk. An entity that omits the observe field keeps the stored value, because clearing
+// that field could start to refuse customers' calls.
+func PutEntities(ctx context.Context, s *cli.Conn, account string, entities []client.Entity) ([]client.Entity, error) {
+	return s.KeepOmitted().PutEntities(ctx, account, entities)
+}
+
+// batchPart maps the items that were sent in a bulk write to their positions in the full batch, with unchanged items.
 type batchPart struct {
-	list      string // such as entities
+	list      string // list is the list's name in the request, such as "entities".
 	positions []int
 }
 
 var itemInField = regexp.MustCompile(`(\w+)\[(\d+)\]`)
 
-// renumber has a refusal name items by their positions in the batch, where their author finds them.
+// renumber rewrites the indexes in an API error, such as entities[3], to positions in the full batch. The file's author
+// can then find the items, although unchanged items were not sent.
 func (p *batchPart) renumber(refusal *client.Problem) {
 	if p == nil {
 		return
@@ -189,17 +214,4 @@ func (p *batchPart) renumber(refusal *client.Problem) {
 		e := &refusal.Errors[i]
 		e.Field = itemInField.ReplaceAllStringFunc(e.Field, inBatch)
 	}
-}
-
-func putChangedEntities(
-	s *cli.Conn, ctx context.Context, account string, all []client.Entity,
-) ([]client.Entity, error) {
-	return putChanged(ctx, s, all, func(changed []client.Entity) ([]client.Entity, error) {
-		return PutEntities(ctx, s, account, changed)
-	})
-}
-
-// PutEntities leaves the switch of an entity that omits it, because to clear it may refuse customers' calls.
-func PutEntities(ctx context.Context, s *cli.Conn, account string, entities []client.Entity) ([]client.Entity, error) {
-	return s.KeepOmitted().PutEntities(ctx, account, entities)
 }

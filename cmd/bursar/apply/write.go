@@ -11,21 +11,22 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 )
 
-// fileWriter writes one section of a file.
+// fileWriter writes one section of a configuration file to the cluster: the top level, or one account.
 type fileWriter struct {
 	section
 	s     *cli.Conn
 	done  *applied
 	marks entryMarks
 
-	accountExisted bool // see entriesToWrite
+	accountExisted bool // accountExisted is true if the account was found before its section was written.
 
-	defaultPolicy *string                           // see lastDefaultPolicy
-	keysAt        map[string]map[string]*client.Key // see sharedKeysAt
-	keyDefaults   *[]client.Budget                  // see createKey
+	defaultPolicy *string                           // defaultPolicy caches the result of lastDefaultPolicy.
+	keysAt        map[string]map[string]*client.Key // keysAt caches shared API keys by entity and name.
+	keyDefaults   *[]client.Budget                  // keyDefaults caches the default budgets for new keys.
 }
 
-// apply writes first what others refer to. The file as a whole is not all or none, and can be applied again.
+// apply writes the whole file, each object before the objects that refer to it. Applying a file is not atomic, but is
+// safe to repeat after a failure.
 func (f *configuration) apply(ctx context.Context, s *cli.Conn, done *applied) error {
 	return (&fileWriter{section: sectionOf(f), s: s, done: done, marks: f.marks}).write(ctx)
 }
@@ -50,7 +51,7 @@ func (w *fileWriter) write(ctx context.Context) error {
 
 func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 	stored, err := w.storedByName(ctx, k)
-	writesBlindly := cli.IsHidden(err) && !w.s.IsDryRun // a token may be allowed to write what it cannot list
+	writesBlindly := cli.IsHidden(err) && !w.s.IsDryRun // A token may be allowed to write objects that it cannot list.
 	if err != nil && !writesBlindly {
 		return fmt.Errorf("%s: %w", change.Noun(k.key), err)
 	}
@@ -65,7 +66,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 		name := k.NameOf(w.account, entry)
 		if w.marks.cannotCreate(entry) && stored[name] == nil && !writesBlindly {
 			w.skipMasked(k, name)
-			w.differs(k, nil, entry, entry) // for a drift check, which must find it missing
+			w.differs(k, nil, entry, entry) // A dry run must still report the object as missing.
 			continue
 		}
 		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
@@ -86,7 +87,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			if err := w.putEntry(ctx, k, entry, complete); err != nil {
 				return fmt.Errorf("%s %s: %w", k.Noun, name, err)
 			}
-			stored[name] = complete // the file may list it again
+			stored[name] = complete // A later entry may name the same object.
 		}
 		w.done.count(k, 1)
 	}
@@ -108,7 +109,7 @@ func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any,
 	return byName, err
 }
 
-// isAllStored reports whether the cluster is known to have every entry of a list just as the file has it.
+// isAllStored reports whether every entry of a resource type is known to match an object that the cluster has stored.
 func (w *fileWriter) isAllStored(ctx context.Context, k *kind) bool {
 	all, err := storedObjects(ctx, w.s, k, w.account, 0)
 	stored := map[string]any{}
@@ -119,8 +120,9 @@ func (w *fileWriter) isAllStored(ctx context.Context, k *kind) bool {
 	return err == nil && !slices.ContainsFunc(w.entries(k), isChange)
 }
 
-// differs reports whether an entry may change a stored object, which can be nil, and tells a dry run how. To repeat a
-// write is not always harmless: that of a retention ends the pause which a restore has begun.
+// differs reports whether an entry may differ from the stored object, and records the differences in a dry run. stored
+// is nil for a new object, and complete is the entry with its secrets filled in. Repeating a write is not always
+// harmless: writing the retention period ends the pause of retention that follows a restore.
 func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 	c := plannedChange{Action: "create", Kind: k.Noun, Account: w.account, Name: k.NameOf(w.account, entry)}
 	var before change.Object
