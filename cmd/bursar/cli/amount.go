@@ -16,78 +16,34 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Unlimited is how a person writes that there is no limit.
+// Unlimited is the word that a user types in place of an amount to set no limit.
 const Unlimited = change.Unlimited
 
-// ParseAmount reads an amount as a person writes it, and returns it in the capability's smallest
-// unit: "250.00" with 9 decimals is 250000000000. Underscores may stand between digits. It never
-// rounds: more decimals than the capability has are an error.
-func ParseAmount(s string, decimals int) (int64, error) {
-	whole, fraction, dotted := strings.Cut(s, ".")
+// ParseAmount converts a typed amount to the metric's smallest unit: "250.00" with 9 decimals is 250000000000.
+// Underscores may separate digits. ParseAmount never rounds, so too many decimals are an error.
+func ParseAmount(text string, decimals int) (int64, error) {
+	whole, fraction, dotted := strings.Cut(text, ".")
 	if !digits(whole) || dotted && !digits(fraction) {
-		return 0, message.New("%q is not an amount. Write a number without a sign, currency or commas, such as 1000.50 or 1_000.50.", s)
+		return 0, message.New("%q is not an amount. Write a number without a sign, currency or commas, such as 1000.50 or 1_000.50.", text)
 	}
 	whole, fraction = strings.ReplaceAll(whole, "_", ""), strings.ReplaceAll(fraction, "_", "")
 	if len(fraction) > decimals {
 		if decimals == 0 {
-			return 0, message.New("%q has decimals, but this metric takes only whole numbers.", s)
+			return 0, message.New("%q has decimals, but this metric takes only whole numbers.", text)
 		}
-		return 0, message.New("%q has %d decimals. Use at most %d.", s, len(fraction), decimals)
+		return 0, message.New("%q has %d decimals. Use at most %d.", text, len(fraction), decimals)
 	}
 	n, err := strconv.ParseInt(whole+fraction+strings.Repeat("0", decimals-len(fraction)), 10, 64)
 	if errors.Is(err, strconv.ErrRange) || n > schema.MaxAmount {
-		return 0, message.New("%q is too large. The maximum is %s.", s, FormatAmount(schema.MaxAmount, decimals))
+		return 0, message.New("%q is too large. The maximum is %s.", text, FormatAmount(schema.MaxAmount, decimals))
 	}
 	return n, err
 }
 
-// floatForm matches the numbers that programs write for floats: 12000.0 and 5e-05.
-var floatForm = regexp.MustCompile(`^\d{1,40}(\.\d{1,40})?([eE][-+]?\d{1,2})?$`)
-
-// PlainAmount respells a number of a file for ParseAmount, if that changes no digit of its value. 12.000 stays as it
-// is, because its point may separate thousands.
-func PlainAmount(s string, decimals int) string {
-	if !floatForm.MatchString(s) || thousands.MatchString(s) {
-		return s
-	}
-	n, _ := new(big.Rat).SetString(s) // it has that form
-	if places, _ := n.FloatPrec(); places <= decimals || strings.ContainsAny(s, "eE") {
-		return n.FloatString(places)
-	}
-	return s
-}
-
-// ParseLimit is ParseAmount, but returns nil for "unlimited".
-func ParseLimit(s string, decimals int) (*int64, error) {
-	if s == Unlimited {
-		return nil, nil
-	}
-	n, err := ParseAmount(s, decimals)
-	if err != nil {
-		return nil, err
-	}
-	return &n, nil
-}
-
-// thousands matches 12.000 and 1.250, which are thousands in much of the world. As a decimal, the last zero
-// would be needless.
-var thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d\d0$`)
-
-// WarnOfThousands warns of a limit whose point may separate thousands. It is no error, because scripts have
-// such limits. where is the limit's line or flag.
-func (s *Conn) WarnOfThousands(where, limit string, decimals int) {
-	if decimals == 3 || !thousands.MatchString(limit) { // with three decimals, this is the usual spelling
-		return
-	}
-	read := strings.TrimSuffix(strings.TrimRight(limit, "0"), ".")
-	fmt.Fprintf(s.Warnings, "warning: %s: %s is read as %s, because a dot marks decimals. If you meant thousands, write %[5]s. Otherwise, write %[4]s to avoid this warning.\n",
-		where, limit, read, read, strings.Replace(limit, ".", "_", 1))
-}
-
-// digits reports whether s is decimal digits, with single underscores only between them.
-func digits(s string) bool {
+// digits reports whether the text consists of decimal digits, with single underscores allowed between digits.
+func digits(text string) bool {
 	afterDigit := false
-	for _, c := range []byte(s) {
+	for _, c := range []byte(text) {
 		switch {
 		case c >= '0' && c <= '9':
 			afterDigit = true
@@ -100,13 +56,56 @@ func digits(s string) bool {
 	return afterDigit
 }
 
-// FormatAmount writes an amount as ParseAmount reads it.
+// ParseLimit parses a limit like ParseAmount, but returns nil for the word "unlimited".
+func ParseLimit(text string, decimals int) (*int64, error) {
+	if text == Unlimited {
+		return nil, nil
+	}
+	n, err := ParseAmount(text, decimals)
+	if err != nil {
+		return nil, err
+	}
+	return &n, nil
+}
+
+// floatForm matches the numbers that programs write for floats: 12000.0 and 5e-05.
+var floatForm = regexp.MustCompile(`^\d{1,40}(\.\d{1,40})?([eE][-+]?\d{1,2})?$`)
+
+// PlainAmount rewrites a float from a file, such as 5e-05, as a plain decimal for ParseAmount. The value never changes.
+// A number such as 12.000 is returned unchanged, because the dot may be a thousands separator.
+func PlainAmount(text string, decimals int) string {
+	if !floatForm.MatchString(text) || thousands.MatchString(text) {
+		return text
+	}
+	n, _ := new(big.Rat).SetString(text) // floatForm has matched, so parsing cannot fail.
+	if places, _ := n.FloatPrec(); places <= decimals || strings.ContainsAny(text, "eE") {
+		return n.FloatString(places)
+	}
+	return text
+}
+
+// thousands matches numbers such as 12.000 and 1.250, whose trailing zero suggests a thousands separator.
+var thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d\d0$`)
+
+// WarnOfThousands prints a warning if the dot in a limit may be meant as a thousands separator. Such a limit is not an
+// error, because scripts use such limits. The where argument names the limit's flag or line in a file.
+func (s *Conn) WarnOfThousands(where, limit string, decimals int) {
+	// A metric with three decimals is normally written this way, so the limit needs no warning.
+	if decimals == 3 || !thousands.MatchString(limit) {
+		return
+	}
+	read := strings.TrimSuffix(strings.TrimRight(limit, "0"), ".")
+	fmt.Fprintf(s.Warnings, "warning: %s: %s is read as %s, because a dot marks decimals. If you meant thousands, write %[5]s. Otherwise, write %[4]s to avoid this warning.\n",
+		where, limit, read, read, strings.Replace(limit, ".", "_", 1))
+}
+
+// FormatAmount formats an amount in the metric's smallest unit as a decimal that ParseAmount accepts.
 func FormatAmount(n int64, decimals int) string { return amount.Decimal(n, decimals) }
 
-// AmountArgument writes an amount for a command that is suggested to the user.
+// AmountArgument formats an amount for use in a command line that is suggested to the user.
 func AmountArgument(n int64, decimals int) string { return FormatAmount(n, decimals) }
 
-// FormatLimit is FormatAmount, but writes nil as "unlimited".
+// FormatLimit formats a limit like FormatAmount, but formats a nil limit as "unlimited".
 func FormatLimit(n *int64, decimals int) string {
 	if n == nil {
 		return Unlimited
@@ -114,7 +113,7 @@ func FormatLimit(n *int64, decimals int) string {
 	return FormatAmount(*n, decimals)
 }
 
-// PriceFlag is an amount of the invoice currency. Empty: it is not known.
+// PriceFlag is a flag that holds a price in the account's invoice currency. An empty value means an unknown price.
 type PriceFlag json.Number
 
 // UnmarshalText implements encoding.TextUnmarshaler.

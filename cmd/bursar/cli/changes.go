@@ -21,60 +21,38 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
-// IfGiven returns a flag's value, but not its default. The cluster has the same default, and warns if that replaces a value.
-func IfGiven[T any](k *kong.Context, name string, value T) (given T) {
-	if IsGiven(k, name) {
-		return value
-	}
-	return given
-}
-
-// zeroMeans says what a flag does with a zero that looks like the strictest value.
-var zeroMeans = map[string]string{
-	"concurrent": "sets no limit; to stop all calls, set a budget of 0",
-	"expires-in": "sets no expiry; give a duration such as 24h",
-}
-
-// warnOfZeros warns of such zeros. With an explicit --keep, a zero is a way to remove a limit.
-func warnOfZeros(k *kong.Context) {
-	for _, f := range k.Selected().Flags {
-		if means := zeroMeans[f.Name]; means != "" && !f.HasDefault && f.Target.IsZero() && IsGiven(k, f.Name) &&
-			(f.Name != "concurrent" || !IsGiven(k, "keep")) {
-			fmt.Fprintf(k.Stderr, "warning: --%s 0 %s\n", f.Name, means)
-		}
-	}
-}
-
-// ChangeTransport carries the writes of the commands that change settings, and of apply. It asks the cluster what each
-// write does, and prints that. A preview that fails never keeps a write from being sent.
-// A nil one stands for a command that changes no setting.
+// ChangeTransport is the http.RoundTripper of commands that change settings; other commands have a nil ChangeTransport.
+// It previews each write and prints the preview's warnings. A failed preview never blocks the write.
 type ChangeTransport struct {
-	Stderr       io.Writer
-	Terminal     bool
-	Edit         *Edit // of a command with changeFlags, until its resource is written
-	keep         bool  // the command changes only what it names
-	isTaken      bool  // the cluster has refused to create the resource, because it exists
-	NamesOptions bool  // the command names an option of its budgets
-	failure      error // why the write was not sent
-	Asking       []client.WriteWarning
-	answered     bool           // the latest write has had a preview
-	Refusal      client.Problem // of the latest preview; may be empty
+	Stderr   io.Writer
+	Terminal bool
+	// Edit is the change that a command with ChangeFlags asks for. It is nil for other commands, and after EndEdit.
+	Edit         *Edit
+	keep         bool  // keep is true if settings without a flag keep their stored values.
+	isTaken      bool  // isTaken is true once creating failed because the resource exists.
+	NamesOptions bool  // NamesOptions is true if a flag sets an option of a budget.
+	failure      error // failure is the usage error that kept the write from being sent, or nil.
+	// Asking holds the warnings of a write that awaits the user's confirmation. It is nil if no write was held back.
+	Asking   []client.WriteWarning
+	answered bool           // answered is true if the cluster returned a preview of the latest write.
+	Refusal  client.Problem // Refusal is the cluster's error for the latest preview, if any.
 
-	Confirm func() error // is called once, between the first write's warnings and the write; may be nil
+	// Confirm, if not nil, is called once, after the first write's warnings are printed and before that write is sent.
+	Confirm func() error
 	printed map[string]bool
 
-	// Assumed lists writes of the command that a preview takes as done.
+	// Assumed lists other writes of the command, which each preview treats as already applied.
 	Assumed []client.Write
 
-	// IsNeedless reports whether a write can be left out, given its preview. With nil, every write is sent.
+	// IsNeedless reports whether a previewed write can be skipped. If IsNeedless is nil, every write is sent.
 	IsNeedless func(write *http.Request, body []byte, preview client.Preview) bool
 
-	lists       *listCache // of apply, which each write outdates
-	IsRewriting bool       // see Conn.rewrite
-	IsRehearsed bool       // what the writes mean for callers has been printed; see applyCmd.rehearse
+	lists       *listCache // lists is the cache of bursar apply, which every write clears, or nil.
+	IsRewriting bool       // IsRewriting skips previews, for writes that change only the recorded author.
+	IsRehearsed bool       // IsRehearsed is true once bursar apply has printed which callers a file affects.
 }
 
-// endingCommands can stop or free callers, and have nothing to keep.
+// endingCommands lists the commands that can block or unblock callers. Their writes are previewed, but are not edits.
 var endingCommands = []string{
 	"account freeze", "account unfreeze", "account sign-in", "entity move", "entity archive", "entity unarchive",
 	"budget delete", "default delete", "default forget", "raise end", "credit void", "credit debit",
@@ -83,6 +61,7 @@ var endingCommands = []string{
 	"policy delete", "trust delete", "provider delete", "mcp-server delete", "prices unset",
 }
 
+// newChangeTransport returns the transport for the selected command, or nil if the command changes no setting.
 func newChangeTransport(k *kong.Context) *ChangeTransport {
 	command := k.Selected().Name
 	if parent := k.Selected().Parent; parent != k.Model.Node {
@@ -95,7 +74,7 @@ func newChangeTransport(k *kong.Context) *ChangeTransport {
 	t.NamesOptions = slices.ContainsFunc(namedFields(k),
 		func(path string) bool { return strings.HasPrefix(path, "budgets.") })
 	if slices.Contains([]string{"apply", "key create", "prices set", "prices import", "prices discount"}, command) {
-		return t // these keep by themselves, or have nothing to keep
+		return t // These commands preserve stored settings themselves, or have none to preserve.
 	}
 	t.Edit = EditOf(k)
 	if t.Edit == nil {
@@ -110,18 +89,29 @@ func newChangeTransport(k *kong.Context) *ChangeTransport {
 	return t
 }
 
-func (t *ChangeTransport) Keeps() bool     { return t != nil && t.keep }
+// Keeps reports whether settings that the command line does not mention keep their stored values.
+func (t *ChangeTransport) Keeps() bool { return t != nil && t.keep }
+
+// Previewed reports whether the cluster returned a preview of the latest write.
 func (t *ChangeTransport) Previewed() bool { return t != nil && t.answered }
+
+// EndEdit stops turning writes into edits. A command calls EndEdit before it goes on to write other resources.
+func (t *ChangeTransport) EndEdit() {
+	t.Edit = nil
+	t.keep = false
+}
 
 func (t *ChangeTransport) options() []client.AdminOption {
 	if t == nil {
 		return nil
 	}
-	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the token must not follow one
+	// Redirects are not followed, so that the access token is never sent to another address.
+	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return []client.AdminOption{client.WithHTTPClient(&http.Client{Transport: t, CheckRedirect: noRedirects})}
 }
 
-// run calls a command. If its write was held back, run asks, outside of any request's timeout, and calls it again.
+// run calls a command. If the command's write was held back for confirmation, run prints the warnings, asks the user,
+// and calls the command again. Asking here keeps the user's delay out of any request's timeout.
 func (t *ChangeTransport) run(command func() error) error {
 	err := command()
 	switch {
@@ -141,7 +131,7 @@ func (t *ChangeTransport) run(command func() error) error {
 	return command()
 }
 
-// RoundTrip implements http.RoundTripper.
+// RoundTrip implements http.RoundTripper. It previews a write, sends the write, and prints the warnings on success.
 func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.IsRewriting {
 		return http.DefaultTransport.RoundTrip(r)
@@ -158,24 +148,24 @@ func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err = errors.Join(err, r.Body.Close()); err != nil {
 		return nil, err
 	}
-	w := WriteOf(r, body)
+	write := WriteOf(r, body)
 	if t.Edit != nil {
-		if w, err = t.plan(r, w); err != nil {
+		if write, err = t.plan(r, write); err != nil {
 			return t.fail(r, err)
 		}
 	}
-	isEdit := len(w.Only) > 0 || len(w.From) > 0
+	isEdit := len(write.Only) > 0 || len(write.From) > 0
 	onlyCreates := t.keep && !isEdit
-	preview := t.Preview(r, client.PreviewRequest{Write: w, After: t.Assumed})
+	preview := t.Preview(r, client.PreviewRequest{Write: write, After: t.Assumed})
 	if t.IsNeedless != nil && t.IsNeedless(r, body, preview) {
 		return Respond(r, body), nil
 	}
 	if t.IsRehearsed {
 		preview.Warnings = slices.DeleteFunc(preview.Warnings, IsOfCallers)
 	}
-	for _, x := range preview.Resources {
-		if onlyCreates && x.Action == "create" && IsGiven(t.Edit.k, "keep") { // its name may be mistyped
-			detail := fmt.Sprintf("The %s %s does not exist yet, so this command creates it. If you meant to change an existing one, check the spelling.", change.Noun(x.Resource), x.Name)
+	for _, resource := range preview.Resources {
+		if onlyCreates && resource.Action == "create" && IsGiven(t.Edit.k, "keep") { // --keep suggests a mistyped name.
+			detail := fmt.Sprintf("The %s %s does not exist yet, so this command creates it. If you meant to change an existing one, check the spelling.", change.Noun(resource.Resource), resource.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}
@@ -191,13 +181,13 @@ func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		send.Header.Set("If-None-Match", "*")
 	}
 	if isEdit {
-		if send, err = post(r, "/v1/edit", client.PreviewRequest{Write: w}); err != nil {
+		if send, err = post(r, "/v1/edit", client.PreviewRequest{Write: write}); err != nil {
 			return nil, err
 		}
 	}
 	resp, err := http.DefaultTransport.RoundTrip(send)
 	if err == nil && resp.StatusCode == http.StatusPreconditionFailed && onlyCreates && !t.isTaken {
-		_ = resp.Body.Close() // somebody else has created it meanwhile, so the command changes it
+		_ = resp.Body.Close() // Another client has just created the resource, so the write is retried as an edit.
 		t.isTaken = true
 		again := r.Clone(r.Context())
 		again.Body = io.NopCloser(bytes.NewReader(body))
@@ -209,7 +199,7 @@ func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// fail answers a write that cannot be planned.
+// fail converts an error from planning an edit into the result of RoundTrip.
 func (t *ChangeTransport) fail(r *http.Request, err error) (*http.Response, error) {
 	if failed, ok := errors.AsType[failedRead](err); ok {
 		return failed.Response, nil
@@ -221,60 +211,27 @@ func (t *ChangeTransport) fail(r *http.Request, err error) (*http.Response, erro
 	return nil, err
 }
 
-// EndEdit has the command's further writes, which are of other resources, sent as they are.
-func (t *ChangeTransport) EndEdit() {
-	t.Edit = nil
-	t.keep = false
-}
-
-func WriteOf(r *http.Request, body []byte) client.Write {
-	_, path, _ := strings.Cut(r.URL.RequestURI(), "/v1/") // a proxy may have a prefix
-	return client.Write{Method: r.Method, Path: "/v1/" + path, Body: body}
-}
-
-// post returns a request about a write, for the node that the write was meant for.
-func post(write *http.Request, path string, w client.PreviewRequest) (*http.Request, error) {
-	body, err := json.Marshal(w)
-	if err != nil {
-		return nil, err
-	}
-	r, err := http.NewRequestWithContext(write.Context(), http.MethodPost, strings.TrimSuffix(write.URL.String(), w.Path)+path, bytes.NewReader(body))
-	if err == nil {
-		r.Header = write.Header.Clone()
-		r.Header.Set("Content-Type", "application/json") // a deletion has none
-	}
-	return r, err
-}
-
-// Preview returns what a write would do, or nothing.
-func (t *ChangeTransport) Preview(write *http.Request, w client.PreviewRequest) (p client.Preview) {
+// Preview asks the cluster what a write would do. It returns an empty preview if the request fails.
+func (t *ChangeTransport) Preview(write *http.Request, request client.PreviewRequest) (preview client.Preview) {
 	t.answered, t.Refusal = false, client.Problem{}
-	r, err := post(write, "/v1/preview", w)
+	r, err := post(write, "/v1/preview", request)
 	if err != nil {
-		return p
+		return preview
 	}
 	resp, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {
-		return p
+		return preview
 	}
 	defer resp.Body.Close()
-	t.answered = resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&p) == nil
+	t.answered = resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&preview) == nil
 	if resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusConflict {
-		_ = json.NewDecoder(resp.Body).Decode(&t.Refusal) // a proxy's page says nothing about the write
+		_ = json.NewDecoder(resp.Body).Decode(&t.Refusal) // A proxy's error page is not JSON, and is ignored.
 	}
-	p.Warnings = WithSampleNote(p.Warnings, p.Sample)
-	return p
+	preview.Warnings = WithSampleNote(preview.Warnings, preview.Sample)
+	return preview
 }
 
-func WithSampleNote(warnings []client.WriteWarning, isSample bool) []client.WriteWarning {
-	if !isSample || len(warnings) == 0 {
-		return warnings
-	}
-	hasSurprise := slices.ContainsFunc(warnings, func(w client.WriteWarning) bool { return !w.Expected })
-	return append(warnings, client.WriteWarning{Detail: "This change affects too many items to check them all, so these warnings may be incomplete.", Expected: !hasSurprise})
-}
-
-// Print writes each warning once. What a write is usually for is said only at a terminal.
+// Print prints each warning once. A warning about a write's expected effect is printed only at a terminal, as a note.
 func (t *ChangeTransport) Print(warnings []client.WriteWarning) {
 	if t.printed == nil {
 		t.printed = map[string]bool{}
@@ -284,7 +241,8 @@ func (t *ChangeTransport) Print(warnings []client.WriteWarning) {
 			continue
 		}
 		t.printed[w.Detail] = !w.Expected || t.Terminal
-		if !w.Expected || w.Code == "no_spare" || w.Code == "stops_sign_ins" { // these two are expected, but a script must not hide them
+		// Warnings with these two codes describe expected effects, but are important enough to show in scripts too.
+		if !w.Expected || w.Code == "no_spare" || w.Code == "stops_sign_ins" {
 			fmt.Fprintln(t.Stderr, "warning:", Visible(w.Detail))
 		} else if t.Terminal {
 			fmt.Fprintln(t.Stderr, "note:", Visible(w.Detail))
@@ -292,7 +250,7 @@ func (t *ChangeTransport) Print(warnings []client.WriteWarning) {
 	}
 }
 
-// PrintWarnings writes the warnings of a write's response, unless its preview has had them.
+// PrintWarnings prints the warnings in a write's response, unless a preview of the write has already reported them.
 func (s *Conn) PrintWarnings(warnings ...string) {
 	for _, w := range warnings {
 		if w != "" && !s.Changes.Previewed() {
@@ -301,15 +259,50 @@ func (s *Conn) PrintWarnings(warnings ...string) {
 	}
 }
 
-// refuse answers a request in the cluster's place, with an error that is not retried.
-func refuse(r *http.Request, detail string) *http.Response {
-	body, _ := json.Marshal(client.Problem{Status: http.StatusBadRequest, Code: "invalid_request", Detail: detail}) // it has only texts and numbers
-	resp := Respond(r, body)
-	resp.StatusCode = http.StatusBadRequest
-	return resp
+// WarnOf previews a write and prints warnings about effects that the user may not expect. A command that goes on to
+// send the write ignores the error, because a failed preview must not block a write.
+func (s *Conn) WarnOf(ctx context.Context, write client.Write) (client.Preview, error) {
+	preview, err := s.Preview(ctx, client.PreviewRequest{Write: write})
+	(&ChangeTransport{Stderr: s.Warnings}).Print(preview.Warnings)
+	return preview, err
 }
 
-// AccountPath returns the path of something in an account.
+// WithSampleNote adds a note that warnings may be incomplete, if the preview checked only a sample of the items.
+func WithSampleNote(warnings []client.WriteWarning, isSample bool) []client.WriteWarning {
+	if !isSample || len(warnings) == 0 {
+		return warnings
+	}
+	hasSurprise := slices.ContainsFunc(warnings, func(w client.WriteWarning) bool { return !w.Expected })
+	return append(warnings, client.WriteWarning{Detail: "This change affects too many items to check them all, so these warnings may be incomplete.", Expected: !hasSurprise})
+}
+
+// IsOfCallers reports whether a warning says which callers a write blocks or unblocks.
+func IsOfCallers(w client.WriteWarning) bool { return w.OfCallers }
+
+// zeroMeans holds a warning for each flag where 0 looks like the strictest value but in fact means no restriction.
+var zeroMeans = map[string]string{
+	"concurrent": "sets no limit; to stop all calls, set a budget of 0",
+	"expires-in": "sets no expiry; give a duration such as 24h",
+}
+
+// warnOfZeros warns if the user gave 0 for a flag where 0 means no restriction. It does not warn of --concurrent 0 with
+// an explicit --keep, which is a way to remove the limit.
+func warnOfZeros(k *kong.Context) {
+	for _, f := range k.Selected().Flags {
+		if means := zeroMeans[f.Name]; means != "" && !f.HasDefault && f.Target.IsZero() && IsGiven(k, f.Name) &&
+			(f.Name != "concurrent" || !IsGiven(k, "keep")) {
+			fmt.Fprintf(k.Stderr, "warning: --%s 0 %s\n", f.Name, means)
+		}
+	}
+}
+
+// WriteOf converts an HTTP request and its body to the client.Write that previews and edits take.
+func WriteOf(r *http.Request, body []byte) client.Write {
+	_, path, _ := strings.Cut(r.URL.RequestURI(), "/v1/") // A proxy may put a path prefix before /v1/.
+	return client.Write{Method: r.Method, Path: "/v1/" + path, Body: body}
+}
+
+// AccountPath returns the API path of a resource in an account, such as /v1/accounts/acme/policies/careful.
 func AccountPath(account string, parts ...string) string {
 	var path strings.Builder
 	path.WriteString("/v1/accounts/" + url.PathEscape(account))
@@ -319,15 +312,30 @@ func AccountPath(account string, parts ...string) string {
 	return path.String()
 }
 
-// WarnOf previews a write, and prints what its author may not expect. A command that goes on to write ignores the error.
-func (s *Conn) WarnOf(ctx context.Context, w client.Write) (client.Preview, error) {
-	preview, err := s.Preview(ctx, client.PreviewRequest{Write: w})
-	(&ChangeTransport{Stderr: s.Warnings}).Print(preview.Warnings)
-	return preview, err
+// post builds a POST request that previews or edits a write. The request has the write's node address and headers.
+func post(write *http.Request, path string, request client.PreviewRequest) (*http.Request, error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	r, err := http.NewRequestWithContext(write.Context(), http.MethodPost, strings.TrimSuffix(write.URL.String(), request.Path)+path, bytes.NewReader(body))
+	if err == nil {
+		r.Header = write.Header.Clone()
+		r.Header.Set("Content-Type", "application/json") // Headers copied from a DELETE lack a content type.
+	}
+	return r, err
 }
 
+// Respond builds a 200 response with a JSON body, to answer a request without contacting the cluster.
 func Respond(r *http.Request, body []byte) *http.Response {
 	return &http.Response{Request: r, StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body))}
 }
 
-func IsOfCallers(w client.WriteWarning) bool { return w.OfCallers }
+// refuse builds a 400 response without contacting the cluster. The client does not retry that status.
+func refuse(r *http.Request, detail string) *http.Response {
+	// A Problem holds only strings and numbers, so encoding cannot fail.
+	body, _ := json.Marshal(client.Problem{Status: http.StatusBadRequest, Code: "invalid_request", Detail: detail})
+	resp := Respond(r, body)
+	resp.StatusCode = http.StatusBadRequest
+	return resp
+}

@@ -17,54 +17,56 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// CommandLine is a command line as far as it can be read without parsing values. It may be incomplete.
+// CommandLine is a possibly incomplete command line, split into command, arguments and flags. Values are not parsed.
 type CommandLine struct {
-	node         *kong.Node        // the command
-	afterCommand int               // index of the first word after the command's name
-	arguments    []int             // indexes of its positional arguments
-	flags        map[string]string // that are given, by name
-	open         *kong.Flag        // that still needs its value
+	node         *kong.Node        // node is the selected command.
+	afterCommand int               // afterCommand is the index of the first word after the command's name.
+	arguments    []int             // arguments holds the indexes of the words that are positional arguments.
+	flags        map[string]string // flags maps the name of each given flag to the flag's value.
+	open         *kong.Flag        // open is a final flag that still lacks its value, or nil.
 }
 
-// scan follows words down from root.
+// LineOf returns the command line of the running command.
+func LineOf(k *kong.Context) *CommandLine { return scan(k.Model.Node, k.Args) }
+
+// scan splits the words of a command line, following subcommand names down from the root command.
 func scan(root *kong.Node, words []string) *CommandLine {
-	l, flagsOver := &CommandLine{node: root, flags: map[string]string{}}, false
+	line, flagsOver := &CommandLine{node: root, flags: map[string]string{}}, false
 	for i, word := range words {
 		switch {
-		case l.open != nil:
-			l.flags[l.open.Name], l.open = word, nil
+		case line.open != nil:
+			line.flags[line.open.Name], line.open = word, nil
 		case word == "--" && !flagsOver:
 			flagsOver = true
 		case strings.HasPrefix(word, "-") && word != "-" && !flagsOver:
 			name, value, attached := strings.Cut(word, "=")
-			if f := findFlag(l.node, name); f != nil && !f.IsBool() && !attached {
-				l.open = f
+			if f := findFlag(line.node, name); f != nil && !f.IsBool() && !attached {
+				line.open = f
 			} else if f != nil {
-				l.flags[f.Name] = value
+				line.flags[f.Name] = value
 			}
 		default:
-			at := slices.IndexFunc(l.node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
+			at := slices.IndexFunc(line.node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
 			if at >= 0 {
-				l.node, l.afterCommand, l.arguments = l.node.Children[at], i+1, nil
+				line.node, line.afterCommand, line.arguments = line.node.Children[at], i+1, nil
 				continue
 			}
-			if n := len(l.arguments); n < len(l.node.Positional) && l.node.Positional[n].Passthrough {
-				flagsOver = true // they are another program's
+			if n := len(line.arguments); n < len(line.node.Positional) && line.node.Positional[n].Passthrough {
+				flagsOver = true // The remaining words belong to another program.
 			}
-			l.arguments = append(l.arguments, i)
+			line.arguments = append(line.arguments, i)
 		}
 	}
-	return l
+	return line
 }
 
-func LineOf(k *kong.Context) *CommandLine { return scan(k.Model.Node, k.Args) }
-
+// Has reports whether the command line contains the named flag.
 func (l *CommandLine) Has(flag string) bool {
 	_, ok := l.flags[flag]
 	return ok
 }
 
-// CommandWith returns the running command with further flags, for people to paste. Secrets become placeholders.
+// CommandWith returns the running command line with extra flags, for the user to paste. Placeholders replace secrets.
 func CommandWith(k *kong.Context, flags ...string) string {
 	line := LineOf(k)
 	var command, arguments, values, options, optionValues []string
@@ -79,7 +81,7 @@ func CommandWith(k *kong.Context, flags ...string) string {
 		case !strings.HasPrefix(name, "-"):
 			command = append(command, name)
 		case name == "--", name == "--keep":
-		case f == nil || f.IsBool(): // the parser has accepted it, so it is one plain word
+		case f == nil || f.IsBool(): // The parser accepted this flag, so the word needs no quoting.
 			options = append(options, words[i])
 		default:
 			if !isAttached {
@@ -94,7 +96,7 @@ func CommandWith(k *kong.Context, flags ...string) string {
 	return input.Command(pattern, append(values, optionValues...)...)
 }
 
-// withoutSecret returns a flag's value, or a placeholder if it may be a secret.
+// withoutSecret returns a flag's value, or a placeholder if the value may contain a secret.
 func withoutSecret(flag, value string) string {
 	switch flag {
 	case "token":
@@ -108,19 +110,19 @@ func withoutSecret(flag, value string) string {
 	return value
 }
 
-// connectionFlags say where and how a command connects and prints. Variables are the usual way to set them.
+// connectionFlags lists the flags for how a command connects and prints. Environment variables normally set them.
 var connectionFlags = []string{
 	"admin", "endpoint", "token", "token-file", "output", "gateway-url", "key-file", "email", "config", "context", "log-level", "ca-file", "no-browser",
 }
 
-// ReportVariables names each variable that has set another flag of a command that talks to a cluster. Every
-// flag has one, and BURSAR_ENTITY, left over from another task, would silently shorten a list.
+// ReportVariables prints a note for each flag of a client command that an environment variable has set, except for
+// connection flags. Otherwise a leftover BURSAR_ENTITY, for example, would silently filter a list.
 func ReportVariables(k *kong.Context) {
 	line, top := LineOf(k), k.Selected()
 	for top != nil && top.Parent != k.Model.Node {
 		top = top.Parent
 	}
-	if top == nil || top.Group == nil { // servers are configured by variables
+	if top == nil || top.Group == nil { // Server commands are normally configured by environment variables.
 		return
 	}
 	for _, f := range k.Flags() {
@@ -128,10 +130,20 @@ func ReportVariables(k *kong.Context) {
 		if at < 0 || line.Has(f.Name) || slices.Contains(connectionFlags, f.Name) {
 			continue
 		}
-		if f.Envs[at] != EnvKey || !IsOwnSecret(os.Getenv(EnvKey)) { // that is a credential, and no filter
+		// An API key's secret in BURSAR_KEY is a credential and not a filter, so the secret needs no note.
+		if f.Envs[at] != EnvKey || !IsOwnSecret(os.Getenv(EnvKey)) {
 			fmt.Fprintf(k.Stderr, "bursar: note: --%s is set by %s in your environment\n", f.Name, f.Envs[at])
 		}
 	}
+}
+
+// EnvKey names the variable with an API key's secret. No flag takes the secret, as other users can read command lines.
+const EnvKey = "BURSAR_KEY"
+
+// IsOwnSecret reports whether a flag's value is the API key secret in BURSAR_KEY, the default of every --key flag.
+func IsOwnSecret(flag string) bool {
+	_, secret := access.KeyDigest([]byte(flag))
+	return secret && flag == os.Getenv(EnvKey)
 }
 
 // Durations makes every flag of type time.Duration accept days, as in 30d or 1d12h.
@@ -149,11 +161,11 @@ func Durations() kong.Option {
 
 var leadingDays = regexp.MustCompile(`^([-+]?)(\d+(?:\.\d+)?)d([^-+]*)$`)
 
-// parseDuration is time.ParseDuration with days of 24 hours.
+// parseDuration is like time.ParseDuration, but also accepts the unit d for days of 24 hours.
 func parseDuration(text string) (time.Duration, error) {
 	inHours := text
 	if m := leadingDays.FindStringSubmatch(text); m != nil {
-		days, _ := strconv.ParseFloat(m[2], 64) // too many digits fail below
+		days, _ := strconv.ParseFloat(m[2], 64) // A number that is too large makes ParseDuration fail below.
 		inHours = m[1] + strconv.FormatFloat(days*24, 'f', 9, 64) + "h" + m[3]
 	}
 	d, err := time.ParseDuration(inHours)
@@ -161,13 +173,4 @@ func parseDuration(text string) (time.Duration, error) {
 		return 0, message.New("%q is not a duration. Write it as 90s, 15m, 12h or 30d.", text)
 	}
 	return d, nil
-}
-
-// EnvKey has the secret of an API key. No flag takes it, because other users can read a command line.
-const EnvKey = "BURSAR_KEY"
-
-// IsOwnSecret reports whether a flag has the secret in BURSAR_KEY, from which every --key takes its default.
-func IsOwnSecret(flag string) bool {
-	_, secret := access.KeyDigest([]byte(flag))
-	return secret && flag == os.Getenv(EnvKey)
 }

@@ -9,13 +9,12 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// CompletionCmd prints a small script for a shell. The script asks the binary itself (CompleteCmd)
-// what may come next, so it always fits the commands.
+// CompletionCmd prints a shell completion script. The script calls CompleteCmd, so the script is never out of date.
 type CompletionCmd struct {
 	Shell string `arg:"" enum:"bash,zsh,fish" help:"Your shell: ${enum}."`
 }
 
-// Help is shown below the flags' summary.
+// Help returns the extra help text that shows how to load the completion script in each shell.
 func (*CompletionCmd) Help() string {
 	return `bash: source <(bursar completion bash)
 zsh:  source <(bursar completion zsh)
@@ -23,13 +22,14 @@ fish: bursar completion fish | source
 `
 }
 
+// Run prints the completion script for the chosen shell.
 func (c *CompletionCmd) Run(k *kong.Context) error {
 	_, err := fmt.Fprint(k.Stdout, completionScripts[c.Shell])
 	return err
 }
 
-// completionScripts pass the words up to the cursor to CompleteCmd. If that offers nothing, the
-// shell completes file names.
+// completionScripts holds the completion script for each shell. A script passes the words up to the cursor to
+// CompleteCmd. If CompleteCmd prints no candidates, the shell completes file names.
 var completionScripts = map[string]string{
 	"bash": `_bursar() {
   local IFS=$'\n'
@@ -62,12 +62,12 @@ complete -c bursar -l config -r -F
 `,
 }
 
-// CompleteCmd prints the possible completions of its last word, one a line, each followed by a tab
-// and a description.
+// CompleteCmd is the command that completion scripts call to complete the last word of a command line.
 type CompleteCmd struct {
 	Words []string `arg:"" optional:""`
 }
 
+// Run prints one line for each possible completion: the word, a tab, and a description.
 func (c *CompleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	for _, candidate := range complete(ctx, k, c.Words) {
 		fmt.Fprintf(k.Stdout, "%s\t%s\n", candidate.word, candidate.help)
@@ -77,7 +77,7 @@ func (c *CompleteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type candidate struct{ word, help string }
 
-// complete returns the possible completions of the last of words.
+// complete returns the possible completions of the last word of a command line.
 func complete(ctx context.Context, k *kong.Context, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
@@ -110,7 +110,7 @@ func complete(ctx context.Context, k *kong.Context, words []string) []candidate 
 	return slices.DeleteFunc(all, func(c candidate) bool { return !strings.HasPrefix(c.word, current) })
 }
 
-// findFlag returns the flag of node or of a command above it that word names.
+// findFlag looks up a word such as --output or -o among the flags of a command and its parents, or returns nil.
 func findFlag(node *kong.Node, word string) *kong.Flag {
 	for ; node != nil; node = node.Parent {
 		for _, f := range node.Flags {
@@ -156,7 +156,7 @@ func enumOf(v *kong.Value, prefix string) []candidate {
 	return all
 }
 
-// firstSentence keeps a description on one short line.
+// firstSentence shortens a help text to its first sentence, on one line.
 func firstSentence(help string) string {
 	s, _, _ := strings.Cut(help, ". ")
 	return strings.TrimSuffix(strings.Join(strings.Fields(s), " "), ".")

@@ -16,22 +16,17 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
 )
 
-// Bounds of completing ids. A shell waits for it, and shows no errors.
+// These constants bound the lookup of IDs for completion, because the shell waits for the lookup and shows no errors.
 const (
 	completionWait = 2 * time.Second
 	maxCompletions = 1_000
 )
 
-// idLister lists the ids of one kind in an account.
+// idLister fetches the IDs of one kind of resource in an account, as completion candidates.
 type idLister func(ctx context.Context, a *client.Admin, account string) []candidate
 
-func listed[T any](items iter.Seq2[T, error], describe func(T) candidate) []candidate {
-	all, _ := First(items, maxCompletions)
-	return Mapped(all, describe)
-}
-
-// idListers has a lister for each name that an argument or a flag with an id may have. An argument that is just
-// called id is of the kind that its command is named after.
+// idListers maps the name of a flag or argument to the function that lists the IDs which complete it. An argument named
+// "id" is looked up under the name of its parent command, such as "policy".
 var idListers = map[string]idLister{
 	"account": func(ctx context.Context, a *client.Admin, _ string) []candidate {
 		return listed(a.Accounts(ctx), func(x client.Account) candidate { return candidate{x.ID, x.Name} })
@@ -93,7 +88,12 @@ func listEntities(ctx context.Context, a *client.Admin, account string) []candid
 	return listed(a.Entities(ctx, account), func(x client.Entity) candidate { return candidate{x.ID, cmp.Or(x.Name, x.Type)} })
 }
 
-// idsOfFlag returns the ids that a flag may have after some words.
+func listed[T any](items iter.Seq2[T, error], describe func(T) candidate) []candidate {
+	all, _ := First(items, maxCompletions)
+	return Mapped(all, describe)
+}
+
+// idsOfFlag returns the IDs that can complete a flag's value, given the preceding words of the command line.
 func idsOfFlag(ctx context.Context, k *kong.Context, before []string, f *kong.Flag) []candidate {
 	if f.Enum != "" {
 		return nil
@@ -101,8 +101,7 @@ func idsOfFlag(ctx context.Context, k *kong.Context, before []string, f *kong.Fl
 	return ids(ctx, k, withAccount(k.Model.Node, before[:len(before)-1]), f.Name)
 }
 
-// idsOfArgument returns the ids that the next argument may be. Where a context supplies the account, they are
-// those of the argument after it.
+// idsOfArgument returns the IDs that can complete the next argument, skipping an account that the login supplies.
 func idsOfArgument(ctx context.Context, k *kong.Context, before []string) []candidate {
 	words := withAccount(k.Model.Node, before)
 	line := scan(k.Model.Node, words)
@@ -121,7 +120,7 @@ func idsOfArgument(ctx context.Context, k *kong.Context, before []string) []cand
 	return ids(ctx, k, words, kind)
 }
 
-// withAccount returns an incomplete command line with the account of its login, if arguments follow the account.
+// withAccount inserts the logged-in user's account into a partial command line, if other arguments follow the account.
 func withAccount(root *kong.Node, words []string) []string {
 	line := scan(root, words)
 	c := line.accountContext()
@@ -131,7 +130,7 @@ func withAccount(root *kong.Node, words []string) []string {
 	return slices.Insert(slices.Clone(words), line.afterCommand, c.Account)
 }
 
-// ids lists the ids of a kind, at the cluster and in the account that some words of a command name.
+// ids fetches the IDs of one kind of resource from the cluster and account that a partial command line selects.
 func ids(ctx context.Context, k *kong.Context, words []string, kind string) []candidate {
 	if kind == "context" {
 		all, err := login.DefaultStore().Read()
@@ -167,11 +166,11 @@ func ids(ctx context.Context, k *kong.Context, words []string, kind string) []ca
 		account = c.Account
 	}
 	found := list(ctx, a.Stale(), account)
-	for i := range found { // others have chosen these texts
+	for i := range found { // Other users wrote these descriptions, so control characters are escaped.
 		found[i].help = strings.TrimPrefix(Visible(found[i].help), "-")
 	}
 	return slices.DeleteFunc(found, func(c candidate) bool { return strings.Trim(c.word, safeInShell) != "" })
 }
 
-// safeInShell are the characters of a word that a shell can insert without quoting it.
+// safeInShell lists the characters that a shell can insert into a command line without quoting.
 const safeInShell = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.:@/+=,"

@@ -16,105 +16,27 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A context supplies what a command is not told. A token or an address that is given sets it aside, so scripts
-// behave the same on a machine where somebody has logged in, and a login's token goes to no other address.
-// Only the flag --context wins over the environment.
+// A context is a saved cluster address, account and login, which a command uses when no flag gives them. An explicit
+// token or a different address disables the context. So scripts behave the same on a machine where a user has logged
+// in, and a login's token goes to no other address. Only the flag --context overrides environment variables.
 
 const (
 	envContext   = "BURSAR_CONTEXT"
 	defaultAdmin = "http://127.0.0.1:7080"
 )
 
-// NamedContext is the context that a command uses.
-type NamedContext struct {
-	Name string
-	*login.Context
-}
+// ErrNoLogin is returned when a command needs a login and the user is not logged in.
+var ErrNoLogin = UsageError{message.New("You are not logged in. Run bursar login URL.")}
 
+// NoContext returns the usage error for a context name that is not in the contexts file.
 func NoContext(name string) error {
 	return UsageError{message.New("There is no context %q. To see the contexts, run bursar context list.", name)}
 }
 
-// Context returns the name of the context that a command line or the environment asks for, or "".
-func (l *CommandLine) Context() string { return cmp.Or(l.flags["context"], os.Getenv(envContext)) }
-
-// Chosen returns that context or else the current one. It returns nil if there is none.
-func (l *CommandLine) Chosen() (*NamedContext, error) {
-	all, err := login.DefaultStore().Read()
-	if err != nil {
-		return nil, UsageError{err}
-	}
-	name := cmp.Or(l.Context(), all.Current)
-	switch {
-	case all.Contexts[name] != nil:
-		return &NamedContext{name, all.Contexts[name]}, nil
-	case l.Context() != "":
-		return nil, NoContext(name)
-	}
-	return nil, nil
-}
-
-// applying returns the context that a command of the control plane uses, or nil. admin and token say what else
-// than its command line gives it; admin is empty if nothing does.
-func (l *CommandLine) applying(admin string, token bool) (*NamedContext, error) {
-	if l.Has("context") {
-		admin, token = "", false
-	}
-	admin, token = cmp.Or(l.flags["admin"], admin), token || l.Has("token") || l.Has("token-file")
-	c, err := l.Chosen()
-	switch {
-	case err != nil && token && l.Context() == "":
-		return nil, nil // a script with its own token does not depend on the file
-	case c == nil || admin != "" && strings.TrimRight(WithScheme([]string{admin})[0], "/") != strings.TrimRight(c.Admin, "/"):
-		return nil, err
-	case token && !l.Has("context") && (c.Login != nil || c.TokenFile != "" || c.LoggedOut):
-		return nil, nil
-	}
-	return c, nil
-}
-
-// ContextFor is applying for a command whose flags have been parsed.
-func (l *CommandLine) ContextFor(endpoints []string, t *TokenFlags) (*NamedContext, error) {
-	admin := strings.Join(endpoints, ",")
-	if admin == defaultAdmin {
-		admin = os.Getenv("BURSAR_ADMIN")
-	}
-	if l.Has("admin") {
-		l.flags["admin"] = strings.Join(endpoints, ",") // it is repeatable
-	}
-	return l.applying(admin, t.Token != "" || t.TokenFile != "")
-}
-
-// credentials returns where a command reaches the control plane and with which token. c is the context whose
-// login that is, or nil.
-func (l *CommandLine) credentials(
-	ctx context.Context, endpoints []string, t *TokenFlags,
-) (_ []string, token string, c *NamedContext, err error) {
-	if c, err = l.ContextFor(endpoints, t); err != nil {
-		return nil, "", nil, err
-	}
-	if c != nil {
-		endpoints = []string{c.Admin}
-	}
-	switch {
-	case c == nil || l.Has("token") || l.Has("token-file"):
-	case c.Login != nil || c.LoggedOut:
-		token, err = c.ControlToken(ctx)
-		return endpoints, token, c, err
-	case c.TokenFile != "":
-		token, err = ReadSecret("the token file of context "+c.Name, c.TokenFile)
-		return endpoints, token, nil, err
-	}
-	if token, err = t.Secret(); err != nil {
-		if t.Token == "" && t.TokenFile == "" {
-			err = message.New("%w Or log in with bursar login URL.", err)
-			if other, _ := l.Chosen(); c == nil && other != nil && other.Login != nil {
-				err = message.New("%w\nYou are logged in to a different address, %s. To use that login, unset BURSAR_ADMIN and leave out --admin.", err, other.Admin)
-			}
-		}
-		return nil, "", nil, UsageError{err}
-	}
-	return endpoints, token, nil, nil
+// NamedContext is an entry of the contexts file (a saved cluster address, account and login) with the entry's name.
+type NamedContext struct {
+	Name string
+	*login.Context
 }
 
 func (c *NamedContext) tokens(ctx context.Context) (*login.Login, error) {
@@ -148,7 +70,7 @@ func (c *NamedContext) ControlToken(ctx context.Context) (string, error) {
 	return l.ControlToken, nil
 }
 
-// Explain says what to do if the cluster has refused the token of a login. c may be nil.
+// Explain replaces the cluster's rejection of a login's token with advice to log in again. The receiver may be nil.
 func (c *NamedContext) Explain(err error) error {
 	if c == nil || c.Login == nil || !errors.Is(err, client.ErrUnauthorized) {
 		return err
@@ -156,8 +78,113 @@ func (c *NamedContext) Explain(err error) error {
 	return message.New("%w Either the login was revoked, or your membership is suspended.\nTo log in again, run: %s", login.ErrEnded, input.Command("login %s", c.Login.URL))
 }
 
-// WithDefaultAccount returns a command line with the context's account in its place, if it lacks one. A login
-// reaches one account, so with a login a first argument that is not that account is the next argument.
+// Context returns the context name given by --context or BURSAR_CONTEXT, or "" if neither is set.
+func (l *CommandLine) Context() string { return cmp.Or(l.flags["context"], os.Getenv(envContext)) }
+
+// Chosen returns the saved context named by --context or BURSAR_CONTEXT, or else the current context, or else nil.
+func (l *CommandLine) Chosen() (*NamedContext, error) {
+	all, err := login.DefaultStore().Read()
+	if err != nil {
+		return nil, UsageError{err}
+	}
+	name := cmp.Or(l.Context(), all.Current)
+	switch {
+	case all.Contexts[name] != nil:
+		return &NamedContext{name, all.Contexts[name]}, nil
+	case l.Context() != "":
+		return nil, NoContext(name)
+	}
+	return nil, nil
+}
+
+// applying returns the saved context that a control plane command uses, or nil if no context applies. The arguments
+// give the address ("" for none) and the presence of a token from outside the command line, such as the environment.
+func (l *CommandLine) applying(admin string, hasToken bool) (*NamedContext, error) {
+	if l.Has("context") {
+		admin, hasToken = "", false
+	}
+	admin, hasToken = cmp.Or(l.flags["admin"], admin), hasToken || l.Has("token") || l.Has("token-file")
+	c, err := l.Chosen()
+	switch {
+	case err != nil && hasToken && l.Context() == "":
+		return nil, nil // A script with its own token must work even if the contexts file is unreadable.
+	case c == nil || admin != "" && strings.TrimRight(WithScheme([]string{admin})[0], "/") != strings.TrimRight(c.Admin, "/"):
+		return nil, err
+	case hasToken && !l.Has("context") && (c.Login != nil || c.TokenFile != "" || c.LoggedOut):
+		return nil, nil
+	}
+	return c, nil
+}
+
+// ContextFor returns the saved context that a command uses, given its parsed flags, or nil if no context applies.
+func (l *CommandLine) ContextFor(endpoints []string, tokenFlags *TokenFlags) (*NamedContext, error) {
+	admin := strings.Join(endpoints, ",")
+	if admin == defaultAdmin {
+		admin = os.Getenv("BURSAR_ADMIN")
+	}
+	if l.Has("admin") {
+		l.flags["admin"] = strings.Join(endpoints, ",") // --admin may be repeated, but scan keeps only the last value.
+	}
+	return l.applying(admin, tokenFlags.Token != "" || tokenFlags.TokenFile != "")
+}
+
+// credentials returns the control plane's URLs and the access token for a command. If the token comes from a login,
+// credentials also returns the login's context; otherwise the returned context is nil.
+func (l *CommandLine) credentials(
+	ctx context.Context, endpoints []string, tokenFlags *TokenFlags,
+) (_ []string, token string, c *NamedContext, err error) {
+	if c, err = l.ContextFor(endpoints, tokenFlags); err != nil {
+		return nil, "", nil, err
+	}
+	if c != nil {
+		endpoints = []string{c.Admin}
+	}
+	switch {
+	case c == nil || l.Has("token") || l.Has("token-file"):
+	case c.Login != nil || c.LoggedOut:
+		token, err = c.ControlToken(ctx)
+		return endpoints, token, c, err
+	case c.TokenFile != "":
+		token, err = ReadSecret("the token file of context "+c.Name, c.TokenFile)
+		return endpoints, token, nil, err
+	}
+	if token, err = tokenFlags.Secret(); err != nil {
+		if tokenFlags.Token == "" && tokenFlags.TokenFile == "" {
+			err = message.New("%w Or log in with bursar login URL.", err)
+			if other, _ := l.Chosen(); c == nil && other != nil && other.Login != nil {
+				err = message.New("%w\nYou are logged in to a different address, %s. To use that login, unset BURSAR_ADMIN and leave out --admin.", err, other.Admin)
+			}
+		}
+		return nil, "", nil, UsageError{err}
+	}
+	return endpoints, token, nil, nil
+}
+
+// accountContext returns the saved context that supplies the account argument of an unparsed command, or nil.
+func (l *CommandLine) accountContext() *NamedContext {
+	if !l.takesAccount() {
+		return nil
+	}
+	// The file named by --config may contain a token, which is not known until the flags are parsed.
+	token := os.Getenv("BURSAR_TOKEN")+os.Getenv("BURSAR_TOKEN_FILE")+os.Getenv("BURSAR_CONFIG") != "" ||
+		l.Has("config")
+	// An error is ignored here, because the command reports the same error when it connects.
+	if c, _ := l.applying(os.Getenv("BURSAR_ADMIN"), token); c != nil && c.Account != "" {
+		return c
+	}
+	return nil
+}
+
+// takesAccount reports whether a command's first argument is an account that a saved context may supply. Commands that
+// change an account itself must always name the account.
+func (l *CommandLine) takesAccount() bool {
+	n := l.node
+	return len(n.Positional) > 0 && n.Positional[0].Name == "account" && n.Positional[0].Required && findFlag(n, "--admin") != nil &&
+		(n.Parent.Name != "account" || n.Name == "get")
+}
+
+// WithDefaultAccount inserts the saved context's account into a command line that omits the account argument. A login
+// is valid for only one account, so with a login any other first argument is taken as the argument after the account.
 func WithDefaultAccount(root *kong.Node, args []string) []string {
 	line := scan(root, args)
 	c := line.accountContext()
@@ -176,27 +203,3 @@ func WithDefaultAccount(root *kong.Node, args []string) []string {
 	}
 	return args
 }
-
-// accountContext returns the context that has the account of a command which is not parsed yet, or nil.
-func (l *CommandLine) accountContext() *NamedContext {
-	if !l.takesAccount() {
-		return nil
-	}
-	// A file of flags may have a token, which is known only after parsing.
-	token := os.Getenv("BURSAR_TOKEN")+os.Getenv("BURSAR_TOKEN_FILE")+os.Getenv("BURSAR_CONFIG") != "" ||
-		l.Has("config")
-	if c, _ := l.applying(os.Getenv("BURSAR_ADMIN"), token); c != nil && c.Account != "" { // the command reports an error
-		return c
-	}
-	return nil
-}
-
-// takesAccount reports whether a command's first argument is an account that a context may supply. Changes of
-// an account itself always name it.
-func (l *CommandLine) takesAccount() bool {
-	n := l.node
-	return len(n.Positional) > 0 && n.Positional[0].Name == "account" && n.Positional[0].Required && findFlag(n, "--admin") != nil &&
-		(n.Parent.Name != "account" || n.Name == "get")
-}
-
-var ErrNoLogin = UsageError{message.New("You are not logged in. Run bursar login URL.")}

@@ -15,13 +15,14 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A date without a zone is read in the zone of its object, or else of its account. Neither is known while flags and
-// files are parsed, so until then a date is midnight in zoneToCome.
+// zoneToCome is a placeholder time zone that marks a parsed date. A date belongs in the time zone of its resource or
+// account, which is not yet known while flags and files are parsed.
 var zoneToCome = time.FixedZone("date", 0)
 
+// IsDate reports whether a result of ParseTime is a plain date, whose time zone is still to be resolved.
 func IsDate(t time.Time) bool { return t.Location() == zoneToCome }
 
-// ParseTime reads RFC 3339, or a date.
+// ParseTime parses an RFC 3339 time, or a date such as 2026-01-31. InLocation gives the date its time zone later.
 func ParseTime(text string) (time.Time, error) {
 	if t, err := time.ParseInLocation(time.DateOnly, text, zoneToCome); err == nil {
 		return t, nil
@@ -32,8 +33,8 @@ func ParseTime(text string) (time.Time, error) {
 	return time.Time{}, message.New("%q is not a date or a time. Write it as 2026-01-31 or 2026-01-31T12:00:00Z.", text)
 }
 
-// InLocation returns when a date begins in a zone, as budgets and sums count it, even if its midnight is skipped. It
-// returns any other time as it is.
+// InLocation returns the instant at which a date from ParseTime begins in a time zone. Days begin as they do for
+// budgets, even if a clock change skips midnight. A time that is not a plain date is returned unchanged.
 func InLocation(t time.Time, zone period.Zone) time.Time {
 	if !IsDate(t) {
 		return t
@@ -46,10 +47,10 @@ func InLocation(t time.Time, zone period.Zone) time.Time {
 	return time.UnixMilli(start).UTC()
 }
 
-// Moment is a time flag. Conn.readDates gives a date its zone.
+// Moment is a flag that takes a time or a date. WithAdmin resolves a date in the account's time zone.
 type Moment struct {
 	time.Time
-	date time.Time // as it was typed; zero: it was a time
+	date time.Time // date is the date that the user typed, or zero if the user typed a full time.
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -58,12 +59,12 @@ func (m *Moment) UnmarshalText(b []byte) (err error) {
 		m.date = m.Time
 	}
 	if err == nil && m.IsZero() {
-		m.Time = m.Add(time.Nanosecond) // Go's zero time would count as no flag, and so as no expiry
+		m.Time = m.Add(time.Nanosecond) // Go's zero time would look like an omitted flag (no expiry).
 	}
 	return err
 }
 
-// UnmarshalJSON takes the place of that of time.Time, which takes no date.
+// UnmarshalJSON overrides the method of the embedded time.Time, which does not accept a plain date.
 func (m *Moment) UnmarshalJSON(b []byte) error {
 	var text string
 	if err := json.Unmarshal(b, &text); err != nil {
@@ -72,7 +73,7 @@ func (m *Moment) UnmarshalJSON(b []byte) error {
 	return m.UnmarshalText([]byte(text))
 }
 
-// OrNil returns nil for a flag that was not given. The result follows later readings of the flag.
+// OrNil returns a pointer to the flag's time, or nil if the flag was not given. The pointer sees later calls of ReadIn.
 func (m *Moment) OrNil() *time.Time {
 	if m.IsZero() {
 		return nil
@@ -80,16 +81,36 @@ func (m *Moment) OrNil() *time.Time {
 	return &m.Time
 }
 
+// IsDate reports whether the user typed a date without a time of day.
 func (m *Moment) IsDate() bool { return !m.date.IsZero() }
 
-// ReadIn reads a date in a zone. A time stays as it is.
+// ReadIn sets a flag that holds a date to the start of that day in the time zone. A full time is left unchanged.
 func (m *Moment) ReadIn(zone period.Zone) {
 	if m.IsDate() {
 		m.Time = InLocation(m.date, zone)
 	}
 }
 
-// accountOf returns the account that a command names, or "".
+// readDates resolves date flags in the account's time zone, except --anchor, which uses its budget's or grant's zone.
+func (s *Conn) readDates(ctx context.Context, k *kong.Context) error {
+	for _, f := range k.Selected().Flags {
+		m, ok := f.Target.Addr().Interface().(*Moment)
+		if !ok || !m.IsDate() || f.Name == "anchor" {
+			continue
+		}
+		zone, err := s.ZoneOf(ctx, s.NamedAccount)
+		if errors.Is(err, client.ErrForbidden) {
+			fmt.Fprintf(s.Warnings,
+				"warning: --%s is read in UTC, because this token cannot read the account's time zone\n", f.Name)
+		} else if err != nil && !IsHidden(err) {
+			return err
+		}
+		m.ReadIn(zone)
+	}
+	return nil
+}
+
+// accountOf returns the value of the command's account argument or flag, or "" if the command has neither.
 func accountOf(k *kong.Context) string {
 	values := slices.Clone(k.Selected().Positional)
 	for _, f := range k.Selected().Flags {
@@ -103,13 +124,7 @@ func accountOf(k *kong.Context) string {
 	return ""
 }
 
-// IsHidden reports whether a read failed because there is nothing, or nothing for the caller. The write that follows
-// says what is wrong, if anything is.
-func IsHidden(err error) bool {
-	return errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden)
-}
-
-// ZoneOf returns an account's time zone. It is UTC without an account, and with an error.
+// ZoneOf returns an account's time zone. It returns UTC if the account ID is empty, and along with any error.
 func (s *Conn) ZoneOf(ctx context.Context, account string) (period.Zone, error) {
 	if zone, known := s.zones[account]; known {
 		return zone, nil
@@ -129,17 +144,19 @@ func (s *Conn) ZoneOf(ctx context.Context, account string) (period.Zone, error) 
 	return s.zones[account], nil
 }
 
+// AccountZone returns an account's time zone, under the version of the time zone rules that the account uses.
 func AccountZone(a client.Account) period.Zone { return period.Rules(a.TimezoneRules).Zone(a.Timezone) }
 
-// ReadAnchor returns when an anchor's date begins in a zone. If a stored cadence has that date by the rules that the zone
-// had before, it returns that anchor: any other would make a new budget.
+// ReadAnchor returns the instant at which an anchor date (the date that periods are aligned to) begins in a time zone.
+// If a stored cadence has the same date under older time zone rules, ReadAnchor returns the stored anchor, because a
+// different instant would create a new budget.
 func (s *Conn) ReadAnchor(
 	ctx context.Context, account string, anchor time.Time, zone string, stored []client.Cadence,
 ) time.Time {
 	if !IsDate(anchor) {
 		return anchor
 	}
-	own, _ := s.ZoneOf(ctx, account) // the write says what is wrong, if anything is
+	own, _ := s.ZoneOf(ctx, account) // The write that follows reports any real problem.
 	for _, earlier := range earlierRules(own.Rules.Zone(zone)) {
 		start := InLocation(anchor, earlier)
 		isStored := func(c client.Cadence) bool { return c.Timezone == zone && c.Anchor != nil && c.Anchor.Equal(start) }
@@ -150,7 +167,7 @@ func (s *Conn) ReadAnchor(
 	return InLocation(anchor, own.Rules.Zone(zone))
 }
 
-// earlierRules returns a zone as it was before each update of its rules.
+// earlierRules returns the time zone under each older version of the time zone rules, newest first.
 func earlierRules(zone period.Zone) (earlier []period.Zone) {
 	for zone.Rules != "" {
 		zone.Rules = zone.Rules.Previous()
@@ -159,47 +176,30 @@ func earlierRules(zone period.Zone) (earlier []period.Zone) {
 	return earlier
 }
 
-// EarlierReadings returns the zones in which a command that is repeated may first have read its date: by earlier rules, or
-// in UTC as release 0.5.0 did.
+// EarlierReadings returns the time zones in which an earlier run of the same command may have resolved a date. These
+// are the given zone under each older version of the time zone rules, and UTC, which release 0.5.0 used.
 func EarlierReadings(zone period.Zone) []period.Zone {
 	return append(earlierRules(zone), period.Zone{})
 }
 
-// readDates reads the command's dates in its account's zone. An anchor has the zone of its budget or grant instead.
-func (s *Conn) readDates(ctx context.Context, k *kong.Context) error {
-	for _, f := range k.Selected().Flags {
-		m, ok := f.Target.Addr().Interface().(*Moment)
-		if !ok || !m.IsDate() || f.Name == "anchor" {
-			continue
-		}
-		zone, err := s.ZoneOf(ctx, s.NamedAccount)
-		if errors.Is(err, client.ErrForbidden) {
-			fmt.Fprintf(s.Warnings,
-				"warning: --%s is read in UTC, because this token cannot read the account's time zone\n", f.Name)
-		} else if err != nil && !IsHidden(err) {
-			return err
-		}
-		m.ReadIn(zone)
-	}
-	return nil
-}
-
-// timeColumns are the titles of the columns that hold a time.
+// timeColumns lists the titles of the table columns that hold a time.
 var timeColumns = []string{"PERIOD STARTED", "PERIOD STARTS", "PERIOD ENDED", "PERIOD ENDS", "LAST SIGN-IN", "OLD SECRET USED",
 	"DELETED", "FINISHED", "IMPORTED", "LAST HEARD", "REFRESHED", "SINCE",
 	"AT", "FROM", "UNTIL", "EXPIRES", "RESETS", "RENEWS", "CREATED", "FINALIZED", "LAST CALL", "LAST USED", "LAST RUN", "NEXT", "FIRST", "PURGE AT"}
 
-// InZone returns columns that show their times in the zone of the command's account.
+// InZone returns the table columns, changed to show times in the time zone of the command's account.
 func InZone[R any](s *Conn, columns []Column[R]) []Column[R] {
 	if s.NamedAccount == "" || !slices.ContainsFunc(columns,
 		func(c Column[R]) bool { return slices.Contains(timeColumns, c.Title) }) {
 		return columns
 	}
-	zone, _ := s.ZoneOf(context.Background(), s.NamedAccount) // a time says its offset, so UTC is right, too
+	// On an error the zone is UTC, which is still correct, because each time is printed with its offset.
+	zone, _ := s.ZoneOf(context.Background(), s.NamedAccount)
 	return Mapped(columns, func(c Column[R]) Column[R] {
 		if inUTC := c.Cell; slices.Contains(timeColumns, c.Title) {
 			c.Cell = func(row R) string {
-				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil && t.UnixMilli() < period.MaxTime { // later, its local year may be 10000
+				// A time from period.MaxTime on stays in UTC, because the local year could be 10000.
+				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil && t.UnixMilli() < period.MaxTime {
 					return t.In(zone.Location()).Format(time.RFC3339)
 				}
 				return inUTC(row)

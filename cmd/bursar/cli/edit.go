@@ -14,24 +14,24 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A command that sets a resource builds a PUT from its flags alone. Unless it has --replace, ChangeTransport turns that
-// PUT into an edit of the stored resource, so no command merges anything itself.
+// A command that sets a resource builds a PUT from its flags alone. Unless --replace is given, ChangeTransport turns
+// the PUT into an edit of the stored resource, so no command has to merge new settings with stored settings.
 
-// ChangeFlags are the flags of each command that sets a resource of the wire type T.
+// ChangeFlags are the flags --keep, --replace and --remove of a command that sets a resource of the API type T.
 type ChangeFlags[T any] struct {
 	Keep    bool          `env:"-" xor:"keep" help:"Change only the settings that you give, and keep the rest. This is the default."`
 	Replace bool          `env:"-" xor:"keep,remove" help:"Replace the stored settings: any setting that you leave out of this command is cleared."`
 	Remove  removeFlag[T] `env:"-" xor:"remove" sep:"none" help:"Clear a setting, or remove one item from it. For example, '--remove budget' removes all budgets, and '--remove budget=usd/day' removes only that one. Repeatable." placeholder:"FIELD[=ITEM]"`
 }
 
-// removeFlag has the values of --remove, and knows the resource that they are about.
+// removeFlag holds the values of --remove. The type parameter identifies the resource that the command edits.
 type removeFlag[T any] []string
 
 func (r removeFlag[T]) edit(k *kong.Context) *Edit {
 	return &Edit{k: k, Setting: change.Of[T](), Named: namedFields(k), Removals: slices.Clone(r)}
 }
 
-// Replaces reports whether the command line asks to clear what it does not name.
+// Replaces reports whether the command line asks to clear every setting that the command line does not mention.
 func Replaces(k *kong.Context) bool {
 	return slices.ContainsFunc(k.Selected().Flags, func(f *kong.Flag) bool {
 		deniesKeep := f.Name == "keep" && IsGiven(k, "keep") && !f.Target.Bool()
@@ -40,35 +40,36 @@ func Replaces(k *kong.Context) bool {
 	})
 }
 
-// AsksForChange reports whether a command that otherwise shows its resource is to write it.
+// AsksForChange reports whether the flags ask for a change, for a command that otherwise only shows its resource.
 func AsksForChange(k *kong.Context) bool {
 	return len(namedFields(k)) > 0 || IsGiven(k, "remove") || Replaces(k)
 }
 
-// Edit is what a command line asks to change in a resource.
+// Edit describes the changes that a command line asks for in one resource.
 type Edit struct {
 	k        *kong.Context
 	Setting  *change.Setting
-	Named    []string // the paths of the fields that it gives a value, or clears
-	Removals []string // as --remove has them
+	Named    []string // Named holds the paths of the fields that the command line sets or clears.
+	Removals []string // Removals holds the values of --remove, each FIELD or FIELD=ITEM.
 
-	// Resets has every field with a flag cleared first. It is --replace for a resource whose PUT keeps what it omits.
+	// Resets is true if every field that has a flag is cleared first. This implements --replace for a resource whose
+	// PUT keeps omitted fields.
 	Resets bool
 
-	// Ensures says that a command which names nothing only asks that the resource exist.
+	// Ensures is true if a command without any settings only makes sure that the resource exists.
 	Ensures bool
 
-	// Incomplete says what the command lacks to create or replace the resource. It is nil if it lacks nothing.
+	// Incomplete is the error to return if the resource must be created or replaced. It is nil if no input is missing.
 	Incomplete error
 
-	// Inspect sees the stored resource before the edit is made. It may name further fields, or refuse. It may be nil.
+	// Inspect, if not nil, is called with the stored resource before the edit. It may add fields to Named, or fail.
 	Inspect func(stored change.Object) error
 
-	// planned is what was first sent. A retry sends it again, because its removals may have taken effect.
+	// planned is the edit as first sent. A retry reuses the edit, because the removals may already have taken effect.
 	planned *client.Write
 }
 
-// EditOf returns the edit of a command that has changeFlags, or nil.
+// EditOf returns the edit that the command line asks for, or nil if the command does not embed ChangeFlags.
 func EditOf(k *kong.Context) *Edit {
 	for _, f := range k.Selected().Flags {
 		if flag, ok := f.Target.Interface().(interface{ edit(*kong.Context) *Edit }); ok {
@@ -78,7 +79,51 @@ func EditOf(k *kong.Context) *Edit {
 	return nil
 }
 
-// checkComplete refuses a resource that cannot stand without a stored one.
+// PathOf returns the path of the field that a name in --remove refers to, or "" if no field matches. The name may be
+// the field's name in the API, or the name of the flag or argument that sets the field.
+func (e *Edit) PathOf(name string) string {
+	path := strings.ReplaceAll(name, "-", "_")
+	if f := e.Setting.Find(path); f != nil && !f.ReadOnly {
+		return path
+	}
+	var fields []string
+	for _, argument := range e.k.Selected().Positional {
+		if argument.Name == name {
+			fields = strings.Fields(argument.Tag.Get("names"))
+		}
+	}
+	for _, f := range e.k.Selected().Flags {
+		if f.Name == name {
+			fields = FieldsOf(e.k.Selected(), f)
+		}
+	}
+	return ownField(fields)
+}
+
+// TakeRemovals deletes the --remove values for the named fields from the edit, and returns the items for the caller to
+// remove. An empty item means all items of the field.
+func (e *Edit) TakeRemovals(names ...string) (items []string) {
+	e.Removals = slices.DeleteFunc(e.Removals, func(text string) bool {
+		name, item, _ := strings.Cut(text, "=")
+		isTaken := slices.Contains(names, name) && !strings.HasSuffix(text, "=")
+		if isTaken {
+			items = append(items, item)
+		}
+		return isTaken
+	})
+	return items
+}
+
+// NameAllOptions marks every budget option as set, so that the budgets on the command line lose any omitted option.
+func (e *Edit) NameAllOptions() {
+	for _, f := range e.k.Selected().Flags {
+		if f.Tag.Has("option") && slices.Contains(e.Named, "budgets") {
+			e.Named = append(e.Named, FieldsOf(e.k.Selected(), f)...)
+		}
+	}
+}
+
+// checkComplete returns an error if the command line lacks a setting that is needed to create or replace the resource.
 func (e *Edit) checkComplete(given change.Object) error {
 	var missing []string
 	for _, f := range e.k.Selected().Flags {
@@ -93,8 +138,8 @@ func (e *Edit) checkComplete(given change.Object) error {
 	return e.Incomplete
 }
 
-// write returns the edit that takes the place of a PUT. bulk is the field of its body that lists the resource, if any.
-func (e *Edit) write(put client.Write, bulk string, stored, given change.Object) (client.Write, error) {
+// write builds the edit that is sent instead of a PUT. listField names the list that wraps the resource, if any.
+func (e *Edit) write(put client.Write, listField string, stored, given change.Object) (client.Write, error) {
 	if slices.Contains(e.Named, "kind") {
 		e.Named = append(e.Named, e.Setting.DefaultsOfKind(stored, given)...)
 	}
@@ -116,89 +161,23 @@ func (e *Edit) write(put client.Write, bulk string, stored, given change.Object)
 		return put, nil
 	}
 	for _, f := range e.Setting.Fields {
-		if f.Tag("merge") == "add" { // bindings may be too many to send
+		if f.Tag("merge") == "add" { // Only differences are sent, because a list of bindings may be huge.
 			was, is := change.Texts(stored[f.Name]), change.Texts(after[f.Name])
 			stored[f.Name] = textsWithout(was, is)
 			after[f.Name] = textsWithout(is, was)
 		}
 	}
-	put.From = change.Encode(inBody(bulk, stored))
-	put.Body = change.Encode(inBody(bulk, after))
+	put.From = change.Encode(inBody(listField, stored))
+	put.Body = change.Encode(inBody(listField, after))
 	return put, nil
 }
 
-func inBody(bulk string, resource change.Object) change.Object {
-	if bulk == "" {
-		return resource
-	}
-	return change.Object{bulk: []any{resource}}
-}
-
-func textsWithout(texts, others []string) []string {
-	isOther := map[string]bool{}
-	for _, text := range others {
-		isOther[text] = true
-	}
-	return slices.DeleteFunc(append([]string{}, texts...), func(text string) bool { return isOther[text] })
-}
-
-// PathOf returns the field that --remove names, by its name in the API or by its flag or argument. It is empty for none.
-func (e *Edit) PathOf(name string) string {
-	path := strings.ReplaceAll(name, "-", "_")
-	if f := e.Setting.Find(path); f != nil && !f.ReadOnly {
-		return path
-	}
-	var fields []string
-	for _, argument := range e.k.Selected().Positional {
-		if argument.Name == name {
-			fields = strings.Fields(argument.Tag.Get("names"))
-		}
-	}
-	for _, f := range e.k.Selected().Flags {
-		if f.Name == name {
-			fields = FieldsOf(e.k.Selected(), f)
-		}
-	}
-	return ownField(fields)
-}
-
-// ownField returns, of the fields that a flag names, the one that gets its value.
-func ownField(fields []string) string {
-	if len(fields) == 0 {
-		return ""
-	}
-	return fields[len(fields)-1]
-}
-
-// TakeRemovals returns the items that --remove names of a field, and leaves their removal to the caller. An empty item
-// stands for all.
-func (e *Edit) TakeRemovals(names ...string) (items []string) {
-	e.Removals = slices.DeleteFunc(e.Removals, func(text string) bool {
-		name, item, _ := strings.Cut(text, "=")
-		isTaken := slices.Contains(names, name) && !strings.HasSuffix(text, "=")
-		if isTaken {
-			items = append(items, item)
-		}
-		return isTaken
-	})
-	return items
-}
-
-// NameAllOptions has the budgets that the command lists lose the options that it does not give.
-func (e *Edit) NameAllOptions() {
-	for _, f := range e.k.Selected().Flags {
-		if f.Tag.Has("option") && slices.Contains(e.Named, "budgets") {
-			e.Named = append(e.Named, FieldsOf(e.k.Selected(), f)...)
-		}
-	}
-}
-
-// remove takes out of a resource what --remove names.
+// remove deletes from a resource the settings and list items that --remove names.
 func (e *Edit) remove(resource change.Object) error {
 	for _, f := range e.k.Selected().Flags {
 		path := ownField(FieldsOf(e.k.Selected(), f))
 		if e.Resets && path != "" && !strings.HasPrefix(path, "budgets") {
-			_ = e.Setting.Remove(resource, path, "") // it need not be set
+			_ = e.Setting.Remove(resource, path, "") // A field that is already unset is not an error.
 		}
 	}
 	listsBudgets := slices.Contains(e.Named, "budgets")
@@ -210,7 +189,8 @@ func (e *Edit) remove(resource change.Object) error {
 			return message.New("--remove %s does not match any setting. Give the name of one of this command's flags, without the leading dashes.", name)
 		case hasItem && item == "":
 			return message.New("--remove %s has nothing after the equals sign. Add the item to remove, or leave out the equals sign to remove the whole setting.", text)
-		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem: // an option is for the budgets beside it
+		// A budget option is cleared only in the budgets that the same command line lists.
+		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem:
 			e.Named = append(e.Named, path)
 		default:
 			if err := e.Setting.Remove(resource, path, item); err != nil {
@@ -242,23 +222,23 @@ func (e *Edit) checkSecrets(stored, after change.Object) error {
 	return nil
 }
 
-// plan returns what is sent in place of a command's PUT: the PUT itself if there is nothing to keep, or else an edit.
+// plan returns the write to send for a command's PUT: an edit if stored settings must be kept, or else the PUT itself.
 func (t *ChangeTransport) plan(r *http.Request, put client.Write) (client.Write, error) {
 	e := t.Edit
 	if e.planned != nil {
 		return *e.planned, nil
 	}
-	bulk, given := e.resourceIn(put.Body)
+	listField, given := e.resourceIn(put.Body)
 	if !t.keep {
 		return put, asUsageError(e.checkComplete(given))
 	}
-	stored, err := e.stored(r, bulk, given)
+	stored, err := e.stored(r, listField, given)
 	switch {
 	case err != nil:
 		return put, err
 	case stored == nil && len(e.Removals) > 0:
 		return put, UsageError{message.New("The item that you named does not exist, so --remove has nothing to change. Check the spelling of its name.")}
-	case stored == nil && t.isTaken: // the cluster says why it cannot be read
+	case stored == nil && t.isTaken: // The resource exists but is unreadable. The edit's error will say why.
 		put.Only = e.Named
 		return put, nil
 	case stored == nil:
@@ -275,15 +255,15 @@ func (t *ChangeTransport) plan(r *http.Request, put client.Write) (client.Write,
 			return put, UsageError{err}
 		}
 	}
-	w, err := e.write(put, bulk, stored, given)
+	edit, err := e.write(put, listField, stored, given)
 	if err == nil {
-		e.planned = &w
+		e.planned = &edit
 	}
-	return w, asUsageError(err)
+	return edit, asUsageError(err)
 }
 
-// checkRepeats refuses a command that names nothing, unless the resource is as that command would create it. Otherwise
-// its author may mean to clear the resource.
+// checkRepeats refuses a command that gives no settings, because the user may have meant to clear the resource. The
+// command is allowed if the stored resource already equals the resource that the command would create.
 func (t *ChangeTransport) checkRepeats(r *http.Request, put client.Write, given change.Object) error {
 	if t.Edit.checkComplete(given) != nil {
 		return message.New("There is nothing to change. Give a flag for each setting that you want to change.")
@@ -294,9 +274,17 @@ func (t *ChangeTransport) checkRepeats(r *http.Request, put client.Write, given 
 	return message.New("You did not give any settings, so nothing was changed. If you meant to clear the existing settings, run:\n  %s", CommandWith(t.Edit.k, "--replace"))
 }
 
-func asUsageError(err error) error {
-	if err == nil {
-		return nil
+func inBody(bulk string, resource change.Object) change.Object {
+	if bulk == "" {
+		return resource
 	}
-	return UsageError{err}
+	return change.Object{bulk: []any{resource}}
+}
+
+func textsWithout(texts, others []string) []string {
+	isOther := map[string]bool{}
+	for _, text := range others {
+		isOther[text] = true
+	}
+	return slices.DeleteFunc(append([]string{}, texts...), func(text string) bool { return isOther[text] })
 }

@@ -11,15 +11,16 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// What a flag does to a stored list depends on the list. A blocklist and bindings gain its items. Any other list grants or
-// receives, so adding and narrowing look alike, and a flag that leaves out stored items is refused. A flag's tag may say more:
+// The effect of a flag on a stored list depends on the list. The flag's items are added to a blocklist or to bindings.
+// Any other list grants access or names recipients, and the user could mean either to extend or to narrow the list, so
+// a flag that leaves out stored items is refused. The flag's list tag refines these rules:
 //
-//	list:"adds"     the list restricts, so it gains the items
-//	list:"whole"    the list is one value, such as an address, and is replaced
-//	list:"selects"  it grants or receives, and means all when it is empty, as an allowlist does
+//	list:"adds"     the list is a restriction, so the flag's items are added
+//	list:"whole"    the list is a single value, such as an address, so the flag replaces the list
+//	list:"selects"  an empty list means everything, as with an allowlist, so removing the last item is refused
 
-// combineLists gives each list that the command names the stored items that stay in it. It reports whether there is
-// such a list.
+// combineLists merges the stored items into each list that the command line sets. It reports whether any list needed
+// the stored items, and returns an error if a flag ambiguously leaves out stored items.
 func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 	var left []omission
 	for _, path := range slices.Compact(slices.Sorted(slices.Values(e.Named))) {
@@ -29,7 +30,7 @@ func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 			continue
 		}
 		items, _ := change.At(given, path).([]any)
-		if list.Tag("merge") == "add" { // an edit adds to it by itself
+		if list.Tag("merge") == "add" { // The cluster itself adds an edit's items to such a list.
 			if len(items) == 0 {
 				stored[path] = []any{}
 				found = true
@@ -51,57 +52,7 @@ func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 	return found, e.refuseOmissions(left)
 }
 
-// keepDetails gives the items that repeat a stored one what no flag has said of them, such as a group's move_keys.
-// It returns the stored items that are not repeated.
-func keepDetails(list *change.Setting, stored, items []any) (missing []string) {
-	for _, was := range stored {
-		name := list.Spell(was)
-		i := slices.IndexFunc(items, func(item any) bool {
-			return list.Spell(item) == name || strings.ToLower(list.Spell(item)) == name // domains are stored in lower case
-		})
-		if i < 0 {
-			missing = append(missing, name)
-			continue
-		}
-		details, _ := was.(change.Object)
-		for field, value := range details {
-			if item := items[i].(change.Object); item[field] == nil {
-				item[field] = value
-			}
-		}
-	}
-	return missing
-}
-
-// withItems adds items to a list. An object takes the place of the one with the same first field, such as its models.
-func withItems(list *change.Setting, stored, items []any) []any {
-	keyOf := func(item any) string {
-		if o, isObject := item.(change.Object); isObject {
-			return string(change.Encode(o[list.Fields[0].Name]))
-		}
-		return list.Spell(item)
-	}
-	all := slices.Clone(stored)
-	for _, item := range items {
-		if i := slices.IndexFunc(all, func(was any) bool { return keyOf(was) == keyOf(item) }); i >= 0 {
-			all[i] = item
-		} else {
-			all = append(all, item)
-		}
-	}
-	return all
-}
-
-// setAt replaces the value that a resource has at a path.
-func setAt(o change.Object, path string, value any) {
-	if name, rest, isNested := strings.Cut(path, "."); isNested {
-		setAt(o[name].(change.Object), rest, value)
-		return
-	}
-	o[path] = value
-}
-
-// flagOf returns the flag that lists the items of a field, or nil.
+// flagOf returns the repeatable flag that sets the list at a field path, or nil if there is no such flag.
 func (e *Edit) flagOf(path string) *kong.Flag {
 	for _, f := range e.k.Selected().Flags {
 		if f.IsSlice() && ownField(FieldsOf(e.k.Selected(), f)) == path {
@@ -111,13 +62,31 @@ func (e *Edit) flagOf(path string) *kong.Flag {
 	return nil
 }
 
-// omission has the stored items that a flag does not repeat.
+// checkLastItems refuses to remove the last item of a list where an empty list means "allow everything".
+func (e *Edit) checkLastItems(after change.Object) error {
+	for _, text := range e.Removals {
+		name, _, hasItem := strings.Cut(text, "=")
+		path := e.PathOf(name)
+		flag := e.flagOf(path)
+		if !hasItem || flag == nil {
+			continue
+		}
+		emptyMeansAll := e.Setting.Find(path).Tag("rule") == "allow" || flag.Tag.Get("list") == "selects"
+		if left, _ := change.At(after, path).([]any); emptyMeansAll && len(left) == 0 {
+			return message.New("--remove %s would remove the last item in the list, which would lift the restriction entirely. If that is what you want, use --remove %s instead.", text, name)
+		}
+	}
+	return nil
+}
+
+// omission records the items of a stored list that a flag's new values leave out.
 type omission struct {
 	flag  *kong.Flag
 	items []string
 }
 
-// refuseOmissions refuses flags that could mean to add to a list or to narrow it, and prints the command for each.
+// refuseOmissions returns an error if flags leave out stored list items, because the user could mean either to extend
+// or to narrow the list. The error shows a command line for each meaning.
 func (e *Edit) refuseOmissions(all []omission) error {
 	if len(all) == 0 {
 		return nil
@@ -139,19 +108,53 @@ func (e *Edit) refuseOmissions(all []omission) error {
 		CommandWith(e.k, removed...))
 }
 
-// checkLastItems refuses the removal of the last item of a list that stands for all when it is empty.
-func (e *Edit) checkLastItems(after change.Object) error {
-	for _, text := range e.Removals {
-		name, _, hasItem := strings.Cut(text, "=")
-		path := e.PathOf(name)
-		flag := e.flagOf(path)
-		if !hasItem || flag == nil {
+// keepDetails copies fields that no flag sets, such as a group's move_keys, from each stored list item to the matching
+// new item. It returns the names of the stored items that have no match.
+func keepDetails(list *change.Setting, stored, items []any) (missing []string) {
+	for _, was := range stored {
+		name := list.Spell(was)
+		i := slices.IndexFunc(items, func(item any) bool {
+			// Domains are stored in lower case.
+			return list.Spell(item) == name || strings.ToLower(list.Spell(item)) == name
+		})
+		if i < 0 {
+			missing = append(missing, name)
 			continue
 		}
-		emptyMeansAll := e.Setting.Find(path).Tag("rule") == "allow" || flag.Tag.Get("list") == "selects"
-		if left, _ := change.At(after, path).([]any); emptyMeansAll && len(left) == 0 {
-			return message.New("--remove %s would remove the last item in the list, which would lift the restriction entirely. If that is what you want, use --remove %s instead.", text, name)
+		details, _ := was.(change.Object)
+		for field, value := range details {
+			if item := items[i].(change.Object); item[field] == nil {
+				item[field] = value
+			}
 		}
 	}
-	return nil
+	return missing
+}
+
+// withItems adds items to a stored list. A new object replaces a stored object whose first field has the same value.
+func withItems(list *change.Setting, stored, items []any) []any {
+	keyOf := func(item any) string {
+		if o, isObject := item.(change.Object); isObject {
+			return string(change.Encode(o[list.Fields[0].Name]))
+		}
+		return list.Spell(item)
+	}
+	all := slices.Clone(stored)
+	for _, item := range items {
+		if i := slices.IndexFunc(all, func(was any) bool { return keyOf(was) == keyOf(item) }); i >= 0 {
+			all[i] = item
+		} else {
+			all = append(all, item)
+		}
+	}
+	return all
+}
+
+// setAt sets the field at a dotted path, such as models.block, in a resource.
+func setAt(resource change.Object, path string, value any) {
+	if name, rest, isNested := strings.Cut(path, "."); isNested {
+		setAt(resource[name].(change.Object), rest, value)
+		return
+	}
+	resource[path] = value
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// resourceIn returns the resource in the body of a command's PUT. bulk is the field that lists it, if the PUT takes a list.
-func (e *Edit) resourceIn(body []byte) (bulk string, resource change.Object) {
+// resourceIn extracts the resource from a PUT's body. listField names the list that wraps the resource, if any.
+func (e *Edit) resourceIn(body []byte) (listField string, resource change.Object) {
 	all := change.Decode(body)
 	takesList := slices.ContainsFunc(e.Setting.Fields, func(f *change.Setting) bool { return f.Identifies })
 	for name, value := range all {
@@ -29,12 +29,12 @@ func (e *Edit) resourceIn(body []byte) (bulk string, resource change.Object) {
 	return "", all
 }
 
-// stored reads the resource that a PUT would replace, with the PUT's credentials. It returns nil if the caller sees none.
-func (e *Edit) stored(put *http.Request, bulk string, given change.Object) (change.Object, error) {
+// stored reads the resource that a PUT would replace, with the PUT's credentials. It returns nil after a 403 or 404.
+func (e *Edit) stored(put *http.Request, listField string, given change.Object) (change.Object, error) {
 	at, id := *put.URL, change.Text(given["id"])
 	at.RawQuery = ""
 	switch {
-	case bulk == "entities":
+	case listField == "entities":
 		at.RawPath = at.EscapedPath() + "/" + url.PathEscape(id)
 		at.Path += "/" + id
 	case e.Setting.IsBudget():
@@ -44,7 +44,8 @@ func (e *Edit) stored(put *http.Request, bulk string, given change.Object) (chan
 		at.RawQuery = query.Encode()
 	}
 	all, isList, err := readAll(put, at)
-	if failed, ok := errors.AsType[failedRead](err); ok && failed.StatusCode == http.StatusMethodNotAllowed { // it is read with what has it
+	// This resource has no GET of its own, so the parent path is read instead.
+	if failed, ok := errors.AsType[failedRead](err); ok && failed.StatusCode == http.StatusMethodNotAllowed {
 		_ = failed.Body.Close()
 		id = path.Base(at.Path)
 		at.Path = path.Dir(at.Path)
@@ -55,7 +56,8 @@ func (e *Edit) stored(put *http.Request, bulk string, given change.Object) (chan
 	}
 	i := 0
 	if e.Setting.IsBudget() {
-		all = slices.DeleteFunc(all, func(o change.Object) bool { return o["policy"] != nil }) // it is written with its policy
+		// A budget that belongs to a policy is edited through the policy, so such budgets are skipped.
+		all = slices.DeleteFunc(all, func(o change.Object) bool { return o["policy"] != nil })
 		i = e.Setting.Meant(all, given)
 	} else if isList {
 		i = slices.IndexFunc(all, func(o change.Object) bool { return o["id"] == id })
@@ -67,12 +69,12 @@ func (e *Edit) stored(put *http.Request, bulk string, given change.Object) (chan
 	return e.Setting.Writable(all[i]), nil
 }
 
-// failedRead is the cluster's refusal of a read, which then stands for that of the write.
+// failedRead is the cluster's error response to the read before an edit. It is returned as the write's response.
 type failedRead struct{ *http.Response }
 
 func (f failedRead) Error() string { return f.Status }
 
-// readAll returns the resource at a URL, or all items of the list there. It returns none if they are hidden.
+// readAll fetches the resource at a URL, or every page of the list at the URL. A 403 or 404 gives an empty result.
 func readAll(put *http.Request, at url.URL) (all []change.Object, isList bool, _ error) {
 	for {
 		r, err := http.NewRequestWithContext(put.Context(), http.MethodGet, at.String(), nil)
@@ -89,7 +91,7 @@ func readAll(put *http.Request, at url.URL) (all []change.Object, isList bool, _
 			return nil, false, failedRead{resp}
 		}
 		body, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close() // it has been read
+		_ = resp.Body.Close()
 		if err != nil || isHidden {
 			return nil, false, err
 		}
@@ -108,15 +110,15 @@ func readAll(put *http.Request, at url.URL) (all []change.Object, isList bool, _
 	}
 }
 
-// BudgetsToRemove returns the budgets that the items of --remove name, among those of a key or a provider, which are
-// resources of their own. An empty item names all.
+// BudgetsToRemove returns the budgets of a key or provider that --remove names. Such budgets are separate resources, so
+// the caller must delete them. An empty item selects all the budgets.
 func (s *Conn) BudgetsToRemove(
-	ctx context.Context, account string, of client.AssignmentFilter, items []string,
+	ctx context.Context, account string, owner client.AssignmentFilter, items []string,
 ) (chosen []client.Assignment, _ error) {
 	if len(items) == 0 {
 		return nil, nil
 	}
-	all, err := s.OwnBudgets(ctx, account, of)
+	all, err := s.OwnBudgets(ctx, account, owner)
 	if err != nil {
 		return nil, err
 	}
@@ -144,16 +146,17 @@ func (s *Conn) BudgetsToRemove(
 	return chosen, nil
 }
 
-// OwnBudgets returns the budgets of a key or a provider that come from no default and no policy.
+// OwnBudgets returns the budgets set directly on a key or provider, excluding those created by a default or a policy.
 func (s *Conn) OwnBudgets(
-	ctx context.Context, account string, of client.AssignmentFilter,
+	ctx context.Context, account string, owner client.AssignmentFilter,
 ) ([]client.Assignment, error) {
-	all, err := client.Collect(s.Assignments(ctx, account, of))
+	all, err := client.Collect(s.Assignments(ctx, account, owner))
 	return slices.DeleteFunc(all, func(a client.Assignment) bool {
-		return a.Default != "" || a.Policy != "" || a.Subject != of.Subject
+		return a.Default != "" || a.Policy != "" || a.Subject != owner.Subject
 	}), err
 }
 
+// IdentityOf returns the fields that identify a budget, normalized so that two budgets can be compared.
 func IdentityOf(a *client.Assignment) change.Budget {
 	return change.Budget{
 		Entity: a.Entity, Subject: schema.FoldedSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,

@@ -14,14 +14,50 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// A bill's errors name settings, in the console's words. These lines name the flags of those settings.
+// ExitUsage is the exit code of a command that was used wrongly.
+const ExitUsage = 2
+
+// UsageError is a mistake in the user's input, such as a bad flag. The program exits with code 2.
+type UsageError struct{ Err error }
+
+func (e UsageError) Error() string { return e.Err.Error() }
+func (UsageError) ExitCode() int   { return ExitUsage }
+func (e UsageError) Unwrap() error { return e.Err }
+
+func asUsageError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return UsageError{err}
+}
+
+// ExitStatus is an error that makes the program exit with the given code and print no message.
+type ExitStatus int
+
+func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
+
+// Explained wraps an error and replaces the error's message with a text written for the user.
+type Explained struct {
+	Text string
+	Err  error
+}
+
+func (e Explained) Error() string { return e.Text }
+func (e Explained) Unwrap() error { return e.Err }
+
+// IsHidden reports whether a read failed because the resource does not exist or the user may not read it. A command can
+// ignore such an error before a write, because the write reports any real problem.
+func IsHidden(err error) bool {
+	return errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden)
+}
+
+// Errors about a provider's bill name settings as the web console does. These hints list the matching flags.
 const (
 	reconcileFlagsHint = "If the bill was misread, describe its format with these flags: --map, --where, --delimiter, --date-format, --decimal, --exchange-rate, --cost-unit and --timezone."
 	ImportFlagsHint    = "If the bill was misread, describe its format with these flags: --map, --where, --date-format, --decimal, --exchange-rate, --cost-unit, --credit-price, --from and --to."
 )
 
-// Explain turns an error of the API into one that a person can act on: the server's messages as they are,
-// and the flag or command that may help.
+// Explain rewords an API error for the user. It keeps the server's messages, and adds a flag or command that may help.
 func Explain(err error) error {
 	if _, isOfBill := errors.AsType[*bill.FormatError](err); isOfBill {
 		return Explained{Text: err.Error() + "\n" + reconcileFlagsHint, Err: err}
@@ -29,7 +65,8 @@ func Explain(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	unavailable := errors.Is(err, client.ErrUnavailable)
 	if !ok && !unavailable {
-		if errors.Is(err, io.ErrUnexpectedEOF) && strings.Contains(err.Error(), "/v1/") { // of a response, and not of a file
+		// An API path in the message shows that a response was cut off, and not a local file.
+		if errors.Is(err, io.ErrUnexpectedEOF) && strings.Contains(err.Error(), "/v1/") {
 			return Explained{Text: err.Error() + "\n" + hint(err), Err: err}
 		}
 		return err
@@ -37,7 +74,7 @@ func Explain(err error) error {
 	text := err.Error()
 	if !unavailable {
 		said := problemText(problem, text != problem.Error())
-		text = strings.Replace(text, problem.Error(), said, 1) // the wrapping errors say where it happened
+		text = strings.Replace(text, problem.Error(), said, 1) // Any prefix that says where the error occurred is kept.
 	} else if u, ok := errors.AsType[*client.UnavailableError](err); ok {
 		text = strings.Replace(text, u.Error(), unavailableText(u), 1)
 	}
@@ -47,41 +84,33 @@ func Explain(err error) error {
 	return Explained{Text: text, Err: err}
 }
 
-// unavailableText leaves out the request's path and URL.
-func unavailableText(u *client.UnavailableError) string {
-	cause := u.Err
+// unavailableText returns the message for an unavailable cluster, without the request's path and URL.
+func unavailableText(unavailable *client.UnavailableError) string {
+	cause := unavailable.Err
 	if failed, ok := errors.AsType[*url.Error](cause); ok {
 		cause = failed.Err
 		if at, err := url.Parse(failed.URL); err == nil && !strings.Contains(cause.Error(), at.Host) {
 			cause = fmt.Errorf("%s: %w", at.Host, cause)
 		}
 	}
-	short := *u
+	short := *unavailable
 	short.Path, short.Err = "", cause
 	return strings.TrimPrefix(short.Error(), ": ")
 }
 
-// Explained is an error with a text of its own.
-type Explained struct {
-	Text string
-	Err  error
-}
-
-func (e Explained) Error() string { return e.Text }
-func (e Explained) Unwrap() error { return e.Err }
-
 // laterItem matches the path of a field in a list's second or later item.
 var laterItem = regexp.MustCompile(`\[[1-9]\d*\]`)
 
-// problemText returns a line for each message. A line begins with its field's path if the request was a file or had several items.
-func problemText(p *client.Problem, isOfFile bool) string {
-	if len(p.Errors) == 0 {
-		return cmp.Or(p.Detail, p.Title, p.Code)
+// problemText formats an API error with one line for each message. Each line begins with the path of the invalid field
+// if the request came from a file or contained several items.
+func problemText(problem *client.Problem, isOfFile bool) string {
+	if len(problem.Errors) == 0 {
+		return cmp.Or(problem.Detail, problem.Title, problem.Code)
 	}
 	isLater := func(f client.FieldError) bool { return laterItem.MatchString(f.Field) }
-	needsPaths := isOfFile || slices.ContainsFunc(p.Errors, isLater)
-	lines := make([]string, len(p.Errors))
-	for i, f := range p.Errors {
+	needsPaths := isOfFile || slices.ContainsFunc(problem.Errors, isLater)
+	lines := make([]string, len(problem.Errors))
+	for i, f := range problem.Errors {
 		lines[i] = f.Message
 		if needsPaths {
 			lines[i] = f.Field + ": " + f.Message
@@ -90,9 +119,9 @@ func problemText(p *client.Problem, isOfFile bool) string {
 	return strings.Join(lines, "\n  ")
 }
 
-// hint returns what to do about an error.
+// hint returns advice for the user on how to fix an error, or "" if there is no advice.
 func hint(err error) string {
-	p, answered := errors.AsType[*client.Problem](err) // then a node is listening, and has said why
+	p, answered := errors.AsType[*client.Problem](err) // A Problem means that a reachable node gave a reason.
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "The change may have taken effect anyway: check before you retry."
@@ -111,18 +140,3 @@ func hint(err error) string {
 	}
 	return ""
 }
-
-// ExitUsage is the exit code of a command that was used wrongly.
-const ExitUsage = 2
-
-// UsageError is an error that the caller can correct. Its exit code is 2.
-type UsageError struct{ Err error }
-
-func (e UsageError) Error() string { return e.Err.Error() }
-func (UsageError) ExitCode() int   { return ExitUsage }
-func (e UsageError) Unwrap() error { return e.Err }
-
-// ExitStatus ends the program with a status and without a message.
-type ExitStatus int
-
-func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }

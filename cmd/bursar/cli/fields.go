@@ -12,22 +12,32 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 )
 
-// Each flag of a command that writes a resource says which field it is for. That is the field of its own name, unless
-// it has one of these tags:
+// Each flag of a command that writes a resource maps to a field of the resource. By default the field has the flag's
+// name. These struct tags change the mapping:
 //
-//	sets:"models.block"    CopyFlags copies its value there. A switch may have a value of its own: sets:"mode=observe"
-//	names:"type url to"    the command sets these fields by itself; "-": none. An argument may have this tag, too
-//	option:"enforcement"   the same, for a field of each of the command's budgets
+//	sets:"models.block"    CopyFlags copies the value to this field. A boolean flag may set a constant: "mode=observe"
+//	names:"type url to"    the command's own code sets these fields ("-" for none). Arguments may have this tag too
+//	option:"enforcement"   the command's own code sets this field in each budget on the command line
+//	undoes:"share_objects" giving the flag clears this field
 //
-// Of several fields, the last gets the flag's value. A flag without which no resource can be created has the tag needed,
-// whose value names any alternative. For the tag list, see edit_lists.go.
+// If a tag lists several fields, the last field gets the flag's value. The tag "needed" marks a flag that is required
+// to create the resource, and the tag's value names any alternative flag. edit_lists.go describes the tag "list".
 
-// IsGiven reports whether a flag is on the command line or in the environment.
+// IsGiven reports whether a flag is set on the command line or by an environment variable.
 func IsGiven(k *kong.Context, name string) bool {
 	return slices.ContainsFunc(k.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == name }) ||
 		slices.ContainsFunc(k.Selected().Flags, func(f *kong.Flag) bool {
 			return f.Name == name && slices.ContainsFunc(f.Envs, func(variable string) bool { return os.Getenv(variable) != "" })
 		})
+}
+
+// IfGiven returns a flag's value if the user set the flag, and otherwise the zero value. The flag's default is left to
+// the cluster, which has the same default and warns if the default replaces a stored value.
+func IfGiven[T any](k *kong.Context, name string, value T) (given T) {
+	if IsGiven(k, name) {
+		return value
+	}
+	return given
 }
 
 // IsRepeated reports whether a flag is on the command line more than once.
@@ -43,7 +53,8 @@ func GivenInGroup(k *kong.Context, group string) bool {
 	})
 }
 
-// CopiedField returns the field to which CopyFlags copies a flag, or "". constant is what a switch sets it to.
+// CopiedField returns the path of the field to which CopyFlags copies a flag, or "" if the flag is not copied. For a
+// boolean flag with a tag such as sets:"mode=observe", constant is the value after the equals sign.
 func CopiedField(f *kong.Flag) (path, constant string) {
 	if f.Tag.Has("sets") {
 		path, constant, _ = strings.Cut(f.Tag.Get("sets"), "=")
@@ -56,7 +67,7 @@ func CopiedField(f *kong.Flag) (path, constant string) {
 	return strings.ReplaceAll(f.Name, "-", "_"), ""
 }
 
-// FieldsOf returns the fields that one of a command's flags names.
+// FieldsOf returns the paths of the resource's fields that a flag sets.
 func FieldsOf(command *kong.Node, f *kong.Flag) []string {
 	if option := f.Tag.Get("option"); option != "" {
 		if slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "budget" }) {
@@ -68,7 +79,15 @@ func FieldsOf(command *kong.Node, f *kong.Flag) []string {
 	return strings.Fields(cmp.Or(copied, strings.TrimPrefix(f.Tag.Get("names"), "-")))
 }
 
-// namedFields returns the fields that a command line names.
+// ownField returns the field that receives a flag's value: the last of the flag's fields, or "" if there are none.
+func ownField(fields []string) string {
+	if len(fields) == 0 {
+		return ""
+	}
+	return fields[len(fields)-1]
+}
+
+// namedFields returns the paths of the resource's fields that the command line sets or clears.
 func namedFields(k *kong.Context) []string {
 	fields := []string{}
 	for _, argument := range k.Selected().Positional {
@@ -79,14 +98,14 @@ func namedFields(k *kong.Context) []string {
 	for _, f := range k.Selected().Flags {
 		if IsGiven(k, f.Name) {
 			fields = append(fields, FieldsOf(k.Selected(), f)...)
-			fields = append(fields, strings.Fields(f.Tag.Get("undoes"))...) // named without a value, so cleared
+			// An undone field is listed without a value, so the edit clears the field.
+			fields = append(fields, strings.Fields(f.Tag.Get("undoes"))...)
 		}
 	}
 	return fields
 }
 
-// CopyFlags gives a resource the values of the flags that are given. It leaves defaults to the cluster, which warns if
-// one replaces a value.
+// CopyFlags copies the given flags' values into the resource's fields. Like IfGiven, it leaves defaults to the cluster.
 func CopyFlags[T any](k *kong.Context, resource T) T {
 	declared := change.Of[T]()
 	for _, f := range k.Selected().Flags {
@@ -98,10 +117,10 @@ func CopyFlags[T any](k *kong.Context, resource T) T {
 		if constant != "" {
 			value = reflect.ValueOf(constant)
 		}
-		s, field := declared, reflect.ValueOf(&resource).Elem()
+		setting, field := declared, reflect.ValueOf(&resource).Elem()
 		for name := range strings.SplitSeq(path, ".") {
-			s = s.Field(name)
-			field = pointedTo(field).FieldByIndex(s.Index)
+			setting = setting.Field(name)
+			field = pointedTo(field).FieldByIndex(setting.Index)
 		}
 		field = pointedTo(field)
 		field.Set(reflect.Indirect(value).Convert(field.Type()))
@@ -109,7 +128,7 @@ func CopyFlags[T any](k *kong.Context, resource T) T {
 	return resource
 }
 
-// pointedTo returns what a pointer points to, which it makes if need be, and any other value as it is.
+// pointedTo dereferences a pointer, allocating the target first if the pointer is nil. Other values are unchanged.
 func pointedTo(v reflect.Value) reflect.Value {
 	if v.Kind() == reflect.Pointer && v.IsNil() {
 		v.Set(reflect.New(v.Type().Elem()))
@@ -117,10 +136,10 @@ func pointedTo(v reflect.Value) reflect.Value {
 	return reflect.Indirect(v)
 }
 
-// FieldsInFile returns the fields that a file with a resource names.
-func FieldsInFile(s *change.Setting, o change.Object) (fields []string) {
-	for _, f := range s.Fields {
-		value, given := o[f.Name]
+// FieldsInFile returns the paths of the writable fields that are present in a resource read from a file.
+func FieldsInFile(setting *change.Setting, resource change.Object) (fields []string) {
+	for _, f := range setting.Fields {
+		value, given := resource[f.Name]
 		inner, isObject := value.(change.Object)
 		if isObject && f.Shape == change.Group {
 			fields = append(fields,
@@ -130,4 +149,12 @@ func FieldsInFile(s *change.Setting, o change.Object) (fields []string) {
 		}
 	}
 	return fields
+}
+
+// NonEmpty returns a pointer to the string, or nil if the string is empty.
+func NonEmpty(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
 }

@@ -14,7 +14,7 @@ import (
 // ToStdio is the file name that means standard output or input.
 const ToStdio = "-"
 
-// OpenInput opens a file that was named on the command line, as input.Text reads it.
+// OpenInput opens a text file named on the command line ("-" for standard input), and decodes it with input.Text.
 func OpenInput(name string) (io.ReadCloser, error) {
 	f, err := OpenBytes(name)
 	if err != nil {
@@ -26,7 +26,7 @@ func OpenInput(name string) (io.ReadCloser, error) {
 	}{input.Text(f), f}, nil
 }
 
-// OpenBytes opens a file that was named on the command line, as it is.
+// OpenBytes opens a file named on the command line ("-" for standard input) without decoding the content.
 func OpenBytes(name string) (io.ReadCloser, error) {
 	if name == ToStdio {
 		return io.NopCloser(os.Stdin), nil
@@ -38,30 +38,7 @@ func OpenBytes(name string) (io.ReadCloser, error) {
 	return f, nil
 }
 
-// openError says that a file cannot be opened, and names it.
-type openError struct{ error }
-
-// CannotOpen words an error of os.Open.
-func CannotOpen(name string, err error) error {
-	if errors.Is(err, os.ErrNotExist) {
-		return UsageError{openError{message.New("There is no file %q.", name)}}
-	}
-	if failed, ok := errors.AsType[*os.PathError](err); ok {
-		err = failed.Err
-	}
-	return UsageError{openError{message.New("The file %q cannot be opened: %w.", name, err)}}
-}
-
-// InFile puts a file's name, or its flag, before an error, unless that already names the file.
-func InFile(where string, err error) error {
-	if errors.As(err, new(openError)) {
-		return err
-	}
-	return UsageError{fmt.Errorf("%s: %w", where, err)}
-}
-
-// ReadInput returns the text of a file that was named on the command line. It refuses more than
-// limit bytes.
+// ReadInput returns the text of a file named on the command line. A file of more than limit bytes is an error.
 func ReadInput(name string, limit int) ([]byte, error) {
 	f, err := OpenBytes(name)
 	if err != nil {
@@ -71,7 +48,7 @@ func ReadInput(name string, limit int) ([]byte, error) {
 	return input.ReadAll(f, limit)
 }
 
-// ReadSecret reads the secret in the file that a flag names. Without a file there is none.
+// ReadSecret reads a secret from the file that a flag names. It returns "" if the file name is empty.
 func ReadSecret(flag, file string) (string, error) {
 	if file == "" {
 		return "", nil
@@ -88,8 +65,29 @@ func ReadSecret(flag, file string) (string, error) {
 	return secret, nil
 }
 
-// NotThere refuses to write into a missing folder, or over an existing file unless force is set. It is called before
-// anything is fetched.
+// openError is an error from opening a file. The message already includes the file's name.
+type openError struct{ error }
+
+// CannotOpen converts an error from os.Open into a usage error that names the file.
+func CannotOpen(name string, err error) error {
+	if errors.Is(err, os.ErrNotExist) {
+		return UsageError{openError{message.New("There is no file %q.", name)}}
+	}
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		err = failed.Err
+	}
+	return UsageError{openError{message.New("The file %q cannot be opened: %w.", name, err)}}
+}
+
+// InFile prefixes an error with a file's name or flag, unless the error already names the file.
+func InFile(where string, err error) error {
+	if errors.As(err, new(openError)) {
+		return err
+	}
+	return UsageError{fmt.Errorf("%s: %w", where, err)}
+}
+
+// NotThere checks, before a download, that the output file's folder exists and, without force, that the file does not.
 func NotThere(path string, force bool) error {
 	folder := filepath.Dir(path)
 	if _, err := os.Stat(folder); errors.Is(err, os.ErrNotExist) {

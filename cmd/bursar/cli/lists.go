@@ -2,52 +2,32 @@ package cli
 
 import "github.com/bursar-dev/bursar/client"
 
-// listCache has the lists that apply has read since it last changed something. So its check, its rehearsal, its writes
-// and its survey read a kind once. A nil one keeps nothing.
+// listCache holds the lists of resources that bursar apply has read since its last write, so that the passes over a
+// file read each kind of resource only once. A nil listCache caches nothing.
 type listCache struct {
-	Lists  map[[2]string]CachedList // by account and kind
-	Caller *client.Me               // nil: it has not been read
+	Lists  map[[2]string]CachedList // Lists is keyed by account and kind of resource.
+	Caller *client.Me               // Caller is the token's identity, or nil until first read.
 }
 
+// Forget discards all cached lists.
 func (c *listCache) Forget() {
 	if c != nil {
 		clear(c.Lists)
 	}
 }
 
-func (c *listCache) HasWhole(account, key string) bool {
-	return c != nil && c.Lists[[2]string{account, key}].IsWhole
+// HasWhole reports whether the cache holds an account's complete list of one kind of resource.
+func (c *listCache) HasWhole(account, kind string) bool {
+	return c != nil && c.Lists[[2]string{account, kind}].IsWhole
 }
 
+// CachedList holds an account's resources of one kind. IsWhole is false if only part of the list was read.
 type CachedList struct {
 	All     []any
 	IsWhole bool
 }
 
-// StoredList has the objects of one kind, as they were before a file's entries of that kind were written. A nil one has none.
-type StoredList struct {
-	Kind    string // its key in a file, such as "policies"
-	Account string
-	ByName  map[string]any
-	IsWhole bool
-	Written map[string]bool // the names whose objects the file may have changed since
-
-	NameOf  func(account string, object any) string
-	Repeats RepeatsFunc
-}
-
-// Find returns the object with a name, or nil if it is not known to be stored just so.
-func (l *StoredList) Find(name string) any {
-	if l == nil || l.Written[name] {
-		return nil
-	}
-	return l.ByName[name]
-}
-
-// RepeatsFunc reports whether a write would only repeat a stored object of an account.
-type RepeatsFunc func(account string, stored, write any) bool
-
-// KeepLists gives the connection a cache, which its writes empty.
+// KeepLists makes the connection cache the lists that bursar apply reads. Every write clears the cache.
 func (s *Conn) KeepLists() {
 	s.Lists = &listCache{Lists: map[[2]string]CachedList{}}
 	if s.Changes != nil {
@@ -55,8 +35,32 @@ func (s *Conn) KeepLists() {
 	}
 }
 
-// ExistingCadences has the cadences of an account's budgets, by all else that identifies them.
+// StoredList holds an account's resources of one kind from before bursar apply wrote that kind. A nil list is empty.
+type StoredList struct {
+	Kind    string // Kind is the key of these resources in a configuration file, such as "policies".
+	Account string
+	ByName  map[string]any
+	IsWhole bool
+	Written map[string]bool // Written holds the names of resources that may have changed since the list was read.
+
+	NameOf  func(account string, object any) string
+	Repeats RepeatsFunc
+}
+
+// Find returns the stored resource with the name, or nil if the resource is not listed or may have changed since.
+func (l *StoredList) Find(name string) any {
+	if l == nil || l.Written[name] {
+		return nil
+	}
+	return l.ByName[name]
+}
+
+// RepeatsFunc reports whether a write would leave an account's stored resource unchanged.
+type RepeatsFunc func(account string, stored, write any) bool
+
+// ExistingCadences holds the cadences (reset periods) of an account's stored budgets, and the account's default
+// budgets. The map Of is keyed by a budget's identity without the time zone and the anchor.
 type ExistingCadences struct {
 	Of       map[string][]client.Cadence
-	Defaults map[[2]string][]client.Default // by subject and place
+	Defaults map[[2]string][]client.Default // Defaults is keyed by a default's Subject and Under fields.
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
-// The values of --output. JSON is the API's own: amounts in the smallest unit.
+// These constants are the values of --output. JSON output is in the API's format, with amounts in the smallest unit.
 const (
 	OutputTable  = "table"
 	OutputJSON   = "json"
@@ -25,23 +25,22 @@ const (
 	OutputNDJSON = "ndjson"
 )
 
-// Column is one column of a table of T.
+// Column describes one column of a table whose rows have the type T.
 type Column[T any] struct {
 	Title  string
 	Cell   func(T) string
-	Number bool // aligned right
+	Number bool // Number is true if the column is aligned to the right.
 
-	Optional   bool           // left out if all its cells are empty
-	AtTerminal func(T) string // replaces cell, which scripts may read; may be nil
+	Optional   bool           // Optional is true if the column is omitted when every cell is empty.
+	AtTerminal func(T) string // AtTerminal, if not nil, replaces Cell at a terminal. Scripts still get Cell.
 }
 
-// WriteTable writes rows under their titles, aligned with spaces. It escapes control characters, so
-// data cannot control the terminal.
+// WriteTable writes rows as an aligned table. It escapes control characters, so that data cannot control the terminal.
 func WriteTable[T any](w io.Writer, columns []Column[T], rows []T) error {
 	columns = slices.DeleteFunc(slices.Clone(columns), func(c Column[T]) bool {
 		return c.Optional && !slices.ContainsFunc(rows, func(row T) bool { return c.Cell(row) != "" })
 	})
-	if node.IsTerminal(w) { // scripts read the others
+	if node.IsTerminal(w) { // Piped output keeps its columns and titles, because scripts parse it.
 		columns = forPeople(columns, rows)
 	}
 	cells := make([][]string, len(rows)+1)
@@ -65,29 +64,17 @@ func WriteTable[T any](w io.Writer, columns []Column[T], rows []T) error {
 	return tw.Flush()
 }
 
-func alignRight(cells [][]string, j int) {
+func alignRight(cells [][]string, column int) {
 	width := 0
 	for _, line := range cells {
-		width = max(width, utf8.RuneCountInString(line[j]))
+		width = max(width, utf8.RuneCountInString(line[column]))
 	}
 	for _, line := range cells {
-		line[j] = strings.Repeat(" ", width-utf8.RuneCountInString(line[j])) + line[j]
+		line[column] = strings.Repeat(" ", width-utf8.RuneCountInString(line[column])) + line[column]
 	}
 }
 
-// Visible escapes characters that are not printable. It returns a dash for an empty text.
-func Visible(s string) string {
-	if s == "" {
-		return "-"
-	}
-	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
-		return s
-	}
-	quoted := strconv.Quote(s)
-	return quoted[1 : len(quoted)-1]
-}
-
-// WriteJSON writes v indented.
+// WriteJSON writes a value as indented JSON.
 func WriteJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -95,25 +82,25 @@ func WriteJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// Printer prints an answer in the chosen format: the API's JSON, or rows of a table. Its methods
-// take a call's results directly.
+// Printer prints API responses of type T in the format that --output selects: JSON, or a table with rows of type R. The
+// methods take an error too, so that the results of an API call can be passed directly.
 type Printer[T, R any] struct {
 	s       *Conn
 	columns []Column[R]
 	row     func(T) R
 }
 
-// Table prints answers that are rows themselves.
+// Table returns a Printer that uses each API response directly as a table row.
 func Table[T any](s *Conn, columns []Column[T]) Printer[T, T] {
 	return TableOf(s, columns, func(t T) T { return t })
 }
 
-// TableOf prints answers that row turns into rows.
+// TableOf returns a Printer that converts each API response to a table row with the row function.
 func TableOf[T, R any](s *Conn, columns []Column[R], row func(T) R) Printer[T, R] {
 	return Printer[T, R]{s, columns, row}
 }
 
-// One prints one object.
+// One prints a single API response, or returns err if the call failed.
 func (p Printer[T, R]) One(answer T, err error) error {
 	if err != nil {
 		return err
@@ -124,7 +111,7 @@ func (p Printer[T, R]) One(answer T, err error) error {
 	return WriteTable(p.s.Out, InZone(p.s, p.columns), []R{p.row(answer)})
 }
 
-// List prints several.
+// List prints a list of API responses, or returns err if the call failed.
 func (p Printer[T, R]) List(answers []T, err error) error {
 	if err != nil {
 		return err
@@ -138,15 +125,18 @@ func (p Printer[T, R]) List(answers []T, err error) error {
 	return WriteTable(p.s.Out, InZone(p.s, p.columns), Mapped(answers, p.row))
 }
 
-// UpTo prints at most limit items, or all if limit is 0. A list that is cut says so.
+// All fetches every page of a list and prints the items.
+func (p Printer[T, R]) All(pages iter.Seq2[T, error]) error { return p.List(client.Collect(pages)) }
+
+// UpTo prints at most limit items, or all items if limit is 0. It tells the user if the list was truncated.
 func (p Printer[T, R]) UpTo(pages iter.Seq2[T, error], limit int) error {
 	answers, cut, err := FirstOf(p.s, pages, limit)
 	return p.Part(answers, cut, err)
 }
 
-// Part is list for answers that may be only the first.
-func (p Printer[T, R]) Part(answers []T, cut bool, err error) error {
-	if !cut || p.s.Format != OutputJSON {
+// Part is like List, but marks JSON output as truncated if the items are only the start of a longer list.
+func (p Printer[T, R]) Part(answers []T, truncated bool, err error) error {
+	if !truncated || p.s.Format != OutputJSON {
 		return p.List(answers, err)
 	}
 	return WriteJSON(p.s.Out, struct {
@@ -155,8 +145,22 @@ func (p Printer[T, R]) Part(answers []T, cut bool, err error) error {
 	}{client.List[T]{Items: answers}, true})
 }
 
-// FirstOf is first, but also reports whether there are more, and tells the user so.
-func FirstOf[T any](s *Conn, pages iter.Seq2[T, error], limit int) (items []T, cut bool, err error) {
+// First collects up to limit items from a sequence, or all items if limit is 0.
+func First[T any](seq iter.Seq2[T, error], limit int) ([]T, error) {
+	var items []T
+	for item, err := range seq {
+		if err != nil {
+			return nil, err
+		}
+		if items = append(items, item); len(items) == limit {
+			break
+		}
+	}
+	return items, nil
+}
+
+// FirstOf collects up to limit items, or all if limit is 0. If more items exist, it prints a note and sets truncated.
+func FirstOf[T any](s *Conn, pages iter.Seq2[T, error], limit int) (items []T, truncated bool, err error) {
 	if limit <= 0 {
 		items, err = client.Collect(pages)
 		return items, false, err
@@ -168,14 +172,15 @@ func FirstOf[T any](s *Conn, pages iter.Seq2[T, error], limit int) (items []T, c
 	return items[:limit], true, nil
 }
 
-// The rows of a list that has no pages, because nodes keep it in memory.
+// These constants are the default and maximum number of rows of a list that nodes keep in memory and do not paginate.
 const (
 	usualRecent = 100
 	maxRecent   = 1_000
 )
 
-// RecentOf is FirstOf for such a list. The API does not say whether there are more than maxRecent.
-func RecentOf[T any](s *Conn, limit int, read func(limit int) ([]T, error)) (items []T, cut bool, err error) {
+// RecentOf reads up to limit items of a list that nodes keep in memory, and prints a note if the list is truncated. A
+// list of maxRecent items counts as truncated, because the API does not say whether more items exist.
+func RecentOf[T any](s *Conn, limit int, read func(limit int) ([]T, error)) (items []T, truncated bool, err error) {
 	if limit <= 0 {
 		limit = usualRecent
 	}
@@ -193,9 +198,7 @@ func RecentOf[T any](s *Conn, limit int, read func(limit int) ([]T, error)) (ite
 	return items[:limit], true, nil
 }
 
-// All prints a list to its last page.
-func (p Printer[T, R]) All(pages iter.Seq2[T, error]) error { return p.List(client.Collect(pages)) }
-
+// Mapped returns the results of applying a function to each element of a slice.
 func Mapped[S, T any](from []S, f func(S) T) []T {
 	out := make([]T, len(from))
 	for i, v := range from {
@@ -204,6 +207,19 @@ func Mapped[S, T any](from []S, f func(S) T) []T {
 	return out
 }
 
+// Visible escapes the unprintable characters of a string. It returns a dash for an empty string.
+func Visible(s string) string {
+	if s == "" {
+		return "-"
+	}
+	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+		return s
+	}
+	quoted := strconv.Quote(s)
+	return quoted[1 : len(quoted)-1]
+}
+
+// TextOf dereferences a string pointer, and returns "" for nil.
 func TextOf(s *string) string {
 	if s == nil {
 		return ""
@@ -211,6 +227,7 @@ func TextOf(s *string) string {
 	return *s
 }
 
+// YesNo formats a boolean as "yes" or "no".
 func YesNo(b bool) string {
 	if b {
 		return "yes"
@@ -218,6 +235,7 @@ func YesNo(b bool) string {
 	return "no"
 }
 
+// FormatTime formats a time as RFC 3339 in UTC. It returns "" for a nil or zero time.
 func FormatTime(t *time.Time) string {
 	if t == nil || t.IsZero() {
 		return ""
@@ -225,7 +243,7 @@ func FormatTime(t *time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// Count writes a number with its noun, such as "1 entry" or "2 entries".
+// Count formats a number with a singular or plural noun, such as "1 entry" or "2 entries".
 func Count[N int | int64 | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun

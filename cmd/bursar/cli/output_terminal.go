@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// manualsWords has the manual's word for each title that is an older one.
+// manualsWords maps older column titles, which scripts still see, to the terms that the user documentation uses.
 var manualsWords = map[string]string{
 	"CAPABILITY": "METRIC", "EVERY": "PERIOD", "AVAILABLE": "REMAINING", "ANSWER": "RESPONSE", "ENTITY_TYPE": "TYPE",
 }
 
-// forPeople returns a table's columns as a terminal shows them: without the empty ones, and in the manual's words.
+// forPeople adapts a table for a terminal: it drops empty columns, and gives older titles the documentation's terms.
 func forPeople[T any](columns []Column[T], rows []T) (shown []Column[T]) {
 	for _, c := range columns {
 		if c.AtTerminal != nil {
@@ -21,7 +21,8 @@ func forPeople[T any](columns []Column[T], rows []T) (shown []Column[T]) {
 		if len(rows) > 0 && !slices.ContainsFunc(rows, isFilled) {
 			continue
 		}
-		if c.Title == "EVERY" { // an anchor sets the day of the reset, and does not delay the limit
+		// "From DATE" would suggest that the limit starts later, but the date only sets the day on which it resets.
+		if c.Title == "EVERY" {
 			cadence := c.Cell
 			c.Cell = func(row T) string { return strings.Replace(cadence(row), " from ", ", aligned to ", 1) }
 		}

@@ -10,36 +10,41 @@ import (
 )
 
 const (
-	// plainPatience is how long a command that writes to a pipe works silently. The reader of a
-	// short command wants only its result.
+	// plainPatience is the delay before progress is written to a pipe, so that a short command prints only its result.
 	plainPatience = 10 * time.Second
-	// plainEvery is the least time between two lines about one step in a pipe.
+	// plainEvery is the minimum interval between two progress lines for the same step in a pipe.
 	plainEvery = 10 * time.Second
 )
 
-// Progress shows what a command is doing. On a terminal it rewrites one line. In a pipe, once the
-// work takes long, it writes a line for each step, and one for each plainEvery that a step takes.
-// It is safe for concurrent use.
+// eraseLine is the escape sequence that moves the cursor to the start of the line and clears the line.
+const eraseLine = "\r\x1b[K"
+
+// Progress shows what a command is doing. On a terminal, Progress rewrites one line. In a pipe, Progress is silent at
+// first, and then writes a line for each step and repeats the line every plainEvery. It is safe for concurrent use.
 type Progress struct {
 	w        io.Writer
 	Terminal bool
-	talk     time.Time // before this time nothing is written to a pipe
+	talk     time.Time // talk is the earliest time at which progress is written to a pipe.
 
 	mu    sync.Mutex
-	shown bool      // on the terminal is a line
-	said  string    // format of the latest plain line
-	at    time.Time // when that was written
+	shown bool      // shown is true while a progress line is on the terminal.
+	said  string    // said is the format string of the latest line written to a pipe.
+	at    time.Time // at is the time at which the latest line was written to a pipe.
 }
 
+// NewProgress returns a Progress that writes to a terminal or a pipe.
 func NewProgress(w io.Writer) *Progress {
 	return &Progress{w: w, Terminal: node.IsTerminal(w), talk: time.Now().Add(plainPatience)}
 }
 
-// eraseLine moves to the start of the terminal's line and clears it.
-const eraseLine = "\r\x1b[K"
+// NewBenchProgress is like NewProgress, but writes to a pipe from the start, because a benchmark always takes long.
+func NewBenchProgress(w io.Writer) *Progress {
+	p := NewProgress(w)
+	p.talk = time.Time{}
+	return p
+}
 
-// Step says what the command does now, or how far it is. A new format is a new step; its arguments
-// say how far it is.
+// Step shows the command's current activity. A new format string starts a new step; new arguments update the step.
 func (p *Progress) Step(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +61,7 @@ func (p *Progress) Step(format string, args ...any) {
 	p.said, p.at = format, now
 }
 
-// Done clears the terminal's line.
+// Done erases the progress line from the terminal.
 func (p *Progress) Done() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +71,7 @@ func (p *Progress) Done() {
 	}
 }
 
-// Transferred shows how many bytes have passed.
+// Transferred is an io.Writer that counts the bytes written to it, and shows the total as progress.
 type Transferred struct {
 	Shown *Progress
 	What  string
@@ -86,7 +91,7 @@ func (t *Transferred) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// SizeText writes bytes as people read them.
+// SizeText formats a number of bytes with a binary unit, such as "1.5 MiB".
 func SizeText(n int64) string {
 	units := []string{"B", "KiB", "MiB", "GiB"}
 	v := float64(n)
@@ -97,11 +102,4 @@ func SizeText(n int64) string {
 		return fmt.Sprintf("%d B", n)
 	}
 	return fmt.Sprintf("%.1f %s", v, units[0])
-}
-
-// NewBenchProgress is newProgress for a benchmark, which always takes long.
-func NewBenchProgress(w io.Writer) *Progress {
-	p := NewProgress(w)
-	p.talk = time.Time{}
-	return p
 }

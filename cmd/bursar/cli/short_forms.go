@@ -9,30 +9,31 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// ParseBudget reads a budget as a person writes it. Its errors begin with the text. where is its flag or line, for warnings.
-func (s *Conn) ParseBudget(ctx context.Context, text, where string) (b client.Budget, err error) {
+// ParseBudget parses a budget of the form METRIC=LIMIT/PERIOD[@MODEL,...], such as usd=5.00/month. Error messages begin
+// with the parsed text. The where argument names the budget's flag or line in a file, for warnings.
+func (s *Conn) ParseBudget(ctx context.Context, text, where string) (budget client.Budget, err error) {
 	name, rest, named := strings.Cut(text, "=")
 	amount, every, cut := strings.Cut(rest, "/")
 	if !named || !cut {
-		return b, UsageError{message.New("%s: A budget must have the form METRIC=LIMIT/PERIOD, such as usd=5.00/month.", text)}
+		return budget, UsageError{message.New("%s: A budget must have the form METRIC=LIMIT/PERIOD, such as usd=5.00/month.", text)}
 	}
 	capability, err := s.CapabilityByID(ctx, name)
 	if err != nil {
-		return b, fmt.Errorf("%s: %w", text, err)
+		return budget, fmt.Errorf("%s: %w", text, err)
 	}
 	every, models, listed := strings.Cut(every, "@")
-	b = client.Budget{Capability: name, Cadence: client.ParseCadence(every)}
-	if b.Limit, err = ParseLimit(amount, capability.Decimals); err != nil {
-		return b, UsageError{fmt.Errorf("%s: %w", text, err)}
+	budget = client.Budget{Capability: name, Cadence: client.ParseCadence(every)}
+	if budget.Limit, err = ParseLimit(amount, capability.Decimals); err != nil {
+		return budget, UsageError{fmt.Errorf("%s: %w", text, err)}
 	}
 	s.WarnOfThousands(where, amount, capability.Decimals)
 	if listed {
-		b.Models = strings.Split(models, ",")
+		budget.Models = strings.Split(models, ",")
 	}
-	return b, nil
+	return budget, nil
 }
 
-// ParseBudgets reads the flags --budget.
+// ParseBudgets parses the values of the repeatable flag --budget.
 func (s *Conn) ParseBudgets(ctx context.Context, texts []string) (budgets []client.Budget, err error) {
 	for _, text := range texts {
 		b, err := s.ParseBudget(ctx, text, "--budget "+text)
@@ -44,7 +45,7 @@ func (s *Conn) ParseBudgets(ctx context.Context, texts []string) (budgets []clie
 	return budgets, nil
 }
 
-// ParseAllowance is ParseBudget for an allowance.
+// ParseAllowance parses a plan's allowance, such as credits=1000/month. It rejects "unlimited" and model names.
 func (s *Conn) ParseAllowance(ctx context.Context, text, where string) (*client.PlanAllowance, error) {
 	b, err := s.ParseBudget(ctx, text, where)
 	if err != nil {
@@ -56,37 +57,37 @@ func (s *Conn) ParseAllowance(ctx context.Context, text, where string) (*client.
 	return &client.PlanAllowance{Capability: b.Capability, Amount: *b.Limit, Cadence: b.Cadence}, nil
 }
 
-// ParseRate reads a rate limit as a person writes it. Its errors begin with the text.
-func (s *Conn) ParseRate(ctx context.Context, text string) (l client.RateLimit, err error) {
+// ParseRate parses METRIC=LIMIT/PERIOD[,BURST], such as requests=60/minute. Error messages begin with the parsed text.
+func (s *Conn) ParseRate(ctx context.Context, text string) (rate client.RateLimit, err error) {
 	name, rest, named := strings.Cut(text, "=")
 	amount, every, cut := strings.Cut(rest, "/")
 	if !named || !cut {
-		return l, UsageError{message.New("%s: A rate limit must have the form METRIC=LIMIT/PERIOD, such as requests=60/minute.", text)}
+		return rate, UsageError{message.New("%s: A rate limit must have the form METRIC=LIMIT/PERIOD, such as requests=60/minute.", text)}
 	}
 	capability, err := s.CapabilityByID(ctx, name)
 	if err != nil {
-		return l, fmt.Errorf("%s: %w", text, err)
+		return rate, fmt.Errorf("%s: %w", text, err)
 	}
 	every, burst, bursts := strings.Cut(every, ",")
-	l = client.RateLimit{Capability: name, Every: every}
-	if l.Limit, err = ParseAmount(amount, capability.Decimals); err == nil && bursts {
-		l.Burst, err = ParseAmount(burst, capability.Decimals)
+	rate = client.RateLimit{Capability: name, Every: every}
+	if rate.Limit, err = ParseAmount(amount, capability.Decimals); err == nil && bursts {
+		rate.Burst, err = ParseAmount(burst, capability.Decimals)
 	}
 	if err != nil {
-		return l, UsageError{fmt.Errorf("%s: %w", text, err)}
+		return rate, UsageError{fmt.Errorf("%s: %w", text, err)}
 	}
-	return l, nil
+	return rate, nil
 }
 
-// FlagAmount reads a flag's amount of a capability. It may be empty.
-func (s *Conn) FlagAmount(ctx context.Context, of, flag, text string) (int64, error) {
+// FlagAmount parses a flag's value as an amount of the given metric. An empty value gives 0.
+func (s *Conn) FlagAmount(ctx context.Context, metric, flag, text string) (int64, error) {
 	if text == "" {
 		return 0, nil
 	}
-	if of == "" {
+	if metric == "" {
 		return 0, UsageError{message.New("%s applies to a budget, but this command names none. Add one, such as --budget usd=5/month.", flag)}
 	}
-	capability, err := s.CapabilityByID(ctx, of)
+	capability, err := s.CapabilityByID(ctx, metric)
 	if err != nil {
 		return 0, err
 	}

@@ -9,16 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// cutSubject splits NAME:VALUE or NAME=VALUE. A name has neither sign, and a value may have both.
-func cutSubject(text string) (name, value string, err error) {
-	i := strings.IndexAny(text, ":=")
-	if i < 0 {
-		return "", "", message.New("%q has no value. Write it as NAME:VALUE, such as end_user:u-17.", text)
-	}
-	return text[:i], text[i+1:], nil
-}
-
-// Subject is a flag with one subject, as the API writes it.
+// Subject is a flag that holds one subject, such as end_user:u-17. NAME=VALUE is converted to the API's NAME:VALUE.
 type Subject string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -32,7 +23,7 @@ func (s *Subject) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Subjects is a repeatable flag with the subjects of a call.
+// Subjects is a repeatable flag that maps the names of a call's subjects, such as end_user, to their values.
 type Subjects map[string]string
 
 // Decode implements kong.MapperValue.
@@ -49,9 +40,18 @@ func (s *Subjects) Decode(ctx *kong.DecodeContext) error {
 		(*s)[name] = value
 		return err
 	}
-	object, err := json.Marshal(token.Value) // of a file of flags
+	object, err := json.Marshal(token.Value) // A --config file supplies the subjects as an object.
 	if err != nil || json.Unmarshal(object, s) != nil {
 		return message.New("%v is not a valid set of subjects. Give each subject a name and a text value, such as {end_user: u-17}.", token.Value)
 	}
 	return nil
+}
+
+// cutSubject splits NAME:VALUE or NAME=VALUE at the first colon or equals sign. The value may contain either sign.
+func cutSubject(text string) (name, value string, err error) {
+	i := strings.IndexAny(text, ":=")
+	if i < 0 {
+		return "", "", message.New("%q has no value. Write it as NAME:VALUE, such as end_user:u-17.", text)
+	}
+	return text[:i], text[i+1:], nil
 }
