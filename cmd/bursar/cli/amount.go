@@ -87,10 +87,10 @@ func PlainAmount(text string, decimals int) string {
 // thousands matches numbers such as 12.000 and 1.250, whose trailing zero suggests a thousands separator.
 var thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d\d0$`)
 
-// WarnOfThousands prints a warning if the dot in a limit may be meant as a thousands separator. Such a limit is not an
-// error, because scripts use such limits. The where argument names the limit's flag or line in a file.
+// WarnOfThousands warns if the dot in a limit such as 12.000 may be meant as a thousands separator. Such a limit is not
+// an error, because existing scripts rely on it. The where argument names the limit's flag or line in a file.
 func (s *Conn) WarnOfThousands(where, limit string, decimals int) {
-	// A metric with three decimals is normally written this way, so the limit needs no warning.
+	// With exactly three decimals, a limit such as 1.250 is the metric's normal notation and needs no warning.
 	if decimals == 3 || !thousands.MatchString(limit) {
 		return
 	}

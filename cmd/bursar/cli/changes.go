@@ -22,17 +22,18 @@ import (
 )
 
 // ChangeTransport is the http.RoundTripper of commands that change settings; other commands have a nil ChangeTransport.
-// It previews each write and prints the preview's warnings. A failed preview never blocks the write.
+// Before each write it asks the cluster for a preview of the effects, whose warnings it prints. A failed preview never
+// blocks the write.
 type ChangeTransport struct {
 	Stderr   io.Writer
 	Terminal bool
 	// Edit is the change that a command with ChangeFlags asks for. It is nil for other commands, and after EndEdit.
 	Edit         *Edit
 	keep         bool  // keep is true if settings without a flag keep their stored values.
-	isTaken      bool  // isTaken is true once creating failed because the resource exists.
-	NamesOptions bool  // NamesOptions is true if a flag sets an option of a budget.
+	isTaken      bool  // isTaken is true once an attempt to create the resource found that it already exists.
+	NamesOptions bool  // NamesOptions is true if a flag sets a budget option, such as the enforcement mode.
 	failure      error // failure is the usage error that kept the write from being sent, or nil.
-	// Asking holds the warnings of a write that awaits the user's confirmation. It is nil if no write was held back.
+	// Asking holds the warnings of a write that was held back for the user's confirmation, or nil if none was.
 	Asking   []client.WriteWarning
 	answered bool           // answered is true if the cluster returned a preview of the latest write.
 	Refusal  client.Problem // Refusal is the cluster's error for the latest preview, if any.
@@ -41,18 +42,22 @@ type ChangeTransport struct {
 	Confirm func() error
 	printed map[string]bool
 
-	// Assumed lists other writes of the command, which each preview treats as already applied.
+	// Assumed lists other writes that the command will make. The cluster previews each write as if these were done.
 	Assumed []client.Write
 
 	// IsNeedless reports whether a previewed write can be skipped. If IsNeedless is nil, every write is sent.
 	IsNeedless func(write *http.Request, body []byte, preview client.Preview) bool
 
-	lists       *listCache // lists is the cache of bursar apply, which every write clears, or nil.
-	IsRewriting bool       // IsRewriting skips previews, for writes that change only the recorded author.
-	IsRehearsed bool       // IsRehearsed is true once bursar apply has printed which callers a file affects.
+	lists *listCache // lists caches the resources that bursar apply has listed, or is nil. Every write clears it.
+	// IsRewriting turns previews off while a write changes only who is recorded as a resource's author.
+	IsRewriting bool
+	// IsRehearsed is true once bursar apply has warned whose calls the whole file blocks or allows. Single writes then
+	// omit such warnings.
+	IsRehearsed bool
 }
 
-// endingCommands lists the commands that can block or unblock callers. Their writes are previewed, but are not edits.
+// endingCommands lists commands, such as deletions, that can block or unblock callers. Their requests are previewed,
+// but are not merged with stored settings.
 var endingCommands = []string{
 	"account freeze", "account unfreeze", "account sign-in", "entity move", "entity archive", "entity unarchive",
 	"budget delete", "default delete", "default forget", "raise end", "credit void", "credit debit",
@@ -74,7 +79,8 @@ func newChangeTransport(k *kong.Context) *ChangeTransport {
 	t.NamesOptions = slices.ContainsFunc(namedFields(k),
 		func(path string) bool { return strings.HasPrefix(path, "budgets.") })
 	if slices.Contains([]string{"apply", "key create", "prices set", "prices import", "prices discount"}, command) {
-		return t // These commands preserve stored settings themselves, or have none to preserve.
+		// These commands need no merge with stored settings: they merge for themselves, or have nothing to merge.
+		return t
 	}
 	t.Edit = EditOf(k)
 	if t.Edit == nil {
@@ -95,7 +101,7 @@ func (t *ChangeTransport) Keeps() bool { return t != nil && t.keep }
 // Previewed reports whether the cluster returned a preview of the latest write.
 func (t *ChangeTransport) Previewed() bool { return t != nil && t.answered }
 
-// EndEdit stops turning writes into edits. A command calls EndEdit before it goes on to write other resources.
+// EndEdit stops merging writes with the stored resource. A command calls EndEdit before it writes other resources.
 func (t *ChangeTransport) EndEdit() {
 	t.Edit = nil
 	t.keep = false
@@ -164,7 +170,8 @@ func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		preview.Warnings = slices.DeleteFunc(preview.Warnings, IsOfCallers)
 	}
 	for _, resource := range preview.Resources {
-		if onlyCreates && resource.Action == "create" && IsGiven(t.Edit.k, "keep") { // --keep suggests a mistyped name.
+		// An explicit --keep shows that the user expected the resource to exist, so the name may be mistyped.
+		if onlyCreates && resource.Action == "create" && IsGiven(t.Edit.k, "keep") {
 			detail := fmt.Sprintf("The %s %s does not exist yet, so this command creates it. If you meant to change an existing one, check the spelling.", change.Noun(resource.Resource), resource.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
@@ -199,7 +206,8 @@ func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// fail converts an error from planning an edit into the result of RoundTrip.
+// fail converts an error from preparing an edit into a result for RoundTrip. A usage error or a failed read becomes an
+// HTTP response, so that the client does not mistake it for a network failure.
 func (t *ChangeTransport) fail(r *http.Request, err error) (*http.Response, error) {
 	if failed, ok := errors.AsType[failedRead](err); ok {
 		return failed.Response, nil
@@ -241,7 +249,7 @@ func (t *ChangeTransport) Print(warnings []client.WriteWarning) {
 			continue
 		}
 		t.printed[w.Detail] = !w.Expected || t.Terminal
-		// Warnings with these two codes describe expected effects, but are important enough to show in scripts too.
+		// Scripts see expected effects only for these two codes, which are too important to hide.
 		if !w.Expected || w.Code == "no_spare" || w.Code == "stops_sign_ins" {
 			fmt.Fprintln(t.Stderr, "warning:", Visible(w.Detail))
 		} else if t.Terminal {
@@ -267,7 +275,8 @@ func (s *Conn) WarnOf(ctx context.Context, write client.Write) (client.Preview, 
 	return preview, err
 }
 
-// WithSampleNote adds a note that warnings may be incomplete, if the preview checked only a sample of the items.
+// WithSampleNote adds a note that the warnings may be incomplete, if the cluster checked only a sample of the items
+// that a write affects.
 func WithSampleNote(warnings []client.WriteWarning, isSample bool) []client.WriteWarning {
 	if !isSample || len(warnings) == 0 {
 		return warnings
@@ -312,7 +321,7 @@ func AccountPath(account string, parts ...string) string {
 	return path.String()
 }
 
-// post builds a POST request that previews or edits a write. The request has the write's node address and headers.
+// post wraps a write in a POST to path (/v1/preview or /v1/edit), with the same node address and headers.
 func post(write *http.Request, path string, request client.PreviewRequest) (*http.Request, error) {
 	body, err := json.Marshal(request)
 	if err != nil {

@@ -23,7 +23,7 @@ type CommandLine struct {
 	afterCommand int               // afterCommand is the index of the first word after the command's name.
 	arguments    []int             // arguments holds the indexes of the words that are positional arguments.
 	flags        map[string]string // flags maps the name of each given flag to the flag's value.
-	open         *kong.Flag        // open is a final flag that still lacks its value, or nil.
+	open         *kong.Flag        // open is the flag that ends the line and still lacks its value, or nil.
 }
 
 // LineOf returns the command line of the running command.
@@ -81,7 +81,8 @@ func CommandWith(k *kong.Context, flags ...string) string {
 		case !strings.HasPrefix(name, "-"):
 			command = append(command, name)
 		case name == "--", name == "--keep":
-		case f == nil || f.IsBool(): // The parser accepted this flag, so the word needs no quoting.
+		// A boolean or unknown flag takes no separate value, so the word is copied as typed.
+		case f == nil || f.IsBool():
 			options = append(options, words[i])
 		default:
 			if !isAttached {
@@ -110,7 +111,7 @@ func withoutSecret(flag, value string) string {
 	return value
 }
 
-// connectionFlags lists the flags for how a command connects and prints. Environment variables normally set them.
+// connectionFlags lists the flags that say how a command connects and prints. Users often set them in the environment.
 var connectionFlags = []string{
 	"admin", "endpoint", "token", "token-file", "output", "gateway-url", "key-file", "email", "config", "context", "log-level", "ca-file", "no-browser",
 }
@@ -122,7 +123,8 @@ func ReportVariables(k *kong.Context) {
 	for top != nil && top.Parent != k.Model.Node {
 		top = top.Parent
 	}
-	if top == nil || top.Group == nil { // Server commands are normally configured by environment variables.
+	// Server commands get no notes, since environment variables are their usual configuration.
+	if top == nil || top.Group == nil {
 		return
 	}
 	for _, f := range k.Flags() {
@@ -137,7 +139,8 @@ func ReportVariables(k *kong.Context) {
 	}
 }
 
-// EnvKey names the variable with an API key's secret. No flag takes the secret, as other users can read command lines.
+// EnvKey names the environment variable for an API key's secret. No flag takes the secret, because other users of the
+// machine can read command lines.
 const EnvKey = "BURSAR_KEY"
 
 // IsOwnSecret reports whether a flag's value is the API key secret in BURSAR_KEY, the default of every --key flag.

@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
 )
 
-// These constants bound the lookup of IDs for completion, because the shell waits for the lookup and shows no errors.
+// These constants limit the time and size of an ID lookup for tab completion, because the user's shell waits for it.
 const (
 	completionWait = 2 * time.Second
 	maxCompletions = 1_000
@@ -25,8 +25,8 @@ const (
 // idLister fetches the IDs of one kind of resource in an account, as completion candidates.
 type idLister func(ctx context.Context, a *client.Admin, account string) []candidate
 
-// idListers maps the name of a flag or argument to the function that lists the IDs which complete it. An argument named
-// "id" is looked up under the name of its parent command, such as "policy".
+// idListers maps the name of a flag or argument to the function that fetches the IDs to offer in tab completion. An
+// argument named "id" is looked up under the name of its parent command, such as "policy".
 var idListers = map[string]idLister{
 	"account": func(ctx context.Context, a *client.Admin, _ string) []candidate {
 		return listed(a.Accounts(ctx), func(x client.Account) candidate { return candidate{x.ID, x.Name} })
@@ -101,7 +101,7 @@ func idsOfFlag(ctx context.Context, k *kong.Context, before []string, f *kong.Fl
 	return ids(ctx, k, withAccount(k.Model.Node, before[:len(before)-1]), f.Name)
 }
 
-// idsOfArgument returns the IDs that can complete the next argument, skipping an account that the login supplies.
+// idsOfArgument returns the IDs that can complete the next argument. A logged-in user need not type the account first.
 func idsOfArgument(ctx context.Context, k *kong.Context, before []string) []candidate {
 	words := withAccount(k.Model.Node, before)
 	line := scan(k.Model.Node, words)
@@ -120,7 +120,8 @@ func idsOfArgument(ctx context.Context, k *kong.Context, before []string) []cand
 	return ids(ctx, k, words, kind)
 }
 
-// withAccount inserts the logged-in user's account into a partial command line, if other arguments follow the account.
+// withAccount inserts the logged-in user's account into a partial command line that omits it, unless the account is the
+// command's only argument.
 func withAccount(root *kong.Node, words []string) []string {
 	line := scan(root, words)
 	c := line.accountContext()

@@ -26,31 +26,35 @@ import (
 // Conn is one command's connection to the control plane, with the command's output settings and caches.
 type Conn struct {
 	*client.Admin
-	Out           io.Writer
-	Format        string
-	caps          map[string]client.Capability // caps caches metrics by ID for CapabilityByID.
-	FirstEndpoint string                       // FirstEndpoint is the first node's URL, the base of links.
+	Out    io.Writer
+	Format string
+	caps   map[string]client.Capability // caps caches metrics by ID for CapabilityByID.
+	// FirstEndpoint is the first node's URL, used to turn a path into a link.
+	FirstEndpoint string
 
 	Warnings  io.Writer
 	Reconnect func(...client.AdminOption) (*client.Admin, error)
 	IsDryRun  bool // IsDryRun is true if writes are compared with the stored state and not sent.
 
-	MaxListed  int               // MaxListed limits the items read from one list. Zero means no limit.
-	Comparison http.RoundTripper // Comparison records a dry run's changes. It is nil outside a dry run.
+	MaxListed int // MaxListed limits the items read from one list. Zero means no limit.
+	// Comparison is the transport that records what a dry run would change, or nil outside a dry run.
+	Comparison http.RoundTripper
 
 	Lists  *listCache  // Lists caches the lists that bursar apply reads. It is nil until KeepLists is called.
-	Listed *StoredList // Listed holds the stored resources of the kind that bursar apply is writing, or nil.
+	Listed *StoredList // Listed holds the stored resources of the type that bursar apply is now writing, or nil.
 
-	NamedAccount     string                              // NamedAccount is the command's account argument, or "".
-	zones            map[string]period.Zone              // zones caches each account's time zone.
-	Cadences         map[string]*ExistingCadences        // Cadences caches each account's budget periods.
-	AlignedZones     map[string]string                   // AlignedZones caches each account's zone for new budgets.
+	NamedAccount string                       // NamedAccount is the command's account argument, or "".
+	zones        map[string]period.Zone       // zones caches each account's time zone.
+	Cadences     map[string]*ExistingCadences // Cadences caches each account's budget periods.
+	// AlignedZones caches, by account, the time zone that new budgets get by default.
+	AlignedZones     map[string]string
 	MembersByAddress map[string]map[string]client.Member // MembersByAddress caches members by account and email.
-	Changes          *ChangeTransport                    // Changes previews writes. It is nil if no setting changes.
+	// Changes previews writes. It is nil if the command changes no setting.
+	Changes *ChangeTransport
 }
 
-// Quiet returns a connection for a preliminary pass over a file. The new connection discards warnings, so that none is
-// printed twice, and shares no cache with the original except Lists.
+// Quiet returns a connection for a preliminary pass over a configuration file. The new connection discards warnings, so
+// that none is printed twice, and shares no cache with the original except Lists.
 func (s *Conn) Quiet() *Conn {
 	return &Conn{Admin: s.Admin, caps: maps.Clone(s.KnownCapabilities()), Warnings: io.Discard, Lists: s.Lists}
 }
@@ -90,7 +94,9 @@ func (s *Conn) KnownCapabilities() map[string]client.Capability {
 		s.caps = make(map[string]client.Capability)
 		for _, c := range schema.Builtins() {
 			if price.UsageOf([]byte(c.ID)).Extended() {
-				continue // This metric was built in later, so a user may have defined it differently.
+				// This metric became built in after the first cluster version, so a cluster may hold a custom metric
+				// with this ID and other decimals.
+				continue
 			}
 			s.caps[c.ID] = client.Capability{ID: c.ID, Unit: c.Unit, Decimals: int(c.Decimals), Builtin: true}
 		}
@@ -98,7 +104,8 @@ func (s *Conn) KnownCapabilities() map[string]client.Capability {
 	return s.caps
 }
 
-// Decimals returns the metric with which to format amounts. If the lookup fails, amounts appear in the smallest unit.
+// Decimals looks up a metric in order to format its amounts. If the lookup fails, the result has no decimal places, so
+// amounts appear in the smallest unit.
 func (s *Conn) Decimals(ctx context.Context, id string) client.Capability {
 	c, err := s.CapabilityByID(ctx, id)
 	if err != nil {
@@ -163,7 +170,8 @@ func (f *AdminFlags) Credentials(ctx context.Context, k *kong.Context) (endpoint
 	return endpoints, token, err
 }
 
-// DataFlags are the flags of a command that calls the data plane. The control plane supplies custom metrics' decimals.
+// DataFlags are the flags of a command that calls the data plane. The control plane's address is needed only to look up
+// the decimal places of custom metrics.
 type DataFlags struct {
 	Endpoint []string `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
 	Admin    []string `help:"Control plane URL of a node. It is used only to look up how many decimal places a custom metric has." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -181,7 +189,8 @@ func (f *DataFlags) With(k *kong.Context, do func(s *Conn, c *client.Client) err
 		return UsageError{err}
 	}
 	return WithAdmin(f.Admin, &f.TokenFlags, f.Output, k, func(s *Conn) error {
-		silent := slog.New(slog.DiscardHandler) // The commands print warnings and rejections themselves.
+		// The client's log is discarded, because the commands print warnings and rejections themselves.
+		silent := slog.New(slog.DiscardHandler)
 		c, err := client.New(client.Options{Endpoints: WithScheme(f.Endpoint), Token: token, UsageLog: silent})
 		if err != nil {
 			return UsageError{fmt.Errorf("--endpoint: %w", err)}
@@ -202,7 +211,8 @@ func WithAdmin(endpoints []string, tokenFlags *TokenFlags, format string, k *kon
 		if err != nil {
 			return nil, err
 		}
-		return admin.ClearOmitted(), nil // A file or --replace states the whole resource.
+		// Omitted fields are cleared, because a file or --replace describes the whole resource.
+		return admin.ClearOmitted(), nil
 	}
 	s := &Conn{
 		Out: k.Stdout, Format: format, FirstEndpoint: WithScheme(endpoints)[0], Warnings: k.Stderr, Reconnect: connect,

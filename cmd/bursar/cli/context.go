@@ -18,7 +18,8 @@ import (
 
 // A context is a saved cluster address, account and login, which a command uses when no flag gives them. An explicit
 // token or a different address disables the context. So scripts behave the same on a machine where a user has logged
-// in, and a login's token goes to no other address. Only the flag --context overrides environment variables.
+// in, and a login's token goes to no other address. With the flag --context, the context takes precedence over an
+// address or token in the environment.
 
 const (
 	envContext   = "BURSAR_CONTEXT"
@@ -97,8 +98,9 @@ func (l *CommandLine) Chosen() (*NamedContext, error) {
 	return nil, nil
 }
 
-// applying returns the saved context that a control plane command uses, or nil if no context applies. The arguments
-// give the address ("" for none) and the presence of a token from outside the command line, such as the environment.
+// applying returns the saved context (address, account and login) that a control plane command uses, or nil if none
+// applies. admin is the address given outside the command line, such as in the environment, or "". hasToken reports
+// whether a token was given there.
 func (l *CommandLine) applying(admin string, hasToken bool) (*NamedContext, error) {
 	if l.Has("context") {
 		admin, hasToken = "", false
@@ -160,12 +162,12 @@ func (l *CommandLine) credentials(
 	return endpoints, token, nil, nil
 }
 
-// accountContext returns the saved context that supplies the account argument of an unparsed command, or nil.
+// accountContext returns the saved context from which to take a command's omitted account argument, or nil.
 func (l *CommandLine) accountContext() *NamedContext {
 	if !l.takesAccount() {
 		return nil
 	}
-	// The file named by --config may contain a token, which is not known until the flags are parsed.
+	// A --config file counts as an explicit token, because the file may hold one and has not been read yet.
 	token := os.Getenv("BURSAR_TOKEN")+os.Getenv("BURSAR_TOKEN_FILE")+os.Getenv("BURSAR_CONFIG") != "" ||
 		l.Has("config")
 	// An error is ignored here, because the command reports the same error when it connects.
@@ -184,7 +186,8 @@ func (l *CommandLine) takesAccount() bool {
 }
 
 // WithDefaultAccount inserts the saved context's account into a command line that omits the account argument. A login
-// is valid for only one account, so with a login any other first argument is taken as the argument after the account.
+// is valid for only one account. So for a logged-in user, a first argument other than that account means that the
+// account was omitted, provided that the command can take another argument.
 func WithDefaultAccount(root *kong.Node, args []string) []string {
 	line := scan(root, args)
 	c := line.accountContext()

@@ -15,8 +15,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// zoneToCome is a placeholder time zone that marks a parsed date. A date belongs in the time zone of its resource or
-// account, which is not yet known while flags and files are parsed.
+// zoneToCome is a placeholder time zone for a date that was typed without a time of day. The real zone is that of the
+// date's resource or account, which is not yet known while flags and files are parsed.
 var zoneToCome = time.FixedZone("date", 0)
 
 // IsDate reports whether a result of ParseTime is a plain date, whose time zone is still to be resolved.
@@ -59,7 +59,7 @@ func (m *Moment) UnmarshalText(b []byte) (err error) {
 		m.date = m.Time
 	}
 	if err == nil && m.IsZero() {
-		m.Time = m.Add(time.Nanosecond) // Go's zero time would look like an omitted flag (no expiry).
+		m.Time = m.Add(time.Nanosecond) // Avoid Go's zero time, which would be mistaken for an omitted flag.
 	}
 	return err
 }
@@ -73,7 +73,8 @@ func (m *Moment) UnmarshalJSON(b []byte) error {
 	return m.UnmarshalText([]byte(text))
 }
 
-// OrNil returns a pointer to the flag's time, or nil if the flag was not given. The pointer sees later calls of ReadIn.
+// OrNil returns a pointer to the flag's time, or nil if the flag was not given. The result is not a copy, so it changes
+// when ReadIn later resolves a date in a time zone.
 func (m *Moment) OrNil() *time.Time {
 	if m.IsZero() {
 		return nil
@@ -91,7 +92,8 @@ func (m *Moment) ReadIn(zone period.Zone) {
 	}
 }
 
-// readDates resolves date flags in the account's time zone, except --anchor, which uses its budget's or grant's zone.
+// readDates sets each flag that holds a date to the start of that day in the account's time zone. It skips --anchor,
+// whose date is read in the time zone of the budget or credit grant.
 func (s *Conn) readDates(ctx context.Context, k *kong.Context) error {
 	for _, f := range k.Selected().Flags {
 		m, ok := f.Target.Addr().Interface().(*Moment)
@@ -124,7 +126,7 @@ func accountOf(k *kong.Context) string {
 	return ""
 }
 
-// ZoneOf returns an account's time zone. It returns UTC if the account ID is empty, and along with any error.
+// ZoneOf returns an account's time zone. It returns UTC if the account ID is empty or the lookup fails.
 func (s *Conn) ZoneOf(ctx context.Context, account string) (period.Zone, error) {
 	if zone, known := s.zones[account]; known {
 		return zone, nil
@@ -147,16 +149,16 @@ func (s *Conn) ZoneOf(ctx context.Context, account string) (period.Zone, error) 
 // AccountZone returns an account's time zone, under the version of the time zone rules that the account uses.
 func AccountZone(a client.Account) period.Zone { return period.Rules(a.TimezoneRules).Zone(a.Timezone) }
 
-// ReadAnchor returns the instant at which an anchor date (the date that periods are aligned to) begins in a time zone.
-// If a stored cadence has the same date under older time zone rules, ReadAnchor returns the stored anchor, because a
-// different instant would create a new budget.
+// ReadAnchor returns the instant at which an anchor date (the date that a budget's periods are aligned to) begins in a
+// time zone. If a stored budget has the same anchor date under older time zone rules, ReadAnchor returns that budget's
+// instant, because a different instant would create a new budget.
 func (s *Conn) ReadAnchor(
 	ctx context.Context, account string, anchor time.Time, zone string, stored []client.Cadence,
 ) time.Time {
 	if !IsDate(anchor) {
 		return anchor
 	}
-	own, _ := s.ZoneOf(ctx, account) // The write that follows reports any real problem.
+	own, _ := s.ZoneOf(ctx, account) // An error is ignored, because the write that follows reports any real problem.
 	for _, earlier := range earlierRules(own.Rules.Zone(zone)) {
 		start := InLocation(anchor, earlier)
 		isStored := func(c client.Cadence) bool { return c.Timezone == zone && c.Anchor != nil && c.Anchor.Equal(start) }
@@ -198,7 +200,7 @@ func InZone[R any](s *Conn, columns []Column[R]) []Column[R] {
 	return Mapped(columns, func(c Column[R]) Column[R] {
 		if inUTC := c.Cell; slices.Contains(timeColumns, c.Title) {
 			c.Cell = func(row R) string {
-				// A time from period.MaxTime on stays in UTC, because the local year could be 10000.
+				// A time at or after period.MaxTime stays in UTC, because RFC 3339 cannot show a local year of 10000.
 				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil && t.UnixMilli() < period.MaxTime {
 					return t.In(zone.Location()).Format(time.RFC3339)
 				}

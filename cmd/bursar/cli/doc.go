@@ -23,9 +23,9 @@
 //	     └─ GET the resource ─┬─ not found ──────► POST /v1/preview ──► PUT with If-None-Match: *
 //	                          └─ found ──► edit ─► POST /v1/preview ──► POST /v1/edit
 //
-// An edit either lists the fields to change (Write.Only), or holds the resource before and after the change
-// (Write.From and Write.Body). If another client creates the resource first, the conditional PUT is retried as an
-// edit. The PUT of a key or an account keeps omitted fields, so --replace is an edit there too.
+// An edit either lists the fields to change (Write.Only), or holds the resource before and after the change (Write.From
+// and Write.Body). If another client creates the resource first, the conditional PUT is retried as an edit. The PUT of
+// a key or an account keeps omitted fields, so for them --replace sends an edit that clears fields.
 //
 // The preview's warnings are printed after the write succeeds, or before the question if the user must confirm.
 // A failed preview never blocks a write.

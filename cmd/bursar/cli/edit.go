@@ -52,14 +52,15 @@ type Edit struct {
 	Named    []string // Named holds the paths of the fields that the command line sets or clears.
 	Removals []string // Removals holds the values of --remove, each FIELD or FIELD=ITEM.
 
-	// Resets is true if every field that has a flag is cleared first. This implements --replace for a resource whose
-	// PUT keeps omitted fields.
+	// Resets is true if the edit first clears every field that has a flag, except budgets. This implements --replace
+	// for keys and accounts, whose PUT keeps omitted fields.
 	Resets bool
 
-	// Ensures is true if a command without any settings only makes sure that the resource exists.
+	// Ensures is true if giving no settings is not an error: the command then only creates the resource if missing.
 	Ensures bool
 
-	// Incomplete is the error to return if the resource must be created or replaced. It is nil if no input is missing.
+	// Incomplete is an error about missing input, or nil. It is returned only if the resource must be created or
+	// replaced, because an edit can keep the stored value.
 	Incomplete error
 
 	// Inspect, if not nil, is called with the stored resource before the edit. It may add fields to Named, or fail.
@@ -100,8 +101,8 @@ func (e *Edit) PathOf(name string) string {
 	return ownField(fields)
 }
 
-// TakeRemovals deletes the --remove values for the named fields from the edit, and returns the items for the caller to
-// remove. An empty item means all items of the field.
+// TakeRemovals extracts the values of --remove FIELD[=ITEM] for the named fields, which the caller then removes itself.
+// It returns each ITEM, or "" where the whole field is to be removed.
 func (e *Edit) TakeRemovals(names ...string) (items []string) {
 	e.Removals = slices.DeleteFunc(e.Removals, func(text string) bool {
 		name, item, _ := strings.Cut(text, "=")
@@ -114,7 +115,8 @@ func (e *Edit) TakeRemovals(names ...string) (items []string) {
 	return items
 }
 
-// NameAllOptions marks every budget option as set, so that the budgets on the command line lose any omitted option.
+// NameAllOptions treats every budget option flag as given, so that the edit clears each omitted option in the budgets
+// that the command line lists.
 func (e *Edit) NameAllOptions() {
 	for _, f := range e.k.Selected().Flags {
 		if f.Tag.Has("option") && slices.Contains(e.Named, "budgets") {
@@ -138,7 +140,8 @@ func (e *Edit) checkComplete(given change.Object) error {
 	return e.Incomplete
 }
 
-// write builds the edit that is sent instead of a PUT. listField names the list that wraps the resource, if any.
+// write builds the request that edits the stored resource, in place of a PUT that would replace it. listField is the
+// JSON key of the one-item list that holds the resource in a bulk request, or "".
 func (e *Edit) write(put client.Write, listField string, stored, given change.Object) (client.Write, error) {
 	if slices.Contains(e.Named, "kind") {
 		e.Named = append(e.Named, e.Setting.DefaultsOfKind(stored, given)...)
@@ -161,7 +164,8 @@ func (e *Edit) write(put client.Write, listField string, stored, given change.Ob
 		return put, nil
 	}
 	for _, f := range e.Setting.Fields {
-		if f.Tag("merge") == "add" { // Only differences are sent, because a list of bindings may be huge.
+		// The cluster merges this list itself and the list may be huge, so only the added and removed items are sent.
+		if f.Tag("merge") == "add" {
 			was, is := change.Texts(stored[f.Name]), change.Texts(after[f.Name])
 			stored[f.Name] = textsWithout(was, is)
 			after[f.Name] = textsWithout(is, was)
@@ -189,7 +193,7 @@ func (e *Edit) remove(resource change.Object) error {
 			return message.New("--remove %s does not match any setting. Give the name of one of this command's flags, without the leading dashes.", name)
 		case hasItem && item == "":
 			return message.New("--remove %s has nothing after the equals sign. Add the item to remove, or leave out the equals sign to remove the whole setting.", text)
-		// A budget option is cleared only in the budgets that the same command line lists.
+		// If the command line lists budgets, a removed budget option is cleared only in those budgets.
 		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem:
 			e.Named = append(e.Named, path)
 		default:
@@ -238,7 +242,8 @@ func (t *ChangeTransport) plan(r *http.Request, put client.Write) (client.Write,
 		return put, err
 	case stored == nil && len(e.Removals) > 0:
 		return put, UsageError{message.New("The item that you named does not exist, so --remove has nothing to change. Check the spelling of its name.")}
-	case stored == nil && t.isTaken: // The resource exists but is unreadable. The edit's error will say why.
+	// The resource exists but could not be read. Send the edit anyway, so that the cluster's error says why.
+	case stored == nil && t.isTaken:
 		put.Only = e.Named
 		return put, nil
 	case stored == nil:

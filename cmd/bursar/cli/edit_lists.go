@@ -11,16 +11,17 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// The effect of a flag on a stored list depends on the list. The flag's items are added to a blocklist or to bindings.
-// Any other list grants access or names recipients, and the user could mean either to extend or to narrow the list, so
-// a flag that leaves out stored items is refused. The flag's list tag refines these rules:
+// The effect of a flag on a stored list depends on the list. For a blocklist, or the entities that a policy is bound
+// to, the flag's items are added. Any other list grants access or names recipients, and the user could mean either to
+// extend or to narrow the list, so a flag that leaves out stored items is refused. The flag's struct tag "list" refines
+// these rules:
 //
 //	list:"adds"     the list is a restriction, so the flag's items are added
 //	list:"whole"    the list is a single value, such as an address, so the flag replaces the list
 //	list:"selects"  an empty list means everything, as with an allowlist, so removing the last item is refused
 
-// combineLists merges the stored items into each list that the command line sets. It reports whether any list needed
-// the stored items, and returns an error if a flag ambiguously leaves out stored items.
+// combineLists adds the stored items to each list that a flag extends. It returns an error if a flag leaves out stored
+// items of any other list. found reports whether the edit depends on the stored contents of a list.
 func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 	var left []omission
 	for _, path := range slices.Compact(slices.Sorted(slices.Values(e.Named))) {
@@ -30,7 +31,8 @@ func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 			continue
 		}
 		items, _ := change.At(given, path).([]any)
-		if list.Tag("merge") == "add" { // The cluster itself adds an edit's items to such a list.
+		// The cluster itself adds the new items to such a list, so only clearing the list needs work here.
+		if list.Tag("merge") == "add" {
 			if len(items) == 0 {
 				stored[path] = []any{}
 				found = true
@@ -108,13 +110,13 @@ func (e *Edit) refuseOmissions(all []omission) error {
 		CommandWith(e.k, removed...))
 }
 
-// keepDetails copies fields that no flag sets, such as a group's move_keys, from each stored list item to the matching
-// new item. It returns the names of the stored items that have no match.
+// keepDetails copies the fields that no flag can set from each stored list item to the matching new item, so that an
+// edit does not lose them. It returns the names of the stored items that have no match.
 func keepDetails(list *change.Setting, stored, items []any) (missing []string) {
 	for _, was := range stored {
 		name := list.Spell(was)
 		i := slices.IndexFunc(items, func(item any) bool {
-			// Domains are stored in lower case.
+			// The lower-case form matches too, because the cluster stores domain names in lower case.
 			return list.Spell(item) == name || strings.ToLower(list.Spell(item)) == name
 		})
 		if i < 0 {

@@ -17,7 +17,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// resourceIn extracts the resource from a PUT's body. listField names the list that wraps the resource, if any.
+// resourceIn extracts the resource from a PUT's body. If the body is a bulk request such as {"entities": [...]},
+// listField is the list's JSON key.
 func (e *Edit) resourceIn(body []byte) (listField string, resource change.Object) {
 	all := change.Decode(body)
 	takesList := slices.ContainsFunc(e.Setting.Fields, func(f *change.Setting) bool { return f.Identifies })
@@ -44,7 +45,7 @@ func (e *Edit) stored(put *http.Request, listField string, given change.Object) 
 		at.RawQuery = query.Encode()
 	}
 	all, isList, err := readAll(put, at)
-	// This resource has no GET of its own, so the parent path is read instead.
+	// After a 405, the resource has no GET of its own, so look for it in the list at the parent path.
 	if failed, ok := errors.AsType[failedRead](err); ok && failed.StatusCode == http.StatusMethodNotAllowed {
 		_ = failed.Body.Close()
 		id = path.Base(at.Path)
@@ -69,7 +70,8 @@ func (e *Edit) stored(put *http.Request, listField string, given change.Object) 
 	return e.Setting.Writable(all[i]), nil
 }
 
-// failedRead is the cluster's error response to the read before an edit. It is returned as the write's response.
+// failedRead is the cluster's error response to the GET that precedes an edit. The command receives that response as
+// the result of its write.
 type failedRead struct{ *http.Response }
 
 func (f failedRead) Error() string { return f.Status }
@@ -111,7 +113,7 @@ func readAll(put *http.Request, at url.URL) (all []change.Object, isList bool, _
 }
 
 // BudgetsToRemove returns the budgets of a key or provider that --remove names. Such budgets are separate resources, so
-// the caller must delete them. An empty item selects all the budgets.
+// the caller must delete them. An empty string in items selects all the budgets.
 func (s *Conn) BudgetsToRemove(
 	ctx context.Context, account string, owner client.AssignmentFilter, items []string,
 ) (chosen []client.Assignment, _ error) {

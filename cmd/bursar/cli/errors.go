@@ -51,7 +51,7 @@ func IsHidden(err error) bool {
 	return errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden)
 }
 
-// Errors about a provider's bill name settings as the web console does. These hints list the matching flags.
+// Errors from importing a provider's bill use the web console's names for settings. These hints name the flags instead.
 const (
 	reconcileFlagsHint = "If the bill was misread, describe its format with these flags: --map, --where, --delimiter, --date-format, --decimal, --exchange-rate, --cost-unit and --timezone."
 	ImportFlagsHint    = "If the bill was misread, describe its format with these flags: --map, --where, --date-format, --decimal, --exchange-rate, --cost-unit, --credit-price, --from and --to."
@@ -65,7 +65,7 @@ func Explain(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	unavailable := errors.Is(err, client.ErrUnavailable)
 	if !ok && !unavailable {
-		// An API path in the message shows that a response was cut off, and not a local file.
+		// An unexpected EOF gets the hint only if it came from an API response, and not from a local file.
 		if errors.Is(err, io.ErrUnexpectedEOF) && strings.Contains(err.Error(), "/v1/") {
 			return Explained{Text: err.Error() + "\n" + hint(err), Err: err}
 		}
@@ -121,7 +121,7 @@ func problemText(problem *client.Problem, isOfFile bool) string {
 
 // hint returns advice for the user on how to fix an error, or "" if there is no advice.
 func hint(err error) string {
-	p, answered := errors.AsType[*client.Problem](err) // A Problem means that a reachable node gave a reason.
+	p, answered := errors.AsType[*client.Problem](err) // Only a node that was reached can have returned a Problem.
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "The change may have taken effect anyway: check before you retry."

@@ -21,7 +21,8 @@ import (
 //	undoes:"share_objects" giving the flag clears this field
 //
 // If a tag lists several fields, the last field gets the flag's value. The tag "needed" marks a flag that is required
-// to create the resource, and the tag's value names any alternative flag. edit_lists.go describes the tag "list".
+// to create or replace the resource. That tag's value, such as "or --preset", names an alternative in the error
+// message. edit_lists.go describes the tag "list".
 
 // IsGiven reports whether a flag is set on the command line or by an environment variable.
 func IsGiven(k *kong.Context, name string) bool {
@@ -46,7 +47,7 @@ func IsRepeated(k *kong.Context, name string) bool {
 	return len(slices.DeleteFunc(slices.Clone(k.Path), isOther)) > 1
 }
 
-// GivenInGroup reports whether the user has set a flag of the group.
+// GivenInGroup reports whether the user has set any flag whose struct tag "group" has the given value.
 func GivenInGroup(k *kong.Context, group string) bool {
 	return slices.ContainsFunc(k.Selected().Flags, func(f *kong.Flag) bool {
 		return f.Group != nil && f.Group.Key == group && IsGiven(k, f.Name)
@@ -98,14 +99,15 @@ func namedFields(k *kong.Context) []string {
 	for _, f := range k.Selected().Flags {
 		if IsGiven(k, f.Name) {
 			fields = append(fields, FieldsOf(k.Selected(), f)...)
-			// An undone field is listed without a value, so the edit clears the field.
+			// The tag "undoes" names fields that the flag clears. Listing them without a value clears them.
 			fields = append(fields, strings.Fields(f.Tag.Get("undoes"))...)
 		}
 	}
 	return fields
 }
 
-// CopyFlags copies the given flags' values into the resource's fields. Like IfGiven, it leaves defaults to the cluster.
+// CopyFlags copies the value of each flag that the user has set into the resource's matching field. Flag defaults are
+// not copied, so the cluster applies its own defaults.
 func CopyFlags[T any](k *kong.Context, resource T) T {
 	declared := change.Of[T]()
 	for _, f := range k.Selected().Flags {

@@ -14,7 +14,7 @@ import (
 // ToStdio is the file name that means standard output or input.
 const ToStdio = "-"
 
-// OpenInput opens a text file named on the command line ("-" for standard input), and decodes it with input.Text.
+// OpenInput opens a text file named on the command line ("-" for standard input). It decodes gzip and UTF-16 to UTF-8.
 func OpenInput(name string) (io.ReadCloser, error) {
 	f, err := OpenBytes(name)
 	if err != nil {
@@ -87,7 +87,8 @@ func InFile(where string, err error) error {
 	return UsageError{fmt.Errorf("%s: %w", where, err)}
 }
 
-// NotThere checks, before a download, that the output file's folder exists and, without force, that the file does not.
+// NotThere returns an error if a download cannot be saved at path: the folder is missing, or the file already exists
+// and force is false.
 func NotThere(path string, force bool) error {
 	folder := filepath.Dir(path)
 	if _, err := os.Stat(folder); errors.Is(err, os.ErrNotExist) {

@@ -5,8 +5,9 @@ import "github.com/bursar-dev/bursar/client"
 // listCache holds the lists of resources that bursar apply has read since its last write, so that the passes over a
 // file read each kind of resource only once. A nil listCache caches nothing.
 type listCache struct {
-	Lists  map[[2]string]CachedList // Lists is keyed by account and kind of resource.
-	Caller *client.Me               // Caller is the token's identity, or nil until first read.
+	Lists map[[2]string]CachedList // Lists is keyed by account and resource type, such as "policies".
+	// Caller says whom the command's access token belongs to. It is nil until first read.
+	Caller *client.Me
 }
 
 // Forget discards all cached lists.
@@ -35,7 +36,8 @@ func (s *Conn) KeepLists() {
 	}
 }
 
-// StoredList holds an account's resources of one kind from before bursar apply wrote that kind. A nil list is empty.
+// StoredList holds an account's resources of one type, such as policies, as read before bursar apply began to write
+// that type. A nil *StoredList is empty.
 type StoredList struct {
 	Kind    string // Kind is the key of these resources in a configuration file, such as "policies".
 	Account string
@@ -59,8 +61,10 @@ func (l *StoredList) Find(name string) any {
 type RepeatsFunc func(account string, stored, write any) bool
 
 // ExistingCadences holds the cadences (reset periods) of an account's stored budgets, and the account's default
-// budgets. The map Of is keyed by a budget's identity without the time zone and the anchor.
+// budgets. The map Of is keyed by a name built from all that identifies a budget, except the time zone and the anchor
+// (the date that periods are aligned to).
 type ExistingCadences struct {
-	Of       map[string][]client.Cadence
-	Defaults map[[2]string][]client.Default // Defaults is keyed by a default's Subject and Under fields.
+	Of map[string][]client.Cadence
+	// Defaults is keyed by the subject that a default covers, such as end_user, and the entity below which it applies.
+	Defaults map[[2]string][]client.Default
 }

@@ -172,7 +172,7 @@ func FirstOf[T any](s *Conn, pages iter.Seq2[T, error], limit int) (items []T, t
 	return items[:limit], true, nil
 }
 
-// These constants are the default and maximum number of rows of a list that nodes keep in memory and do not paginate.
+// These constants are the default and maximum row counts for lists of recent items, which the API does not paginate.
 const (
 	usualRecent = 100
 	maxRecent   = 1_000

@@ -21,7 +21,7 @@ func forPeople[T any](columns []Column[T], rows []T) (shown []Column[T]) {
 		if len(rows) > 0 && !slices.ContainsFunc(rows, isFilled) {
 			continue
 		}
-		// "From DATE" would suggest that the limit starts later, but the date only sets the day on which it resets.
+		// Reword a period such as "month from DATE": the date only aligns the resets, and does not delay the limit.
 		if c.Title == "EVERY" {
 			cadence := c.Cell
 			c.Cell = func(row T) string { return strings.Replace(cadence(row), " from ", ", aligned to ", 1) }

@@ -10,7 +10,7 @@ import (
 )
 
 // ParseBudget parses a budget of the form METRIC=LIMIT/PERIOD[@MODEL,...], such as usd=5.00/month. Error messages begin
-// with the parsed text. The where argument names the budget's flag or line in a file, for warnings.
+// with the input text. The where argument names the budget's flag or line in a file, for warnings.
 func (s *Conn) ParseBudget(ctx context.Context, text, where string) (budget client.Budget, err error) {
 	name, rest, named := strings.Cut(text, "=")
 	amount, every, cut := strings.Cut(rest, "/")

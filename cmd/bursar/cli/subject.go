@@ -9,7 +9,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// Subject is a flag that holds one subject, such as end_user:u-17. NAME=VALUE is converted to the API's NAME:VALUE.
+// Subject is a flag that names whom or what a call is made for, such as end_user:u-17. NAME=VALUE is converted to the
+// API's NAME:VALUE.
 type Subject string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -23,7 +24,7 @@ func (s *Subject) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Subjects is a repeatable flag that maps the names of a call's subjects, such as end_user, to their values.
+// Subjects is a repeatable flag that says whom or what a call is made for. It maps a name such as end_user to a value.
 type Subjects map[string]string
 
 // Decode implements kong.MapperValue.
