@@ -20,11 +20,11 @@ type Account struct {
 	// Pseudonyms says which names the account stores as pseudonyms. It is nil if the account never used pseudonyms.
 	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"`
 
-	// AlignBudgets makes budgets follow the account's time zone. The field matters only for old log entries, which are
-	// applied under the rule replay.ProtectionsNeedPolicies.
+	// AlignBudgets makes budgets follow the account's time zone instead of UTC. The field matters only when old log
+	// entries are replayed (replay.ProtectionsNeedPolicies). Newer entries behave as if the field were true.
 	AlignBudgets bool `msgpack:"align_budgets,omitempty"`
 
-	// RefuseUnknownEntities makes nodes refuse a call whose check names no existing entity.
+	// RefuseUnknownEntities makes nodes refuse a call if none of the entities that the call names exists.
 	RefuseUnknownEntities bool `msgpack:"refuse_unknown_entities,omitempty"`
 }
 
@@ -83,19 +83,19 @@ type Deletion struct {
 	PurgeAt   int64         `msgpack:"p"`
 	PurgedAt  int64         `msgpack:"e,omitempty"`
 
-	// Rule and After say where an unfinished purge resumes. Rule names the next purge rule to run, and After is the
-	// last store key that the rule has visited.
+	// Rule and After say where an unfinished purge resumes. A purge is a list of rules, each of which removes one kind
+	// of the account's data. Rule names the rule to run next, and After is the last store key that the rule visited.
 	Rule  string `msgpack:"r,omitempty"`
 	After []byte `msgpack:"k,omitempty"`
 
 	// Scrub is the index of the log entry that asked the nodes to remove the purged account's bytes from their disks.
 	Scrub uint64 `msgpack:"x,omitempty"`
-	// Archived is true if the archive is known to have held files of the account. ArchiveCleared is true once the
-	// leader has deleted all of the account's files that the leader found in the archive.
+	// Archived is true if the archive, which keeps copies of old ledger files, is known to have held files of the
+	// account. ArchiveCleared is true once the leader has deleted all of the account's files that it found there.
 	Archived       bool `msgpack:"h,omitempty"`
 	ArchiveCleared bool `msgpack:"c,omitempty"`
-	// SealedRows preserves the counter that numbers the files of sealed rows. Without this copy, the counter would fall
-	// back after a restart if the newest file belonged to the purged account.
+	// SealedRows is the counter that numbers the files to which old audit entries and usage sums move. Without this
+	// copy, the counter would fall back after a restart if the newest file belonged to the purged account.
 	SealedRows uint64 `msgpack:"n,omitempty"`
 
 	// GraceMS is the length of the grace period before the purge, in milliseconds. It is zero until a restore from a
@@ -103,10 +103,10 @@ type Deletion struct {
 	GraceMS int64 `msgpack:"g,omitempty"`
 }
 
-// DeletedMessage returns the message that tells a user that the account was deleted and cannot be restored. The message applies
-// once the purge of the account has begun.
+// DeletedMessage returns the message that tells a user that the account was deleted and cannot be restored. The message
+// applies once the purge of the account has begun.
 func (d *Deletion) DeletedMessage() *message.Text {
-	// The day is no longer shown, but remains the second argument for the message's former wording.
+	// The message does not show day. Day stays the second argument, which the message's former wording uses.
 	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly)
 	return message.New("The account %[1]q was deleted on %[3]s, and its data cannot be restored.", d.Account, day, message.Time(d.DeletedAt))
 }

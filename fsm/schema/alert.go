@@ -24,7 +24,7 @@ type Alert struct {
 	Pseudonyms bool `msgpack:"p,omitempty"`
 }
 
-// IsCustomersSpike reports whether the alert tells a vendor about a spike in one customer's cost today.
+// IsCustomersSpike reports whether the alert is about a spike in one customer's cost today, not the whole account's.
 func (a *Alert) IsCustomersSpike() bool {
 	return a.Event == EventSpike && a.Target == a.Entity && a.Entity != a.Account
 }
@@ -100,6 +100,6 @@ type BudgetAlert struct {
 	End   int64 `msgpack:"e"`
 	// ExhaustedAt is the time at which the usage will reach the limit if spending continues at the present pace.
 	ExhaustedAt int64 `msgpack:"x,omitempty"`
-	// HasBookings is true if Used includes vendors' bills or manual ledger entries; see lease.Budget.Booked.
+	// HasBookings is true if Used includes costs other than calls: imported bills or manual ledger entries.
 	HasBookings bool `msgpack:"b,omitempty"`
 }

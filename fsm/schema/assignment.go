@@ -16,7 +16,7 @@ const AssignmentIDPrefix = "asg_"
 type Assignment struct {
 	// ID is the assignment's public identifier: "asg_" followed by a ULID.
 	ID string `msgpack:"id"`
-	// Num identifies the assignment in budget keys. The state machine assigns the number and never reuses a number.
+	// Num stands for the assignment in each lease.BudgetKey. The state machine assigns the number and never reuses it.
 	Num     uint64 `msgpack:"num"`
 	Account string `msgpack:"account"`
 	// Entity is the entity whose calls count against the limit. Calls of the entity's descendants count too.
@@ -46,46 +46,49 @@ type Assignment struct {
 	Policy string `msgpack:"policy,omitempty"`
 	// Models restricts the assignment to calls of the listed models. An empty list means that all models count.
 	Models Models `msgpack:"models,omitempty"`
-	// Subject restricts the assignment to the entity's calls that carry one tag value, such as one end user. The format
-	// is that of Spender.Subject.
+	// Subject restricts the assignment to the entity's calls that carry one tag value. The format is "name:value", as
+	// in "end_user:ada". Empty means no restriction.
 	Subject string `msgpack:"subject,omitempty"`
-	// Default is the ID of the default budget from which the assignment takes its terms. It is empty if the assignment
-	// was set individually.
+	// Default is the ID of the default budget, a template, from which the assignment takes its limit and other
+	// settings. It is empty if the assignment was set individually.
 	Default string `msgpack:"default,omitempty"`
-	// Guarantee is true if amounts allocated from this budget are reserved, so that other calls cannot spend them.
+	// Guarantee is true if each share of this budget that is allocated to a descendant entity is reserved for that
+	// entity, so that other calls cannot spend the share.
 	Guarantee bool `msgpack:"guarantee,omitempty"`
-	// NoGuarantee is true if guaranteed allocations were turned off. While both Guarantee and NoGuarantee are false, as
-	// in older records, the first allocation decides the setting. A write that sets neither keeps the stored setting.
+	// NoGuarantee is true if Guarantee was explicitly turned off. While both are false, as in older records, the first
+	// share that is allocated from this budget decides the setting. A write that sets neither keeps the stored setting.
 	NoGuarantee bool `msgpack:"no_guarantee,omitempty"`
-	// SharesCredits is true for a credit balance that has ever had an allocation, and for the hidden assignment of that
-	// balance's unallocated rest. It is false in older records. See fsm/budget_allocation_balance.go.
+	// SharesCredits is true for a prepaid balance from which a share was ever allocated to a descendant entity, and for
+	// the hidden assignment that limits the balance's unallocated part. It is false in older records. See
+	// fsm/budget_allocation_balance.go.
 	SharesCredits bool `msgpack:"shares_credits,omitempty"`
 	// RestOf is nonzero only in the hidden assignment that limits the unallocated rest of a pool, which is a budget
 	// that is divided into allocations. The value is the pool's Num. See fsm/budget_allocation_guarantee.go.
 	RestOf uint64 `msgpack:"rest_of,omitempty"`
 	// LowBalance is the credit balance at which the alert credit.low is sent. Zero turns the alert off.
 	LowBalance int64 `msgpack:"low_balance,omitempty"`
-	// OfView is true if the assignment was last written through an embedded view, which a vendor's customer uses. It is
-	// false in older records.
+	// OfView is true if the assignment was last written by a customer of the account, through a view of Bursar that is
+	// embedded in the account's own product. It is false in older records.
 	OfView bool `msgpack:"of_view,omitempty"`
 	// OfOperator is true if the cluster's operator set the assignment to cap an account's calls to a shared provider.
 	// See fsm/budget_provider.go.
 	OfOperator bool `msgpack:"of_operator,omitempty"`
-	// BirthFrom is the time after which every node starts each new period with a lease on part of the limit, without a
-	// log entry. BirthFrom is initially the time of creation. BirthFrom moves forward when the assignment changes from
-	// soft to hard or from unlimited to limited, because only then does the assignment begin to need leases.
+	// BirthFrom applies only to a hard limit (see Leased). In a period that begins after BirthFrom, each eligible node
+	// (see Node.BornWith) starts with a lease on part of the limit, without a log entry. BirthFrom is initially the
+	// time of creation. It moves forward when a soft or unlimited budget gets a hard limit, and so begins to need
+	// leases.
 	BirthFrom int64 `msgpack:"birth_from"`
 	CreatedAt int64 `msgpack:"created_at"`
 	UpdatedAt int64 `msgpack:"updated_at"`
 
-	// BackfillWithin names the customer whose ledger lines the backfill of earlier usage counts. It is empty if all
-	// lines count, and in older records.
+	// BackfillWithin is the ID of a customer entity. When usage from before the assignment's creation is counted, only
+	// ledger lines charged to that customer count. It is empty if all lines count, and in older records.
 	BackfillWithin string `msgpack:"backfill_within,omitempty"`
-	// Count says how far the backfill of earlier usage has progressed; see fsm/budget_count.go. It is zero in older
-	// records.
+	// Count says how far the summing of usage from before the assignment's creation has progressed; see
+	// fsm/budget_count.go. It is zero in older records.
 	Count BackfillState `msgpack:"count,omitempty"`
-	// CountsFrom is nonzero if the backfill needed ledger lines that no longer existed. The backfilled usage is then
-	// complete only from this time on.
+	// CountsFrom is nonzero if some usage from before the assignment's creation could not be counted, because the
+	// ledger lines no longer existed. The counted usage is then complete only from the time CountsFrom on.
 	CountsFrom int64 `msgpack:"counts_from,omitempty"`
 }
 
@@ -125,8 +128,8 @@ type Mode string
 const (
 	// Cap is an independent limit, which may be larger or smaller than the limits of ancestor entities.
 	Cap Mode = "cap"
-	// Allocated is a share of a pool. The pool is the nearest ancestor's assignment with the same capability, scope and
-	// cadence, or a credit balance if the balance is nearer.
+	// Allocated means that the limit is a share of the nearest ancestor's budget with the same capability, scope and
+	// cadence, or of an ancestor's prepaid balance if that balance is nearer.
 	Allocated Mode = "allocated"
 )
 

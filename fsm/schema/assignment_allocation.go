@@ -6,15 +6,16 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// A pool is an assignment that is divided into allocations. A pool that guarantees its allocations has a "rest": a
-// hidden assignment with a hard limit, which only calls without an allocation match. fsm/budget_allocation_guarantee.go
-// maintains the rest, and gives the formulas for the rest's limit and usage.
+// A pool is an assignment of which shares, called allocations, are given to descendant entities. A pool that reserves
+// those shares has a "rest": a hidden assignment with a hard limit, which only calls without an allocation match.
+// fsm/budget_allocation_guarantee.go maintains the rest, and gives the formulas for the rest's limit and usage.
 
-// RestSuffix is appended to a pool's ID to form the ID of the hidden assignment for the pool's unallocated rest.
+// RestSuffix is appended to a budget's ID to form the ID of the hidden assignment that limits the part of the budget
+// that is not allocated to descendant entities.
 const RestSuffix = ":unallocated"
 
-// ConfiguredID returns the ID by which users know the assignment. For the hidden assignment of a pool's unallocated
-// rest, ConfiguredID returns the pool's ID.
+// ConfiguredID returns the ID by which users know the assignment. For the hidden assignment that limits the unallocated
+// part of another budget, ConfiguredID returns that budget's ID.
 func (a *Assignment) ConfiguredID() string {
 	if a.RestOf == 0 {
 		return a.ID
@@ -25,14 +26,16 @@ func (a *Assignment) ConfiguredID() string {
 // HasGuaranteeSetting reports whether guaranteed allocations were ever turned on or off for the assignment.
 func (a *Assignment) HasGuaranteeSetting() bool { return a.Guarantee || a.NoGuarantee }
 
-// SetGuarantee turns guaranteed allocations on or off. The guarantee stays off for a budget without a hard limit.
+// SetGuarantee sets whether the shares that are allocated from the budget are reserved for their entities. The
+// guarantee stays off for a budget without a hard limit.
 func (a *Assignment) SetGuarantee(on bool) {
 	a.Guarantee = on && a.Leased()
 	a.NoGuarantee = !a.Guarantee
 }
 
-// KeepAllocationSettingsOf copies the allocation settings from the stored assignment that this assignment replaces. SharesCredits
-// is always copied. The guarantee is copied only if the new assignment does not turn the guarantee on or off.
+// KeepAllocationSettingsOf copies the allocation settings from the stored assignment that this assignment replaces.
+// SharesCredits is always copied. The guarantee is copied only if the new assignment does not turn the guarantee on or
+// off.
 func (a *Assignment) KeepAllocationSettingsOf(old *Assignment) {
 	a.SharesCredits = old.SharesCredits
 	if old.HasGuaranteeSetting() && !a.HasGuaranteeSetting() {

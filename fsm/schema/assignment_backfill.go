@@ -26,7 +26,8 @@ const (
 // IsUnfinished reports whether the budget is still waiting for the sum of the usage from before its creation.
 func (s BackfillState) IsUnfinished() bool { return s == BackfillDue || s == BackfillRunning }
 
-// KeepBackfillOf copies the backfill's settings and progress from the stored assignment that this assignment replaces.
+// KeepBackfillOf copies the settings and progress of the backfill, which counts usage from before a budget's creation,
+// from the stored assignment that this assignment replaces.
 func (a *Assignment) KeepBackfillOf(old *Assignment) {
 	a.Backfill = old.Backfill
 	a.BackfillWithin = old.BackfillWithin
@@ -64,8 +65,8 @@ func (s *BackfillSum) Key() BackfillKey {
 	}
 }
 
-// AmountOf returns the amount that an event adds to the sum. The caller must already know that the event belongs to the
-// sum's spender. If a call has several parts, each part counts under the part's own model.
+// AmountOf returns the amount that an event adds to the sum. The caller must already know that the event has the sum's
+// entity and tag value. If a call used several models, only the usage of the sum's models counts.
 func (s *BackfillSum) AmountOf(e *Event) (amount int64) {
 	isOfCustomer := s.Within == "" || slices.Contains(e.Chain, s.Within)
 	isOutOfScope := slices.ContainsFunc(s.Scope, func(id string) bool { return !slices.Contains(e.Chain, id) })
@@ -83,8 +84,8 @@ func (s *BackfillSum) AmountOf(e *Event) (amount int64) {
 	return amount
 }
 
-// AmountIn returns the amount of the sum's capability in a usage list. Vendors' bills count only if HasBookings is
-// true.
+// AmountIn returns the amount of the sum's capability in a usage list. Costs other than calls, such as imported bills,
+// count only if HasBookings is true.
 func (s *BackfillSum) AmountIn(usage []Quantity) int64 {
 	if !s.HasBookings() {
 		return AmountInPeriod(usage, s.Capability, 0, 0)
@@ -92,8 +93,8 @@ func (s *BackfillSum) AmountIn(usage []Quantity) int64 {
 	return AmountInPeriod(usage, s.Capability, s.Start, s.End)
 }
 
-// HasBookings reports whether the sum includes vendors' bills as well as calls. Bills count only in a period of at
-// least a month, and never in a provider's budget.
+// HasBookings reports whether the sum includes costs other than calls, such as imported bills. Such costs count only in
+// a period of at least a month, and never in a budget that limits the calls to one provider.
 func (s *BackfillSum) HasBookings() bool {
 	return HoldsAMonth(s.Start, s.End) && s.Spender().SubjectName() != SubjectProvider
 }
@@ -115,8 +116,8 @@ type SealedLines struct {
 	Used  []BackfillSum `msgpack:"u,omitempty"`
 }
 
-// EachSpender calls visit for each spender whose budgets may count the event: each entity of the event's chain and, if
-// withSubjects is true, each tag value at each entity. The event must contain real names, not pseudonyms.
+// EachSpender calls visit for each owner of budgets that may count the event: each entity that the event is charged to
+// and, if withSubjects is true, each tag value at each entity. The event must contain real names, not pseudonyms.
 func (e *Event) EachSpender(withSubjects bool, visit func(Spender)) {
 	var subjects []string
 	if withSubjects {

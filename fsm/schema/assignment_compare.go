@@ -39,7 +39,7 @@ func (a *Assignment) MeasuresSame(b *Assignment) bool {
 		slices.Equal(a.Models, b.Models)
 }
 
-// Alike reports whether two assignments count the same usage over the same periods, ignoring their policies.
+// Alike reports whether two assignments have the same capability, scope, models and periods. Policies are ignored.
 func (a *Assignment) Alike(b *Assignment) bool {
 	return a.Capability == b.Capability && a.Cadence.Normal() == b.Cadence.Normal() && slices.Equal(a.Scope, b.Scope) && slices.Equal(a.Models, b.Models)
 }
@@ -56,13 +56,14 @@ func (a *Assignment) CountsLike(b *Assignment) bool {
 	return a.Capability == b.Capability && slices.Equal(a.Models, b.Models)
 }
 
-// HasPeriodsLike reports whether two budgets of a member count the same usage over periods of the same length, in any time zone.
+// HasPeriodsLike reports whether two budgets of a member count the same capability and models over periods of the same
+// length, in any time zone.
 func (a *Assignment) HasPeriodsLike(b *Assignment) bool {
 	return a.CountsLike(b) && a.Cadence.Every == b.Cadence.Every && a.Cadence.Count == b.Cadence.Count
 }
 
-// HasSameTerms reports whether two assignments have the same limit, enforcement, alerts and carry-over. These are all the
-// terms that a default budget can set.
+// HasSameTerms reports whether two assignments have the same limit, enforcement, alerts and carry-over. These are all
+// the terms that a default budget can set.
 func (a *Assignment) HasSameTerms(other *Assignment) bool {
 	sameLimit := a.Limit == other.Limit && a.Unlimited == other.Unlimited && a.Enforcement == other.Enforcement
 	sameAlerts := slices.Equal(a.Thresholds, other.Thresholds) && a.LowBalance == other.LowBalance
@@ -83,8 +84,8 @@ func (a Assignment) WithTermsOf(budget *Assignment) *Assignment {
 	return &a
 }
 
-// Exceeds reports whether the assignment may allow calls that ceiling, a limit set by the vendor, would refuse. Raises
-// made through an embedded view count toward the assignment's limit. A nil ceiling is never exceeded.
+// Exceeds reports whether a budget that a customer set may allow calls that ceiling, the budget set by the customer's
+// vendor, would refuse. The customer's own temporary raises count toward the limit. A nil ceiling is never exceeded.
 func (a *Assignment) Exceeds(ceiling *Assignment) bool {
 	if ceiling == nil || !ceiling.Leased() {
 		return false

@@ -40,8 +40,8 @@ func (m Models) Key() string { return strings.Join(m, "\x00") }
 // which names a related model only to supply a fallback price, never matches.
 func (m Models) Has(name string) bool { return !modelname.IsStandIn(name) && m.covers(name) }
 
-// Lists reports whether the list covers a call's model under the model's own name, the name of the model that served
-// the call, or a name by which the call is priced.
+// Lists reports whether the list covers a call's model under any of its names: the given name, the name of the model
+// that served the call, or an alternative name under which the call's price is looked up (Conditions.PriceAs).
 func (m Models) Lists(model string, c *Conditions) bool {
 	return m.Has(model) || m.Has(c.Served) || slices.ContainsFunc(c.PriceAs, m.Has)
 }
@@ -66,8 +66,8 @@ func (m Models) ListsAt(v Version) func(model string, c *Conditions) bool {
 	}
 }
 
-// covers reports whether the list covers a model, without the test that excludes the names of fallback prices. Cluster
-// version 7 matched models in this way.
+// covers is like Has, but also matches the name of a related model that only supplies a fallback price. Cluster version
+// 7 matched models in this way.
 func (m Models) covers(name string) bool {
 	if _, ok := modelname.Tool(name); ok {
 		return m.match(name)
@@ -121,12 +121,12 @@ func (f *Faults) Models(field string, m Models) {
 // WithoutProvider returns the part of a model's name after the last slash, which drops any provider prefix.
 func WithoutProvider(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
 
-// Share returns the event's usage of a capability, counting only the models for which listed returns true. Usage that
-// belongs to none of the call's parts counts under the event's own model.
+// Share returns the event's usage of a capability, counting only the models for which listed returns true. A call may
+// consist of parts, each with its own model. Usage outside all parts counts under the event's top-level model.
 func (e *Event) Share(capability string, listed func(model string, c *Conditions) bool) (sum int64) {
 	own, rest := e.AsPart(), AmountOf(e.Usage, capability)
 	if parts := e.Parts(); len(parts) > 0 && parts[0].Model == own.Model {
-		// JoinParts has moved the event's own pricing conditions to the first part.
+		// JoinParts moved the top-level model's alternative names to the first part, and matching needs them.
 		own.Conditions = parts[0].Conditions
 	}
 	for _, p := range e.Parts() {

@@ -11,7 +11,8 @@ const (
 	MaxRaises = 16
 	// MaxReasonBytes limits the length of the reason that is given for a raise.
 	MaxReasonBytes = 1_000
-	// MaxEndsPerEntry limits how many raises one log entry ends. The next entry ends the remaining raises.
+	// MaxEndsPerEntry limits how many expired raises one log entry removes, and in how many budgets the entry renews or
+	// expires prepaid credits that are due. Later entries do the rest.
 	MaxEndsPerEntry = 64
 )
 
@@ -29,7 +30,7 @@ type Raise struct {
 
 	// Unasked is true if an approver granted the raise without a request.
 	Unasked bool `msgpack:"n,omitempty"`
-	// OfView is true if the raise was made through an embedded view, which a vendor's customer uses.
+	// OfView is true if a customer of the account made the raise, through a view embedded in the account's product.
 	OfView bool `msgpack:"v,omitempty"`
 }
 
@@ -37,7 +38,7 @@ type Raise struct {
 // to set budgets.
 func (r *Raise) Approved() bool { return r.Request != "" || r.Unasked }
 
-// IsOfView reports whether the raise was made through an embedded view.
+// IsOfView reports whether a customer made the raise, through a view embedded in the account's product.
 func (r Raise) IsOfView() bool { return r.OfView }
 
 // Check validates a new raise's ID, amount, end time and reason. It returns nil if the raise is valid.
@@ -80,8 +81,8 @@ type RaiseReceipt struct {
 	CreatedAt int64    `msgpack:"c"`
 }
 
-// MovedUsageRaiseID is the ID of the negative raise that deducts, from a member's new budget, the amount that the member
-// had used before moving to another team.
+// MovedUsageRaiseID is the ID of the negative raise that deducts, from a member's new budget, the amount that the
+// member had used before moving to another team.
 const MovedUsageRaiseID = "rse_moved"
 
 // MovedUsage returns the usage that a member brought from other teams into the period that begins at start.

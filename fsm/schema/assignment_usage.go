@@ -26,8 +26,8 @@ type CreditDebit struct {
 	CreatedAt int64  `msgpack:"t"`
 }
 
-// LeftBudget records the usage in the last period of a policy's budget that was deleted. The record keeps an entity
-// that leaves a plan and returns from getting the limit twice. End is the time at which the period ends.
+// LeftBudget records how much an entity had used of a policy's budget in the period in which the budget was deleted. So
+// an entity cannot get the limit twice by leaving a plan and returning. End is the time at which that period ends.
 type LeftBudget struct {
 	Capability string  `msgpack:"c"`
 	Cadence    Cadence `msgpack:"p"`
@@ -50,7 +50,7 @@ type ResumedUsage struct {
 }
 
 // Succession records that one budget period has replaced other periods, as when a customer's billing day changes. Usage
-// that names a replaced period counts in the new period. A Succession is never modified.
+// that is charged to a replaced period counts in the new period, To. A Succession is never modified.
 type Succession struct {
 	To lease.BudgetKey `msgpack:"t"`
 	// From lists the replaced periods, oldest first.

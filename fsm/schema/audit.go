@@ -11,8 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
-// AuditEntry records one accepted change of the configuration, or an fsm.Note, such as a refused request. Each entry is
-// part of the cluster's hash chain, and an account's entries are also part of that account's own hash chain.
+// AuditEntry records one accepted change of the configuration, or an action that changed nothing, such as a refused
+// request. Each entry is part of the cluster's hash chain, and an account's entries also form the account's own chain.
 type AuditEntry struct {
 	Seq   uint64 `msgpack:"seq"`
 	At    int64  `msgpack:"at"`
@@ -46,8 +46,8 @@ func (e *AuditEntry) Outcome() string {
 	return OutcomeOK
 }
 
-// HashedText returns the entry's fields as the tail of the JSON array that ChainAuditEntry hashes. The cluster's hash chain
-// and the account's hash chain cover the same text.
+// HashedText returns the entry's fields as the tail of the JSON array that ChainAuditEntry hashes. The cluster's hash
+// chain and the account's hash chain cover the same text.
 func (e *AuditEntry) HashedText() []byte {
 	if e.Legacy() {
 		current := e.InCurrentFormat()
@@ -81,20 +81,21 @@ func (e *AuditEntry) Follows(end TrailEnd, text []byte) bool {
 	if e.Account == "" {
 		return e.AccountSeq == 0
 	}
-	// An entry of the first release joins its account's chain only at an upgrade; see chainLegacyAudit in fsm.
+	// The first release kept no chain per account. Its entries stay unchained until an upgrade adds them
+	// (chainLegacyAudit in fsm), which is valid only while the account's chain is empty.
 	if e.Legacy() && e.AccountSeq == 0 {
 		return end.Seq == 0
 	}
 	return e.AccountSeq == end.Seq+1 && e.AccountHash == ChainAuditEntry(end.Hash, e.AccountSeq, text)
 }
 
-// Changes reports whether the audit entry records an accepted change to one of the targets, or an accepted change whose
-// documents contain one of the JSON strings in mentions.
+// Changes reports whether the audit entry records an accepted change whose Target is in targets, or whose From or To
+// document contains one of the JSON-encoded IDs in mentions.
 func (e *AuditEntry) Changes(targets []string, mentions [][]byte) bool {
 	if e.Outcome() == OutcomeRefused {
 		return false
 	}
-	// An erasure does not list the resources that it changed, so an erasure counts as a change of every resource.
+	// The erasure of a person's data does not list the resources that it changed, so it counts as changing them all.
 	if e.Action == ActionErase {
 		return true
 	}
@@ -128,8 +129,8 @@ func (e *AuditEntry) LegacyHash(before [32]byte) [32]byte {
 	return sha256.Sum256(AppendNumber(AppendText(AppendText(b, e.From), e.To), e.Index))
 }
 
-// InCurrentFormat returns the audit entry in today's format, which the API shows and the account's hash chain covers. An entry
-// of the first release gets a count of 1, and loses the needless escapes in its JSON documents.
+// InCurrentFormat returns the audit entry in today's format, which the API shows and the account's hash chain covers.
+// An entry of the first release gets a count of 1, and loses the needless escapes in its JSON documents.
 func (e AuditEntry) InCurrentFormat() AuditEntry {
 	if e.Legacy() {
 		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
@@ -137,9 +138,10 @@ func (e AuditEntry) InCurrentFormat() AuditEntry {
 	return e
 }
 
-// ChainAuditEntry returns the hash of an audit entry. The hash is the SHA-256 of a JSON array that holds the previous
-// entry's hash in hex (empty for the first entry), the sequence number and the entry's text. docs/audit.md specifies
-// the format, because outside auditors must compute the same hash from the API's responses.
+// ChainAuditEntry returns the hash of an audit entry: the SHA-256 of the flat JSON array [previous hash in hex, seq,
+// the entry's fields...]. The first entry's previous hash is "". The argument text is the already encoded rest of the
+// array after seq; see AuditEntry.HashedText. docs/audit.md specifies the format, because outside auditors must compute
+// the same hash from the API's responses.
 func ChainAuditEntry(before [32]byte, seq uint64, text []byte) [32]byte {
 	b := append(make([]byte, 0, 100+len(text)), `["`...)
 	if before != ([32]byte{}) {
@@ -240,8 +242,8 @@ type Revision struct {
 	// Targets lists the IDs of the resources, as AuditEntry.Target records them.
 	Targets []string `msgpack:"t,omitempty"`
 
-	// Mentions lists IDs that make the edit stale if a change of any resource mentions one of them. For example, a
-	// customer's sign-up is audited as a change of the entity, but mentions the policy whose bindings the sign-up
-	// changes.
+	// Mentions lists further IDs to watch. The edit is stale if a change in the account after Index has one of these
+	// IDs in its audit entry's From or To document, whatever the entry's Target. For example, a customer's sign-up for
+	// a policy has the customer as its Target, and the policy's ID only in a document.
 	Mentions []string `msgpack:"m,omitempty"`
 }

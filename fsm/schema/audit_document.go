@@ -204,7 +204,8 @@ type nodeDocument struct {
 	AdmittedAt string `json:"admitted_at"`
 	RemovedAt  string `json:"removed_at,omitempty"`
 
-	// SegmentsLost and ReplacedBy are copied from the command fsm.RemoveNode.
+	// SegmentsLost counts the ledger files of which the remaining nodes had no verified copy when this node was
+	// removed. ReplacedBy names the node that takes this node's place.
 	SegmentsLost int    `json:"segments_lost,omitempty"`
 	ReplacedBy   string `json:"replaced_by,omitempty"`
 	Removing     bool   `json:"removing,omitempty"`
@@ -269,7 +270,8 @@ type SecretURL struct {
 	Sealed string
 }
 
-// MarshalJSON writes the URL unmasked, as old log entries require under the rule replay.AuditKeepsURLs.
+// MarshalJSON writes the URL unmasked. Replaying old log entries needs this, because their audit entries kept the full
+// URL (replay.AuditKeepsURLs).
 func (u SecretURL) MarshalJSON() ([]byte, error) { return json.Marshal(u.URL) }
 
 // MaskURLs masks each SecretURL in the two documents of an audit entry, in place. Different URLs may have the same

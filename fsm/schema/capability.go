@@ -19,7 +19,8 @@ type Capability struct {
 	// FromCost holds the rates at which the capability is derived from a call's cost. If nil, callers give the amounts.
 	FromCost *Derivation `msgpack:"from_cost,omitempty"`
 
-	// Before is the value that FromCost had until RateSince, in Unix milliseconds. A command sets neither field.
+	// Before holds the previous rates per dollar, which applied until RateSince, in Unix milliseconds. The state
+	// machine sets both fields; a command sets neither.
 	Before    *Derivation `msgpack:"before,omitempty"`
 	RateSince int64       `msgpack:"rate_since,omitempty"`
 
@@ -27,8 +28,8 @@ type Capability struct {
 	// price. In a command, nil keeps the stored prices.
 	Features *FeaturePrices `msgpack:"features,omitempty"`
 
-	// FormerSlice is the result of SliceSize before the capability last changed, and keeps that result from falling. A
-	// command never sets this field.
+	// FormerSlice is the size of an unrequested lease (SliceSize) before the capability last changed. SliceSize never
+	// returns less. A command never sets this field.
 	FormerSlice int64 `msgpack:"former_slice,omitempty"`
 }
 
@@ -99,7 +100,7 @@ func (c *Capability) AdmittedAt(at int64) *Capability {
 // a few seconds at the pace that would spend the whole limit. A node gets more only on demand (rule N11 in
 // enforcer/LEASES.md). For example:
 //
-//	$20 a day            $2, because a slice is at most limit/2S
+//	$20 a day            $2, because a slice is at most half of one of five equal shares of the limit
 //	$10,000 prepaid      $5
 //	$1,000 a minute      $66.66, which lasts four seconds
 

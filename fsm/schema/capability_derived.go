@@ -27,8 +27,8 @@ const (
 )
 
 // MetadataRate, followed by a capability's ID, is the metadata key under which a ledger line records the rates that
-// derived the capability. The value is one rate for the whole call, or a comma-separated list of the call's own rate
-// and each part's rate. An amount that the sender gave has no rate.
+// converted its cost to that capability. The value is one rate for the whole call, or a comma-separated list: the rate
+// for cost outside the call's parts, then each part's rate. The rate is empty where the caller reported the amount.
 const MetadataRate = "bursar.rate."
 
 // CostRate is how many units of a capability one dollar of cost uses, in billionths.
@@ -69,7 +69,7 @@ type Derivation struct {
 	Rate CostRate `msgpack:"r"`
 	// Exceptions gives some models other rates. The first exception that lists a model applies.
 	Exceptions []RateException `msgpack:"e,omitempty"`
-	// End is set only in a command, and stops deriving the capability from cost.
+	// End is true only in a command, where it asks to stop computing the capability from cost.
 	End bool `msgpack:"x,omitempty"`
 }
 
@@ -101,11 +101,12 @@ func (d *Derivation) String() string {
 	return strings.Join(all, "; ")
 }
 
-// LineRates holds the rates that a ledger line records for one derived capability, as text. It has one element for the
-// whole call, or else the call's own rate followed by each part's rate; see MetadataRate.
+// LineRates holds, as text, the rates that converted a ledger line's cost to one capability, such as credits. It has
+// one element for the whole call, or else the rate for cost outside the call's parts, followed by each part's rate.
 type LineRates []string
 
-// Text returns the recorded rates of one part of a call, or "" if there are none. Part -1 stands for the call itself.
+// Text returns the recorded rates of one part of a call, or "" if there are none. Part -1 is the usage outside all
+// parts.
 func (l LineRates) Text(part int) string {
 	if len(l) == 1 {
 		return l[0]
@@ -116,10 +117,12 @@ func (l LineRates) Text(part int) string {
 	return l[part+1]
 }
 
-// At returns the rate per dollar of one part of a call, or false if there is none. Part -1 stands for the call itself.
+// At returns the rate per dollar of one part of a call, or false if there is none. Part -1 is the usage outside all
+// parts.
 func (l LineRates) At(part int) (CostRate, bool) { return ParseCostRate(l.Text(part)) }
 
-// IsGiven reports whether the sender gave a part's amount, so that no rate derived it. Part -1 is the call itself.
+// IsGiven reports whether the caller reported the amount for one part of a call, so that no rate computed the amount.
+// Part -1 is the usage outside all parts.
 func (l LineRates) IsGiven(part int) bool {
 	return l.Text(part) == "" || strings.HasSuffix(l.Text(part), FeaturePriceSeparator)
 }
@@ -132,8 +135,8 @@ func (e *Event) SetRates(id string, rates LineRates) {
 }
 
 // Derive computes a priced event's amount of a capability from the event's cost, adds the amount to the usage, and
-// returns it. An amount that the sender gave stays, and an amount from an earlier Derive is recomputed. ok is false if
-// the event ends up without an amount. An event whose model has no price gets only the rates, for a later repricing.
+// returns it. An amount that the caller reported stays, and an amount from an earlier Derive is recomputed. ok is false
+// if the event gets no amount. If the model has no price, only the rates are recorded, for a later repricing.
 func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, ok bool) {
 	if e.Model == "" && len(e.Parts()) == 0 && !HasCapability(e.Usage, CapUSD) {
 		return AmountOf(e.Usage, c.ID), HasCapability(e.Usage, c.ID)
@@ -161,7 +164,7 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 	if len(parts) > 0 {
 		b := *e.Billing
 		if b.Parts, e.Billing = parts, &b; parts[0].Model == own.Model {
-			// JoinParts has moved the call's own conditions to the first part.
+			// JoinParts moved the top-level model's alternative names to the first part, and rateOf needs them.
 			own.Conditions = parts[0].Conditions
 		}
 	}

@@ -25,7 +25,8 @@ import (
 const (
 	// maxFormerRates is how many replaced price lists a capability keeps, for open reservations and late events.
 	maxFormerRates = 32
-	// FeaturePriceSeparator separates a feature from its price in a ledger line's metadata. No capability's ID contains the mark.
+	// FeaturePriceSeparator separates a feature from its price in a ledger line's metadata, as in "images*10". No
+	// capability's ID contains this character.
 	FeaturePriceSeparator = "*"
 )
 
@@ -34,7 +35,7 @@ type FeatureRate struct {
 	Feature string `msgpack:"f"`
 	// Rate is the price of one whole unit of the feature.
 	Rate CostRate `msgpack:"r"`
-	// Decimals is copied from the feature's own capability. A command leaves the field out.
+	// Decimals is the number of decimals in the feature's amounts. The state machine fills it in; a command does not.
 	Decimals uint8 `msgpack:"d,omitempty"`
 }
 
@@ -94,8 +95,8 @@ func (all FeatureRates) UsedIn(usage []Quantity) (used FeatureRates) {
 	return used
 }
 
-// charge adds the price of a usage's features to the usage, as an amount of the given capability. An amount that the
-// sender gave stays instead. charge also returns the features' prices as text, for the ledger line's metadata.
+// charge prices the features in usage, such as images, and adds the total to usage as an amount of the capability c,
+// unless the caller already reported that amount. It also returns the prices as text, for the ledger line's metadata.
 func (all FeatureRates) charge(usage []Quantity, c *Capability) (_ []Quantity, text string) {
 	isGiven := HasCapability(usage, c.ID)
 	var price int64
@@ -156,9 +157,9 @@ func (p *FeaturePrices) FollowedBy(rates FeatureRates, now int64) *FeaturePrices
 	return &FeaturePrices{Rates: rates, Former: append(slices.Clip(former), FormerRates{p.Now(), now})}
 }
 
-// DeriveWith adds the event's amount of a computed capability to its usage, and returns the amount. features is the
-// price list for this call. If the call used a listed feature, the features' prices give the amount. Otherwise the
-// amount is derived from cost, as in Derive.
+// DeriveWith computes the event's amount of a capability such as credits, adds the amount to the usage, and returns it.
+// features is the price list for this call. If the call used a listed feature, such as images, the features' prices
+// give the amount. Otherwise the amount is computed from cost, as in Derive.
 func (e *Event) DeriveWith(features FeatureRates, c *Capability, estimated EstimatedCosts) (amount int64, ok bool) {
 	if c.Features == nil {
 		return e.Derive(c, estimated)
@@ -202,7 +203,7 @@ func (e *Event) priceFeatures(features FeatureRates, c *Capability) {
 	if len(parts) == 0 {
 		e.Usage, rates[0] = features.charge(e.Usage, c)
 	} else {
-		// JoinParts has moved all usage of features into the parts.
+		// JoinParts moved all usage of features into the call's parts, so the parts' prices add up to the whole price.
 		var sum int64
 		for i := range parts {
 			parts[i].Usage, rates[i+1] = features.charge(parts[i].Usage, c)

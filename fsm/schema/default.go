@@ -41,8 +41,8 @@ type Default struct {
 	// TeamLimits overrides the limits for the members of some teams. The list is sorted by entity, then by budget.
 	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"`
 
-	// CustomerManaged lets a vendor's customer change the default, and exceed the default's limits, through an embedded
-	// view. See fsm/embed_ceiling.go.
+	// CustomerManaged lets a customer of the account change the default, and exceed the default's limits, through a
+	// view that is embedded in the account's own product. See fsm/embed_ceiling.go.
 	CustomerManaged bool `msgpack:"customer_managed,omitempty"`
 
 	// Backfill makes each new budget start with the usage so far in its period; see fsm/budget_default_backfill.go.
@@ -82,9 +82,9 @@ func (d *Default) Equal(other *Default) bool {
 			func(a, b Assignment) bool { return a.MeasuresSame(&b) && a.HasSameTerms(&b) })
 }
 
-// HadHardLimitLike reports whether the stored default already gave the spenders of its replacement, next, a hard limit that
-// measures the same usage as budget. If budget has a limit of zero, the stored limit must be zero too. The receiver may
-// be nil.
+// HadHardLimitLike reports whether the stored default d, which next replaces, applies to the same entities or tag and
+// already has a hard limit on the same usage as budget. If budget's limit is zero, the stored limit must be zero too.
+// The receiver may be nil.
 func (d *Default) HadHardLimitLike(next *Default, budget *Assignment) bool {
 	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
 		return false

@@ -18,7 +18,7 @@ type Segment struct {
 	// FirstSettled and LastSettled are the earliest and the latest time at which a line of the segment was written.
 	FirstSettled int64 `msgpack:"s"`
 	LastSettled  int64 `msgpack:"t"`
-	// Archive names the archive that holds a copy of the file, and the cluster that put it there; see fsm.ArchiveMark.
+	// Archive holds the location of the file's archived copy, a NUL byte, and the ID of the cluster that made the copy.
 	Archive string `msgpack:"r,omitempty"`
 
 	Digests []StatementDigest `msgpack:"d,omitempty"`

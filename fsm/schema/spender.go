@@ -31,16 +31,17 @@ func (sp Spender) MemberEmail() (email string, isMember bool) {
 // Folded returns the spender with its tag value in canonical form, so that all spellings of the value compare equal.
 func (sp Spender) Folded() Spender { return Spender{sp.Entity, FoldedSubject(sp.Subject)} }
 
-// Pool returns the key of the set of tag values to which the spender belongs.
+// Pool returns the spender's entity and tag name, which together identify all values of that tag at that entity.
 func (sp Spender) Pool() PoolKey { return PoolKey{sp.Entity, sp.SubjectName()} }
 
-// IsSharedByUnknownNames reports whether the spender is the catch-all for unknown entity names; see SharedUnknownName.
+// IsSharedByUnknownNames reports whether the spender is the catch-all for calls that name a nonexistent entity, and
+// whose name cannot have a budget of its own; see SharedUnknownName.
 func (sp Spender) IsSharedByUnknownNames() bool {
 	name, value, _ := strings.Cut(sp.Subject, ":")
 	return IsUnknownSubject(name) && value == SharedUnknownName
 }
 
-// PoolKey identifies the set of all values of one tag at one entity. It is unrelated to the pools of allocations.
+// PoolKey identifies the set of all values of one tag at one entity. It is unrelated to budgets that are called pools.
 type PoolKey struct{ Entity, Name string }
 
 // NormalSubject returns a "name:value" tag as Spender.Subject stores the tag. A member's email address is converted to
@@ -55,10 +56,11 @@ func NormalSubject(subject string) string {
 // A call may name an entity that does not exist. The name then counts as a value of one of these built-in tags, so that
 // default budgets still limit the call.
 const (
-	// SubjectUnknownEntity is the tag for unknown names that get the default budgets of entities within a customer.
+	// SubjectUnknownEntity is the tag for a nonexistent entity that is limited by the default budgets for entities
+	// within a customer.
 	SubjectUnknownEntity = "unknown_entity"
-	// SubjectUnknownCustomer is the tag for unknown names that get the default budgets of customers. A call has this
-	// tag only if the call names no existing entity at all.
+	// SubjectUnknownCustomer is the tag for a nonexistent entity that is limited by the default budgets for customers.
+	// A call has this tag only if the call names no existing entity at all.
 	SubjectUnknownCustomer = "unknown_customer"
 )
 
@@ -79,8 +81,8 @@ func (a Assignment) Detached(now int64) *Assignment {
 	return &a
 }
 
-// GeneratedAssignmentID returns a deterministic ID for an assignment that the state machine creates by itself, such as from a
-// default or a policy. The ID is built from the log's time and the assignment's number.
+// GeneratedAssignmentID returns a deterministic ID for an assignment that the state machine creates by itself, such as
+// from a default or a policy. The ID is built from the log's time and the assignment's number.
 func GeneratedAssignmentID(now int64, num uint64) string {
 	var u ulid.ULID
 	// SetTime cannot fail, because MaxCommandTime keeps the log's time within the range of a ULID.

@@ -110,7 +110,7 @@ func MonthOf(timezone period.Zone, month string) (from, to int64, err error) {
 	if bad != nil {
 		return 0, 0, Invalid("month", "%q is not a month. Write it as 2026-10.", month)
 	}
-	// The 15th day in UTC falls within the same month in every time zone.
+	// Look the month up by its 15th day in UTC, which falls within the same month in every time zone.
 	middle := t.AddDate(0, 0, 14).UnixMilli()
 	if middle < period.MinTime || middle > period.MaxTime {
 		return 0, 0, Invalid("month", "The month %q is outside the years 2 to 9998. Check the year.", month)
@@ -148,7 +148,8 @@ type StatementTotal struct {
 // Total returns the amount that the statement adds to the opening balance: the usage plus the adjustments.
 func (t *StatementTotal) Total() int64 { return t.Closing - t.Opening }
 
-// IsBalanced reports whether the closing balance equals the opening balance plus usage and adjustments, without overflow.
+// IsBalanced reports whether the closing balance equals the opening balance plus usage and adjustments, without
+// overflow.
 func (t *StatementTotal) IsBalanced() bool {
 	var sum RollupSum
 	for _, n := range []int64{t.Opening, t.Usage, t.Adjustments} {
@@ -162,8 +163,8 @@ func (t *StatementTotal) IsBalanced() bool {
 // adjustments take the kind of the correcting ledger line: KindVoid, KindAdjust or KindReprice.
 const AdjustmentLate = "late"
 
-// StatementRow is the sum of the ledger lines that share one row of a statement. A usage row is described by Entity,
-// Name and Model. An adjustment row also sets Kind, Period and Reason.
+// StatementRow is one row of a monthly statement. A usage row sums the ledger lines with the same Group, Entity, Model
+// and Markup. The lines of an adjustment row also have the same Kind, Period and Reason.
 type StatementRow struct {
 	Kind string `msgpack:"k,omitempty"`
 	// Period is the start of the month that an adjustment corrects, in Unix milliseconds.
@@ -194,7 +195,7 @@ type StatementRows struct {
 	// after the entities' metadata has changed.
 	Centers []CostCenter `msgpack:"c,omitempty"`
 
-	// Parts holds a separate share of the statement for each billed entity; see fsm/statement_part.go.
+	// Parts holds, for each entity that is billed separately, the sums of its ledger lines; see fsm/statement_part.go.
 	Parts []StatementPart `msgpack:"p,omitempty"`
 	// Buyers holds the entities' billing addresses, copied from the invoice settings when the statement is finalized.
 	Buyers Buyers `msgpack:"b,omitempty"`
@@ -208,7 +209,7 @@ func (r *StatementRows) CheckSize() error {
 		err.Numbers["rows"] = int64(n)
 		return err
 	}
-	// The entities' parts are left out of this size, because fsm.FitParts limits the parts separately.
+	// The per-entity sums in Parts are left out of this size, because fsm.FitParts limits them separately.
 	data, err := EncodeValue(&StatementRows{Usage: r.Usage, Adjustments: r.Adjustments, Centers: r.Centers})
 	if err != nil {
 		return err
@@ -256,8 +257,8 @@ type StatementLayout struct {
 	// EntityType puts each ledger line in the row of the first entity of this type that the line is charged to, or in a
 	// row without an entity. If EntityType is empty, Depth chooses the row.
 	EntityType string `msgpack:"t,omitempty"`
-	// Depth puts each ledger line in the row of the ancestor of the line's first entity at this many levels below the
-	// root. An entity nearer to the root gets its own row. Zero puts the whole account in one row.
+	// Depth groups ledger lines by a level of the entity tree, where the root is level 0. A line counts under its first
+	// entity's ancestor at that level, or under the entity itself if that is nearer to the root.
 	Depth int `msgpack:"d,omitempty"`
 	// MergeModels sums the ledger lines of all models into one row, in place of one row for each model.
 	MergeModels bool `msgpack:"m,omitempty"`

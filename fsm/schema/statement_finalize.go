@@ -45,8 +45,8 @@ func (r *Rollup) AddRow(row *StatementRow) {
 	}
 }
 
-// RemoveAndCompare removes a capability's sum from the rollup, and reports whether the sum equals amount. A missing sum counts as
-// 0.
+// RemoveAndCompare removes a capability's sum from the rollup, and reports whether the sum equals amount. A missing sum
+// counts as 0.
 func (r *Rollup) RemoveAndCompare(capability string, amount int64) bool {
 	for i := range r.Sums {
 		if r.Sums[i].Capability == capability {

@@ -101,7 +101,8 @@ type Invoice struct {
 	Capability string `msgpack:"m"`
 
 	Style InvoiceStyle `msgpack:"y,omitempty"`
-	// Derived lists the statement's capabilities that are computed from the cost, and would therefore reveal the cost.
+	// Derived lists the capabilities, such as credits, that are computed from the cost. An invoice hides their amounts,
+	// which would reveal the cost.
 	Derived []string `msgpack:"v,omitempty"`
 
 	// UnitPrices is true if the invoice's rows are printed with unit prices.
@@ -133,7 +134,8 @@ func (n *NumberSequence) Number() string {
 	return n.Prefix + strings.Repeat("0", max(0, n.Digits-len(digits))) + digits
 }
 
-// InvoiceNumberFault explains why an invoice number is too long or has invalid characters. It returns nil for a valid number.
+// InvoiceNumberFault explains why an invoice number is too long or has invalid characters. It returns nil for a valid
+// number.
 func InvoiceNumberFault(number string) *message.Text {
 	return cmp.Or(lengthFault("invoice number", number, MaxNumberBytes), TextFault("invoice number", number))
 }

@@ -106,8 +106,8 @@ func (p *Payable) billed(n *big.Int) *big.Int {
 	return scaled(n, cmp.Or(p.ExchangeRate, WholeRate), p.Step)
 }
 
-// ComputePayable computes the amounts in the statement's Payable from the statement's rows. It returns an error if a row's
-// charge, a subtotal or a total overflows an int64.
+// ComputePayable computes the amounts in the statement's Payable from the statement's rows. It returns an error if a
+// row's charge, a subtotal or a total overflows an int64.
 func (s *Statement) ComputePayable() error {
 	if s.Payable == nil {
 		return nil
