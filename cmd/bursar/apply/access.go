@@ -17,9 +17,10 @@ import (
 // policyEntry is a policy as a configuration file lists it.
 type policyEntry struct {
 	client.Policy
-	Observe   bool     `json:"observe"`              // Observe is short for "mode: observe".
-	FullHolds bool     `json:"full_holds"`           // FullHolds is short for "holds: full".
-	Bind      []string `json:"bind" entity:"entity"` // Bind replaces the bound entities; nil keeps them.
+	Observe   bool `json:"observe"`    // Observe is short for "mode: observe".
+	FullHolds bool `json:"full_holds"` // FullHolds is short for "holds: full".
+	// Bind lists all the entities that the policy is to govern. If Bind is nil, the stored list is kept.
+	Bind []string `json:"bind" entity:"entity"`
 }
 
 // lastDefaultPolicy returns the ID of the last policy that the file marks as the account's default, or "" if none is.
@@ -64,7 +65,8 @@ func (w *fileWriter) policy(ctx context.Context, p *policyEntry) error {
 	return w.bind(ctx, p, w.done.pruning != nil)
 }
 
-// PutPolicy writes a policy. A budget that names no time zone or anchor inherits them from the stored policy.
+// PutPolicy writes a policy. A budget that omits its time zone or anchor (the date that its periods are aligned to)
+// inherits them from the stored policy.
 func PutPolicy(ctx context.Context, s *cli.Conn, account string, p client.Policy) (client.Policy, error) {
 	if len(p.Budgets) > 0 {
 		stored, err := listedOr(ctx, s, account, p.ID, s.Policy)
@@ -99,13 +101,16 @@ func (w *fileWriter) bind(ctx context.Context, p *policyEntry, addFirst bool) er
 	}
 	isUnbound := len(bound.Entities)+len(bound.Keys) == 0
 	switch {
-	case isSame && isUnbound && w.s.Listed.Find(p.ID) != nil: // The policy has no bindings to take over.
+	// With no bindings, a write would change nothing, not even who is recorded as having set them.
+	case isSame && isUnbound && w.s.Listed.Find(p.ID) != nil:
 		noteUnchanged(w.s)
 		return nil
-	case isSame && !isUnbound && len(bound.Customers) == 0: // A higher role takes over the bindings by writing.
+	// Write the same bindings anyway, so that a user with a higher role is recorded as having set them.
+	case isSame && !isUnbound && len(bound.Customers) == 0:
 		noteUnchanged(w.s)
 		return rewrite(w.s, put)
-	case isSame && len(bound.Customers) > 0: // A write would only warn that the customers stay bound.
+	// Skip the write, which would only warn that customers on plans stay bound.
+	case isSame && len(bound.Customers) > 0:
 		noteUnchanged(w.s)
 		return nil
 	case w.s.IsDryRun:
@@ -131,13 +136,14 @@ func except(ids, others []string) []string {
 // isLiveKey reports whether a key is neither revoked nor the child of another key.
 func isLiveKey(k *client.Key) bool { return k.Status != string(access.Revoked) && k.Parent == "" }
 
-// isSharedKey reports whether a key is live and belongs to no person. A file's entries refer only to such keys.
+// isSharedKey reports whether an API key is unrevoked, has no parent key and belongs to no person. A configuration
+// file's entries refer only to such keys.
 func isSharedKey(k *client.Key) bool {
 	isPersonal := k.Member != nil || k.Owner != nil || k.SignIn
 	return isLiveKey(k) && !isPersonal
 }
 
-// sharedKeysAt returns an entity's shared keys by name. If two keys have the same name, the first key wins.
+// sharedKeysAt returns an entity's non-personal API keys by name. If two keys have the same name, the first key wins.
 func (w *fileWriter) sharedKeysAt(ctx context.Context, entity string) (map[string]*client.Key, error) {
 	if w.keysAt == nil {
 		w.keysAt = map[string]map[string]*client.Key{}
@@ -193,7 +199,7 @@ func (w *fileWriter) key(ctx context.Context, entry *client.Key) error {
 	} else {
 		written, err = w.changeKey(ctx, k, *present)
 	}
-	if err == nil && !s.IsDryRun { // The file may list the same key again.
+	if err == nil && !s.IsDryRun { // Remember the written key, because the file may list the same key again.
 		byName[k.Name] = &written
 	}
 	return err
@@ -223,8 +229,9 @@ func (w *fileWriter) createKey(ctx context.Context, k client.Key) (client.Key, e
 	return made, err
 }
 
-// changeKey writes an existing key if the file's entry differs from the stored key, or if the write may take over a
-// setting from a lower admin or a customer.
+// changeKey writes an existing key if the file's entry differs from the stored key. It also writes an unchanged key
+// that has policies or a budget that never resets, because the write may transfer control of those settings from a
+// lower-level admin or a customer to the user.
 func (w *fileWriter) changeKey(ctx context.Context, k, present client.Key) (client.Key, error) {
 	s := w.s
 	k.ID = present.ID
@@ -257,7 +264,7 @@ func completedKey(s *cli.Conn, k, present client.Key) client.Key {
 		k.Policies = append([]string{}, present.Policies...)
 	}
 	k.ExpiresAt = cmp.Or(k.ExpiresAt, present.ExpiresAt)
-	// A policy may shorten a key's lifetime.
+	// A policy may have shortened the key's lifetime, so a dry run does not report a later expiry as a change.
 	if s.IsDryRun && present.RotationRenews && k.ExpiresAt.After(*present.ExpiresAt) {
 		k.ExpiresAt = present.ExpiresAt
 	}

@@ -14,12 +14,12 @@ import (
 )
 
 // A dry run creates nothing, so the preview of a write cannot see the objects that earlier entries of the file would
-// create. Each preview request therefore asks the cluster to assume the earlier writes that matter. Those writes create
-// the objects that the previewed write refers to, and the rules (such as budgets) that apply at its entity.
+// create. Each preview request therefore asks the cluster to treat the relevant earlier writes as done. Those writes
+// create the objects that the previewed write refers to, and the budgets and other rules that apply at its entity.
 
 // These constants limit the number and the total size of the earlier writes that are sent with one preview request.
 const (
-	maxAssumed      = 100 // The API accepts no more writes.
+	maxAssumed      = 100 // The API accepts at most this many earlier writes with one preview.
 	maxAssumedBytes = 256 << 10
 )
 
@@ -48,7 +48,8 @@ func (w *plannedWrite) placesOf(item change.Object) []string {
 		return change.Texts(item["entities"])
 	case place != "":
 		return []string{place}
-	case w.isRule(item), w.kind.key == "policies" && w.isStored: // An existing policy may be bound to any entity.
+	// A stored policy may be bound to any entity, so it counts as taking effect in the whole account.
+	case w.isRule(item), w.kind.key == "policies" && w.isStored:
 		return []string{w.account}
 	}
 	return nil
@@ -81,21 +82,25 @@ func appendTexts(all []string, value any) []string {
 	return all
 }
 
-// creation is an object that the file would create. The items of a bulk write share one Write, which has no body.
+// creation is an object that a dry run has found the file would create. The objects of one bulk request share a write
+// without a body, which is later rebuilt from only the objects that a preview needs.
 type creation struct {
-	write  *client.Write
-	kind   *kind
-	item   json.RawMessage // item is one item of a bulk write, or one entity that a policy is bound to.
-	names  []string        // names lists the strings in the path and the body, which may be IDs.
-	number int             // number orders the creations as the file would write them.
+	write *client.Write
+	kind  *kind
+	item  json.RawMessage // item is one item of a bulk write, or one entity that a policy is bound to.
+	// names lists the strings in the write's path and body. Each may be the ID of an object that this object needs.
+	names  []string
+	number int // number orders the creations as the file would write them.
 }
 
 // creations indexes the objects that a file would create in one account, or at the cluster level.
 type creations struct {
-	byID    map[string][]*creation
-	at      map[string][]*creation    // at lists new rules, such as budgets, by the entity they are set on.
-	below   map[[2]string][]*creation // below lists the first new rules under an entity, by entity and kind.
-	parents map[string]string         // parents maps the ID of each new entity to its parent's ID.
+	byID map[string][]*creation
+	// at lists the new budgets, bindings and other rules by the ID of the entity that they are set on.
+	at map[string][]*creation
+	// below lists up to maxAssumed new rules that are set on an entity's descendants, by entity ID and resource type.
+	below   map[[2]string][]*creation
+	parents map[string]string // parents maps the ID of each new entity to its parent's ID.
 	stored  *entityTree
 }
 
@@ -124,16 +129,19 @@ func (in *creations) chain(ctx context.Context, place string) (ids []string) {
 	return append(ids, account)
 }
 
-// familyOf names the group of resource types whose rules can override each other. Policies and bindings are one group.
+// familyOf returns a key shared by resource types whose settings can override each other. Policies and their bindings
+// share one key, and every other type has its own.
 func familyOf(k *kind) string { return strings.Replace(k.key, "bindings", "policies", 1) }
 
-// assumptions records the objects that a dry run would have created so far, for later previews to assume.
+// assumptions records the objects that a dry run would have created so far, so that later previews can ask the cluster
+// to treat those objects as existing.
 type assumptions struct {
 	reader    *cli.Conn
 	byAccount map[string]*creations
 	count     int
 
-	ofCluster      []client.Write // ofCluster lists the first writes that create objects outside any account.
+	// ofCluster lists the writes that create objects outside any account, as many as fit into one preview request.
+	ofCluster      []client.Write
 	ofClusterBytes int
 }
 
@@ -190,8 +198,8 @@ func (a *assumptions) add(ctx context.Context, w *plannedWrite) {
 	}
 }
 
-// before returns the earlier writes that the preview of a write must assume. isCut is true if some needed writes were
-// left out, because of maxAssumed or maxAssumedBytes.
+// before returns the file's earlier writes that the cluster must treat as done when it previews w. isCut is true if
+// some needed writes were left out, because of maxAssumed or maxAssumedBytes.
 func (a *assumptions) before(ctx context.Context, w *plannedWrite) (writes []client.Write, isCut bool) {
 	cluster, in := a.in(""), a.in(w.account)
 	n := &needs{
@@ -219,7 +227,7 @@ func (a *assumptions) before(ctx context.Context, w *plannedWrite) (writes []cli
 	return n.inOrder(), n.isCut
 }
 
-// needs collects the not yet created objects that the preview of one write must assume.
+// needs collects the objects that do not exist yet, but that the preview of one write must treat as existing.
 type needs struct {
 	scopes  []*creations // scopes indexes the new objects of the cluster and of the write's account.
 	isNamed map[string]bool
@@ -241,7 +249,7 @@ func (n *needs) takeNamed(names []string) {
 	}
 }
 
-// take adds new objects to the preview's assumptions. The objects that a new object refers to are added first.
+// take adds objects to those that the preview treats as existing, each after the new objects that it refers to.
 func (n *needs) take(all []*creation) {
 	for _, c := range all {
 		if n.isCut {
@@ -250,7 +258,8 @@ func (n *needs) take(all []*creation) {
 		if !n.isTaken[c] {
 			n.takeNamed(c.names)
 		}
-		if n.isTaken[c] { // takeNamed may just have added this object, whose names include its own ID.
+		// Check again: takeNamed may just have added this object, because c.names includes the object's own ID.
+		if n.isTaken[c] {
 			continue
 		}
 		n.bytes += len(c.item) + len(c.write.Body)
@@ -264,7 +273,8 @@ func (n *needs) take(all []*creation) {
 	}
 }
 
-// inOrder returns the writes that create the collected objects, in file order. A bulk write keeps only collected items.
+// inOrder returns the writes that create the objects that a preview needs, in file order. A bulk write is reduced to
+// the needed items.
 func (n *needs) inOrder() (writes []client.Write) {
 	all := slices.SortedFunc(maps.Keys(n.isTaken), func(a, b *creation) int { return a.number - b.number })
 	var items []json.RawMessage

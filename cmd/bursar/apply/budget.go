@@ -16,8 +16,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// If a command or a file omits the time zone or anchor of a budget's cadence, the stored budget supplies them; see
-// change.MeantCadence. The cluster does the same, but cannot read an anchor that is only a date.
+// If a command or a file omits a budget's time zone or anchor (the date that its periods are aligned to), the stored
+// budget supplies them; see change.MeantCadence. The cluster does the same, but accepts an anchor only as an exact
+// time. So the client must find the time zone itself in order to convert a date.
 
 // BudgetOptions holds the flags shared by all commands that write budgets for an entity, a key, a policy or a default.
 // Each command embeds the struct with its own prefix for environment variables.
@@ -32,8 +33,8 @@ type BudgetOptions struct {
 	LowBalance      string     `option:"low_balance" env:"LOW_BALANCE" help:"Send an alert when the prepaid credit balance falls to this amount. Only for a budget that never resets." placeholder:"AMOUNT"`
 }
 
-// ApplyTo copies the flags' options to budgets that lack them. The anchor and carry-over go to budgets that reset, and
-// the low balance to budgets that never reset. If no budget suits an option, the result is an error.
+// ApplyTo copies the flags' options into budgets. The anchor and carry-over go to budgets that reset, and the low
+// balance to budgets that never reset. An option that suits no budget is not dropped, so that it causes an error.
 func (o *BudgetOptions) ApplyTo(ctx context.Context, s *cli.Conn, budgets []client.Budget) error {
 	resets := func(b client.Budget) bool { return b.Cadence.Every != "never" }
 	allReset := !slices.ContainsFunc(budgets, func(b client.Budget) bool { return !resets(b) })
@@ -106,7 +107,9 @@ func ResolveBudgets(ctx context.Context, s *cli.Conn, account string, budgets []
 				}, d.Budgets)
 			}
 		}
-		if listed[KindOfBudget(a)] > 1 { // Entries that differ only in time zone or anchor inherit neither.
+		// If several entries differ only in time zone or anchor, each may match only a stored budget with its own time
+		// zone, and with an anchor only if the entry has one.
+		if listed[KindOfBudget(a)] > 1 {
 			cadences = slices.DeleteFunc(slices.Clone(cadences), func(c client.Cadence) bool {
 				return cmp.Or(c.Timezone, "UTC") != cmp.Or(a.Cadence.Timezone, "UTC") || (c.Anchor == nil) != (a.Cadence.Anchor == nil)
 			})
@@ -133,7 +136,7 @@ func resolveCadence(
 	}
 	if i := change.MeantCadence(want, existing, accountZone, anchorIn); i >= 0 {
 		if meant := existing[i]; want.Anchor != nil &&
-			// Release 0.5.0 read dates in UTC.
+			// Release 0.5.0 read dates in UTC, so a stored anchor may not be midnight in its time zone.
 			cli.FormatTime(anchorIn(meant.Timezone)) != cli.FormatTime(meant.Anchor) {
 			fmt.Fprintf(s.Warnings, "warning: this budget already exists and does not reset at midnight in %[2]s, because it keeps its original start time, %[1]s. To make it reset at midnight, delete the budget and create it again.\n",
 				cli.FormatTime(meant.Anchor), meant.Timezone)
@@ -144,7 +147,8 @@ func resolveCadence(
 	case want.Timezone != "":
 	case want.Anchor != nil && len(existing) > 0:
 		want.Timezone = existing[0].Timezone
-	case want.Anchor != nil || s.IsDryRun: // A dry run names the budget as the cluster would store it.
+	// A date needs a time zone, and a dry run needs the zone to match the budget with stored budgets.
+	case want.Anchor != nil || s.IsDryRun:
 		want.Timezone = alignedZone(ctx, s, account)
 	}
 	want.Anchor = anchorIn(want.Timezone)
@@ -165,7 +169,8 @@ func noteAlignment(s *cli.Conn, a client.Account) {
 	s.AlignedZones = map[string]string{a.ID: a.Timezone}
 }
 
-// KindOfBudget returns the name that identifies a budget, without the time zone and the anchor.
+// KindOfBudget returns a name built from all that identifies a budget, such as its entity, metric and period, except
+// the time zone and the anchor date.
 func KindOfBudget(a *client.Assignment) string { return cli.IdentityOf(a).Kind() }
 
 // CadencesLike returns the cadences of the stored budgets that match the given budget apart from time zone and anchor.
@@ -255,7 +260,8 @@ func budgetsLike(ctx context.Context, s *cli.Conn, account string, budgets []cli
 	return all, nil
 }
 
-// useFirstAddresses rewrites budgets for members to use each member's first email address, as stored budgets do.
+// useFirstAddresses rewrites budgets for members to use each member's original email address, because stored budgets
+// keep that address when the member's address changes.
 func useFirstAddresses(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) {
 	const prefix = schema.SubjectMember + ":"
 	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
@@ -263,7 +269,8 @@ func useFirstAddresses(ctx context.Context, s *cli.Conn, account string, budgets
 	}
 	members, isRead := s.MembersByAddress[account]
 	if !isRead {
-		members, _ = membersByAddress(ctx, s, account) // The cluster finds the member even if this fails.
+		// An error is ignored, because the cluster also recognizes the member's other addresses.
+		members, _ = membersByAddress(ctx, s, account)
 		s.MembersByAddress = map[string]map[string]client.Member{account: members}
 	}
 	for i, b := range budgets {
@@ -274,7 +281,7 @@ func useFirstAddresses(ctx context.Context, s *cli.Conn, account string, budgets
 	}
 }
 
-// StoredCadence converts a cadence to the form that a node validates. The anchor is dropped.
+// StoredCadence converts a cadence (a budget's reset period) to the form that a node validates, without the anchor.
 func StoredCadence(c client.Cadence) schema.Cadence {
 	return schema.Cadence{Every: schema.Every(c.Every), Count: int32(max(-1, min(c.Count, math.MaxInt32))), Timezone: c.Timezone}.Normal()
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// defaultEntry is a default as a configuration file lists it. The extra fields are options for all its budgets.
+// defaultEntry is a default (budgets that each matching spender gets automatically) as a configuration file lists it.
+// The extra fields are options for all its budgets.
 type defaultEntry struct {
 	client.Default
 	Timezone        string `json:"timezone"`
@@ -36,8 +37,9 @@ func (d *defaultEntry) apply(ctx context.Context, s *cli.Conn, account string) (
 	return PutDefault(ctx, s, account, x)
 }
 
-// PutDefault writes a default. Its budgets inherit the stored time zones and anchors, because a change to either would
-// give every spender a new budget. A default for members keeps the stored team limits if TeamLimits is nil.
+// PutDefault writes a default, which gives each matching spender its own budgets. The budgets inherit omitted time
+// zones and anchors from the stored default, because a change to either would give every spender a new budget. A
+// default for members keeps the stored per-team limits if TeamLimits is nil.
 func PutDefault(ctx context.Context, s *cli.Conn, account string, d client.Default) (client.Default, error) {
 	var stored client.Default
 	keepsTeams := d.Subject == "member" && d.TeamLimits == nil
@@ -63,7 +65,8 @@ func PutDefault(ctx context.Context, s *cli.Conn, account string, d client.Defau
 		}
 		stored.Budgets = nil
 	} else {
-		if errors.Is(err, client.ErrForbidden) { // A caller limited to some entities is also forbidden a new default.
+		// A user limited to some entities also gets 403 for a missing default. If listing works, treat it as new.
+		if errors.Is(err, client.ErrForbidden) {
 			_, err = cli.First(s.Defaults(ctx, account), 1)
 		}
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
@@ -71,7 +74,8 @@ func PutDefault(ctx context.Context, s *cli.Conn, account string, d client.Defau
 		}
 	}
 	InheritCadences(ctx, s, account, d.Budgets, stored.Budgets)
-	for i, l := range d.TeamLimits { // Team limits take their budget's cadence, so that a dry run matches them.
+	// Give each per-team limit the full cadence of its budget, so that a dry run matches it with the stored limit.
+	for i, l := range d.TeamLimits {
 		like := CadencesLike(client.Budget{Capability: l.Capability, Cadence: l.Cadence, Models: l.Models}, d.Budgets)
 		if len(like) == 1 {
 			d.TeamLimits[i].Cadence = like[0]
@@ -80,7 +84,8 @@ func PutDefault(ctx context.Context, s *cli.Conn, account string, d client.Defau
 	if skipsListed(ctx, s, &d) {
 		return d, nil
 	}
-	if keepsTeams && isListed { // Read the default again, so that the write undoes no recent team limit.
+	// Read the default again, so that the write does not undo a per-team limit set since the list was read.
+	if keepsTeams && isListed {
 		d.TeamLimits = nil
 		return PutDefault(ctx, s, account, d)
 	}

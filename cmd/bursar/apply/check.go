@@ -91,7 +91,8 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 		}
 		if c.part.entry != nil {
 			for _, r := range setting.References(change.ObjectOf(entry)) {
-				// The cluster itself refuses a bad scope or markup, which keeps the exit status of earlier releases.
+				// Scopes and markups are left for the cluster to refuse. An error here would give scripts a different
+				// exit status than earlier releases did.
 				if r.Field != "scope" && r.Field != "markups" {
 					c.refers(ctx, where, r.Noun, r.ID, "entities")
 				}
@@ -171,7 +172,7 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 		for _, x := range all {
 			r.declared[idOf(x)] = true
 		}
-		// A failed listing proves no ID wrong: a token may be allowed to write objects that it cannot list.
+		// If listing fails, no ID is reported as missing: a token may be allowed to write objects that it cannot list.
 		return err == nil || errors.Is(err, client.ErrNotFound)
 	})
 	if key == "entities" {
@@ -191,7 +192,7 @@ func (r *references) lacks(id string) bool {
 }
 
 func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
-	// An API key's ID is not checked. A budget may name a key in place of an entity.
+	// An API key's ID is skipped, because a budget may name a key in place of an entity.
 	if !strings.HasPrefix(id, access.IDPrefix) && c.references(ctx, key).lacks(id) {
 		c.add(where, message.New("The %s %q is neither in the file nor in the cluster. Check its spelling, or add it to the file.", what, id))
 	}
@@ -209,7 +210,8 @@ func (c *fileCheck) bounds(where string, setting *change.Setting, entry change.O
 				c.add(where, message.New("The field %s cannot be %q. Use one of: %s.", f.Name, value, strings.ReplaceAll(strings.Trim(choices, ","), ",", ", ")))
 			}
 		case json.Number:
-			n, _ := value.Float64() // A float is safe here, because no amount field declares a range.
+			// A float is safe here, because no field that holds money or usage has minimum and maximum tags.
+			n, _ := value.Float64()
 			least, errLeast := strconv.ParseFloat(f.Tag("minimum"), 64)
 			most, errMost := strconv.ParseFloat(f.Tag("maximum"), 64)
 			isOutside := n < least || n > most
@@ -240,7 +242,7 @@ func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEn
 
 func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
 	c.fields(where, func(f *schema.Faults) { f.Name("name", "name", e.Name) })
-	if e.Type != schema.TypeAccount { // The type of an account's root entity is built in.
+	if e.Type != schema.TypeAccount { // The type of an account's root entity is built in, so it needs no check.
 		c.refers(ctx, where, "entity type", e.Type, "entity_types")
 	}
 }
@@ -293,7 +295,7 @@ func checkTerms(f *schema.Faults, b client.Budget) {
 	}
 }
 
-// budgets checks the budgets of a default, a policy or a key. A budget without a time zone is checked with timezone.
+// budgets checks the budgets of a default, a policy or a key. timezone is used for budgets that name no time zone.
 func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone string) {
 	for _, b := range budgets {
 		b.Cadence.Timezone = cmp.Or(b.Cadence.Timezone, timezone)

@@ -26,18 +26,22 @@ type dryRun struct {
 	writer   *cli.Conn // writer is the connection whose writes are intercepted.
 	over     http.RoundTripper
 	decimals func(capability string) int
-	declared func(client.Capability) // declared records a metric that the file would write.
-	previews *cli.ChangeTransport    // previews is nil if the command only reads, as an export does.
+	// declared registers a metric that the file defines, so that later amounts are shown with its decimal places.
+	declared func(client.Capability)
+	previews *cli.ChangeTransport // previews is nil if the command only reads, as an export does.
 
-	mu         sync.Mutex
-	stored     map[string]map[string]change.Object // stored caches objects by list URL and by name.
-	assumed    assumptions
-	isNew      map[[2]string]bool // isNew marks new accounts and policies, by account and policy ID.
-	part       *batchPart         // part locates the current bulk write's items, or is nil.
-	refusals   map[string]bool    // refusals holds the error messages already printed.
-	changes    []plannedChange
-	members    map[string]int             // members maps a member to an index in changes.
-	isReadOnly bool                       // isReadOnly is set once a preview was forbidden.
+	mu      sync.Mutex
+	stored  map[string]map[string]change.Object // stored caches objects by list URL and by name.
+	assumed assumptions
+	isNew   map[[2]string]bool // isNew marks new accounts and policies, by account and policy ID.
+	// part maps the items of the current bulk write to their positions in the full batch, or is nil.
+	part     *batchPart
+	refusals map[string]bool // refusals holds the error messages already printed.
+	changes  []plannedChange
+	// members maps an account and email address to an index in changes, or to -1 for an unchanged member.
+	members map[string]int
+	// isReadOnly is true once the cluster has refused a preview for lack of permission.
+	isReadOnly bool
 	removals   []unlisted                 // removals lists the objects that --prune would remove.
 	effects    map[string]*accountEffects // effects collects the writes of each account.
 	same       int
@@ -80,7 +84,7 @@ func dryRunOf(s *cli.Conn) *dryRun {
 func (d *dryRun) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method == http.MethodGet {
 		resp, err := d.over.RoundTrip(r)
-		// A member gets 403, not 404, for an account that does not exist.
+		// 403 counts as missing too, because a member gets 403 for an account that does not exist.
 		isMissing := err == nil && (resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusForbidden)
 		if isMissing && d.isBelowNew(r.URL.EscapedPath()) {
 			resp.Body.Close()
@@ -110,7 +114,8 @@ func resourceAt(path string) (k *kind, account, id string) {
 		}
 	}
 	route := segments[(len(segments)-1)/2*2]
-	if segments[0] == "prices" && len(segments) > 1 { // A model's name may contain slashes.
+	// For a price, the collection is the second segment, because the model name after it may contain slashes.
+	if segments[0] == "prices" && len(segments) > 1 {
 		route = segments[1]
 	}
 	for _, k := range Kinds() {
@@ -174,7 +179,7 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	if planned.isBulk {
 		planned.items = change.Objects(planned.items[0][k.key])
 	}
-	if k.key == "prices" { // A model's name may contain slashes.
+	if k.key == "prices" { // Take the whole rest of the path as the ID, because a model's name may contain slashes.
 		_, planned.id, _ = strings.Cut(write.URL.Path, "/overrides/")
 	}
 	planned.isStored = d.listed(k, id) != nil
@@ -192,7 +197,7 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	}
 	setting, items := k.Declare(), planned.items
 	isWhole := !preview.Sample && len(preview.Resources) >= len(items)
-	// Below a new account or policy, the preview compares only with assumed objects, not with stored objects.
+	// In an account or policy that the file would create, nothing is stored yet, so every object counts as new.
 	isAssumed := d.isBelowNew(write.URL.EscapedPath())
 	scope := change.Scope{Account: account, Decimals: d.decimals, Numbered: true}
 	creates, changes := false, false
@@ -238,7 +243,8 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	return nil
 }
 
-// hasChange reports whether a preview shows a change to a resource in the top-level field of path.
+// hasChange reports whether a preview shows a change to a resource's field. Only the top-level field of path is
+// compared, such as "models" for "models.block".
 func hasChange(p *client.Preview, resource client.WriteResult, path string) bool {
 	top := func(path string) string { return path[:strings.IndexAny(path+".", ".[")] }
 	return slices.ContainsFunc(p.Changes, func(c client.FieldChange) bool { return c.ID == resource.ID && top(c.Field) == top(path) })
@@ -307,7 +313,8 @@ func (d *dryRun) preview(write *http.Request, planned *plannedWrite) client.Prev
 }
 
 // warnOfRefusal prints why the cluster refused the preview of a write. The refusal is only a warning, because the real
-// write may still succeed: a preview assumes the objects that the file creates, but not the file's changes.
+// write may still succeed: a preview sees the objects that earlier entries create, but not their changes to existing
+// objects.
 func (d *dryRun) warnOfRefusal(write *http.Request, refusal client.Problem) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -316,7 +323,7 @@ func (d *dryRun) warnOfRefusal(write *http.Request, refusal client.Problem) {
 	if refusal.Detail == "" || hasNoPreview || d.refusals[refusal.Detail] {
 		return
 	}
-	// Print the message once: every preview that assumes the refused write fails in the same way.
+	// Print the message only once, because later previews that include the refused write fail in the same way.
 	d.refusals[refusal.Detail] = true
 	_, path, _ := strings.Cut(write.URL.Path, "/v1/")
 	d.previews.Print([]client.WriteWarning{{Detail: "apply may fail at " + path + ": " + refusal.Error()}})

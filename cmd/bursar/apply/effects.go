@@ -23,9 +23,9 @@ import (
 
 // These constants limit the previews that show the combined effect of a file.
 const (
-	maxCombined      = 1_000 // The API accepts no more writes in one preview.
+	maxCombined      = 1_000 // The API accepts at most this many writes in one preview.
 	maxCombinedBytes = 2 << 20
-	maxPricePreviews = 20 // Each preview of a price's removal compares the whole price book.
+	maxPricePreviews = 20 // Previewing the removal of a price is costly, because it compares the prices of all models.
 )
 
 // accountEffects collects the writes and removals that a file would make in one account, or at the cluster level.
@@ -79,7 +79,7 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 		}
 		d.previews.Print(e.single)
 		unseen := len(e.removals)
-		// If there are too many removals, the last are previewed, because limits are removed last.
+		// If there are too many removals, preview the last ones. Budgets are removed last, and matter most.
 		if last := e.removals[max(0, unseen-maxCombined):]; unseen > 0 && d.previewTogether(ctx, account, last) {
 			unseen -= len(last)
 		}
@@ -128,14 +128,15 @@ func (c *Command) rehearse(ctx context.Context, s *cli.Conn, doc *yaml.Node, rem
 	s.Changes.IsRehearsed = true
 }
 
-// mayHandOver reports whether a rule could move from one policy or default in the file to another. The warnings of the
-// single writes would then mislead.
+// mayHandOver reports whether an account in the file has several policies or default budgets, so that a limit could
+// move from one to another. Warnings about each write alone would then mislead.
 func (f *configuration) mayHandOver() bool {
 	return slices.ContainsFunc(f.Accounts, func(a accountEntry) bool { return len(a.Policies)+len(a.Defaults) > 1 })
 }
 
 // isNeedless reports whether a write can be dropped, because its only effect would be an entry in the audit trail. Bulk
-// writes, bindings and keys are never dropped: repeating them adds no audit entry, and records who set them.
+// writes, policy bindings and keys are never dropped: repeating them adds no audit entry, and updates the record of who
+// set them.
 func isNeedless(write *http.Request, body []byte, preview client.Preview) bool {
 	k, _, _ := resourceAt(write.URL.EscapedPath())
 	if write.Method != http.MethodPut || !k.previewed || isBulk(write, k) || k.key == "bindings" || k.key == "keys" {

@@ -31,7 +31,8 @@ func (t *entityTree) get(ctx context.Context, id string) client.Entity {
 	var err error
 	t.asked++
 	bound := t.s.MaxListed
-	if t.s.Lists.HasWhole(t.account, "entities") { // The list is cached, so reading it costs no request.
+	// The whole list is cached, so load every entity at once, which costs no request.
+	if t.s.Lists.HasWhole(t.account, "entities") {
 		t.asked = maxAsked + 1
 		bound = 0
 	}
@@ -57,14 +58,16 @@ func (t *entityTree) setAll(all []client.Entity) {
 
 // Chain returns the IDs of an entity and of its ancestors, nearest first.
 func (t *entityTree) Chain(ctx context.Context, id string) (ids []string) {
-	for id != "" && !slices.Contains(ids, id) { // Entities that move between two reads can form a cycle.
+	// Stop at a repeated ID, because entities that move between two reads can form a cycle.
+	for id != "" && !slices.Contains(ids, id) {
 		ids = append(ids, id)
 		id = cli.TextOf(t.get(ctx, id).Parent)
 	}
 	return ids
 }
 
-// Fault returns why a reference has no effect (its entity is archived or has moved), or "" for a valid reference.
+// Fault returns why an object's reference to an entity has no effect: the entity or an ancestor is archived, or the
+// entity is no longer below the required ancestor. It returns "" for a valid reference.
 func (t *entityTree) Fault(ctx context.Context, r change.Reference) string {
 	chain := t.Chain(ctx, r.ID)
 	switch {

@@ -93,7 +93,7 @@ type accountExport struct {
 	withCluster bool
 }
 
-// writeAll writes every file. The audit trail follows the ledger, so that the trail records the ledger's export.
+// writeAll writes every file. The audit trail is exported after the ledger, so that it records the ledger's export.
 func (e *accountExport) writeAll(ctx context.Context, account client.Account, shown *cli.Progress) error {
 	defer shown.Done()
 	err := e.write(exportLedger, func(w io.Writer) (err error) {

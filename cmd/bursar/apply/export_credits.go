@@ -105,7 +105,8 @@ func (b *specBuilder) plans(ctx context.Context, entities []string) {
 	closed, errList := b.closedPeriods(ctx)
 	recordEach(ctx, b, "plan-periods", plans, func(ctx context.Context, p client.EntityPlan) (_ []periodRecord, err error) {
 		all := closed[p.Entity]
-		if errList != nil { // After an upgrade, the account-wide list of periods takes a while to build.
+		// Ask for each customer instead. After an upgrade, the account-wide list of periods takes a while to build.
+		if errList != nil {
 			all, err = client.Collect(b.s.PlanPeriods(ctx, b.Account, p.Entity))
 		}
 		return cli.Mapped(all, func(x client.PlanPeriod) periodRecord { return periodRecord{p.Entity, x} }), err
@@ -131,7 +132,7 @@ func (b *specBuilder) closedPeriods(ctx context.Context) (map[string][]client.Pl
 // exportReaders is the number of concurrent requests for records that the API lists only per customer.
 const exportReaders = 8
 
-// readEach calls read concurrently for every owner, and concatenates the results in the order of the owners.
+// readEach calls read concurrently for each element of owners, and concatenates the results in the same order.
 func readEach[Owner, T any](ctx context.Context, owners []Owner, read func(context.Context, Owner) ([]T, error)) ([]T, error) {
 	readers, ctx := errgroup.WithContext(ctx)
 	readers.SetLimit(exportReaders)
@@ -146,7 +147,8 @@ func readEach[Owner, T any](ctx context.Context, owners []Owner, read func(conte
 	return slices.Concat(results...), err
 }
 
-// recordEach reads the records of every owner, writes them to records/NAME.ndjson, and returns them.
+// recordEach calls read for each budget or customer in owners. It writes the results to records/NAME.ndjson, and
+// returns them.
 func recordEach[Owner, T any](
 	ctx context.Context, b *specBuilder, name string, owners []Owner, read func(context.Context, Owner) ([]T, error),
 ) []T {

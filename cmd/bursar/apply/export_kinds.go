@@ -16,7 +16,8 @@ import (
 
 // This file exports the resources whose entries in a configuration file differ from the API's objects.
 
-// isUnlistedEntity reports whether files omit an entity: a key, an archived entity, or a root without Observe set.
+// isUnlistedEntity reports whether configuration files omit an entity. They omit API keys' entities, archived entities,
+// and the account's root entity unless its Observe field is set.
 func isUnlistedEntity(e *client.Entity) bool {
 	isPlainRoot := e.Parent == nil && e.Observe == nil
 	return isPlainRoot || e.Type == schema.TypeKey || e.Archived
@@ -61,7 +62,8 @@ func (b *specBuilder) has(entity string) bool {
 	return ok
 }
 
-// allocationsOfCredits returns the IDs of the allocated budgets whose only pool is a balance of prepaid credits.
+// allocationsOfCredits returns the IDs of the allocated budgets (shares of an ancestor's budget) that have only a
+// balance of prepaid credits to draw on.
 func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.Assignment) map[string]bool {
 	name := func(a client.Assignment, entity string) string {
 		a.Entity = entity
@@ -92,7 +94,8 @@ func (b *specBuilder) allocationsOfCredits(ctx context.Context, stored []client.
 	return found
 }
 
-// budgets exports the budgets that belong to no policy, default or key. A pool precedes its allocations.
+// budgets exports the budgets that belong to no policy, default or key. They are sorted by depth in the entity tree, so
+// that a budget precedes the shares that are allocated from it.
 func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	setting := change.Of[client.Assignment]()
 	members, err := membersByAddress(ctx, b.s, b.Account)
@@ -113,14 +116,15 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 	for _, a := range valuesOf[client.Assignment](stored) {
 		a.FromExport = written[schema.Spender{Entity: a.Entity, Subject: a.Subject}] > schema.MaxWrittenBudgets
 		address, isMembers := strings.CutPrefix(a.Subject, schema.SubjectMember+":")
-		// Another cluster knows only the member's current address.
+		// Export the member's current email address, because another cluster would not know an earlier address.
 		if m, found := members[address]; isMembers && found {
 			a.Subject = schema.SubjectMember + ":" + m.Email
 		}
 		if a.Policy != "" || a.Default != "" {
 			continue
 		}
-		if ofCredits[a.ID] { // A restored account has no credits to allocate yet.
+		// Export a share of prepaid credits as an ordinary limit, because a restored account has no credits yet.
+		if ofCredits[a.ID] {
 			a.Mode = string(schema.Cap)
 		}
 		o := change.ObjectOf(a)
@@ -130,7 +134,8 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 		}
 		entry := b.form.object(setting, o, "")
 		entry.set(createOnly, a.CustomerManaged || ofCredits[a.ID])
-		entry["backfill"] = a.Backfill // Backfill is on if the field is omitted.
+		// Always export backfill (counting earlier usage), because an omitted field means true.
+		entry["backfill"] = a.Backfill
 		all = append(all, budget{b.depth[a.Entity], a.Entity + " " + budgetName(o), entry})
 	}
 	slices.SortFunc(all, func(x, y budget) int { return cmp.Or(cmp.Compare(x.depth, y.depth), cmp.Compare(x.name, y.name)) })
@@ -145,7 +150,8 @@ func (b *specBuilder) defaultEntry(ctx context.Context, d *client.Default) fileO
 	o := objectIn(b.form, b.withSharedOptions(*d))
 	o.set(createOnly, d.CustomerManaged)
 	if d.Backfill == nil {
-		o["backfill"] = false // Backfill is on if the field is omitted.
+		// Export false explicitly, because omitting the field would turn on backfill (counting earlier usage).
+		o["backfill"] = false
 	}
 	return o
 }
@@ -203,7 +209,8 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 			slices.SortFunc(k.Budgets, func(x, y client.Budget) int {
 				return cmp.Compare(budgetName(change.ObjectOf(x)), budgetName(change.ObjectOf(y)))
 			})
-			if k.RotationRenews { // The key's policy sets the expiry of the new secret.
+			// Omit the expiry, because the key's policy will set the expiry of the restored key's new secret.
+			if k.RotationRenews {
 				k.ExpiresAt = nil
 			}
 			o := objectIn(b.form, k)
@@ -219,7 +226,8 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 	return out
 }
 
-// markKey sets create_only on an exported key, and on each of the key's budgets, if a customer manages them.
+// markKey sets create_only on an exported key, and on each of the key's budgets, if a customer manages them. Applying
+// the export then does not overwrite the customer's changes.
 func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 	entry.set(createOnly, k.CustomerManaged)
 	budgets, _ := entry["budgets"].([]any)
@@ -290,7 +298,8 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	b.fail(err)
 	out := map[string]fileObject{}
 	for i, party := range parties {
-		if o := objectIn(b.form, party); len(o) > 0 { // An empty buyer has been cleared.
+		// An empty object means that the buyer was cleared later, so it is left out.
+		if o := objectIn(b.form, party); len(o) > 0 {
 			out[ids[i]] = o
 		}
 	}
@@ -312,7 +321,8 @@ func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
 		}
 	}
 	for _, t := range all {
-		for _, parent := range b.parentTypes[t.ID] { // An entity may predate its type's current rule for parents.
+		// Also allow the parent types in actual use, because an entity may be older than its type's list of parents.
+		for _, parent := range b.parentTypes[t.ID] {
 			if len(t.Parents) > 0 && !slices.Contains(t.Parents, parent) {
 				t.Parents = append(t.Parents, parent)
 			}
@@ -327,7 +337,8 @@ func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
 
 func (b *specBuilder) usedCapabilities(_ context.Context, stored []any) any {
 	var out []fileObject
-	isFeature := map[string]bool{} // A feature rate is refused unless the feature's metric is defined.
+	// Also export each metric that a per-feature rate names, because apply would otherwise refuse the rate.
+	isFeature := map[string]bool{}
 	for id := range b.capabilities {
 		for feature := range FeatureRatesOf(b.allCapabilities[id]) {
 			isFeature[feature] = true
@@ -342,7 +353,7 @@ func (b *specBuilder) usedCapabilities(_ context.Context, stored []any) any {
 	return out
 }
 
-// FeatureRatesOf returns a metric's rates by feature, or nil if the metric has none.
+// FeatureRatesOf returns what each product feature costs in a metric such as credits, or nil if no rates are set.
 func FeatureRatesOf(c client.Capability) map[string]string {
 	if c.FeatureRates == nil {
 		return nil

@@ -27,7 +27,7 @@ func WriteLedger(
 // countedRecords is a writer that counts CSV or NDJSON records by counting the newlines outside quotes.
 type countedRecords struct {
 	progress cli.Transferred
-	csv      bool // CSV has a header line, and quoted fields may contain newlines.
+	csv      bool // csv is true for CSV, which has a header line and may have newlines in quoted fields.
 	quoted   bool
 	ends     int64
 }
@@ -64,7 +64,8 @@ func WriteOffNotes(all []client.WriteOff) string {
 
 // NoteWriteOffs prints a warning for each range of lost ledger lines that overlaps the filter's time range.
 func NoteWriteOffs(ctx context.Context, s *cli.Conn, w io.Writer, account string, f client.LedgerFilter) {
-	all, _ := s.WriteOffs(ctx, account) // A caller limited to part of the account may be refused this list.
+	// The error is ignored, because a user limited to part of the account may not read this list.
+	all, _ := s.WriteOffs(ctx, account)
 	for i, x := range all {
 		if !x.LastAt.Before(f.From) && (f.To.IsZero() || x.FirstAt.Before(f.To)) {
 			fmt.Fprint(w, WriteOffNotes(all[i:i+1]))

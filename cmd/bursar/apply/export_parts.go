@@ -40,7 +40,8 @@ func textsWithin(limit int, file fileObject) ([][]byte, error) {
 		return [][]byte{text.Bytes()}, nil
 	}
 	var texts [][]byte
-	parts := text.Len()/(limit-limit/8) + 1 // An eighth of each part is left for entries larger than average.
+	// Aim to fill each document to 7/8 of the limit, to leave room for entries larger than average.
+	parts := text.Len()/(limit-limit/8) + 1
 	for each := (entries + parts - 1) / parts; entries > 0; entries -= each {
 		var part fileObject
 		part, file = cutEntries(file, each)

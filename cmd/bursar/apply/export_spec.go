@@ -90,13 +90,13 @@ type specBuilder struct {
 	err  error
 
 	allCapabilities map[string]client.Capability
-	capabilities    map[string]bool     // The export refers to these metrics.
-	types           map[string]bool     // The export refers to these entity types.
-	parentTypes     map[string][]string // Each entity type occurs below these types in the account's tree.
-	depth           map[string]int      // Each exported entity has its depth in the tree here.
-	keyNames        map[string]string   // The ID of each exported key maps to ENTITY/NAME.
-	variables       map[string]bool     // These environment variables already stand for secrets.
-	ofCustomers     map[string]bool     // A budget's name maps to true if a customer manages the budget.
+	capabilities    map[string]bool     // capabilities holds the IDs of the metrics that the export refers to.
+	types           map[string]bool     // types holds the IDs of the entity types that the export refers to.
+	parentTypes     map[string][]string // parentTypes maps an entity type to the types of its entities' parents.
+	depth           map[string]int      // depth maps each exported entity's ID to its depth in the tree.
+	keyNames        map[string]string   // keyNames maps each exported API key's ID to ENTITY/NAME.
+	variables       map[string]bool     // variables holds the $NAME placeholders already given to secrets.
+	ofCustomers     map[string]bool     // ofCustomers is true for the name of each customer-managed budget.
 	tree            *entityTree
 	leftMembers     int
 	isOfCluster     bool // isOfCluster is true while cluster.yaml is being built.
@@ -115,7 +115,8 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	noteAlignment(e.s, account)
-	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{}) // Omitting this would turn pseudonyms on.
+	// Export an empty list explicitly, because omitting the field would turn pseudonyms on.
+	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{})
 	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
@@ -130,7 +131,8 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 
 	if entities, budgets := own.list("entities"), own.list("assignments"); len(entities)+len(budgets) > maxTreeInYAML {
 		delete(own, "entities")
-		isMarked := func(o fileObject) bool { return o[createOnly] != nil } // NDJSON cannot express create_only.
+		// Budgets with create_only stay in account.yaml, because NDJSON cannot express that flag.
+		isMarked := func(o fileObject) bool { return o[createOnly] != nil }
 		own.set("assignments", slices.DeleteFunc(slices.Clone(budgets), func(o fileObject) bool { return !isMarked(o) }))
 		budgets = slices.DeleteFunc(budgets, isMarked)
 		types, capabilities := file.list("entity_types"), file.list("capabilities")
@@ -142,7 +144,8 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		e.notApplied("entities and budgets, because there are too many for one YAML file; apply %s first", exportTree)
 	}
 	if guardrails := parts[exportGuardrails]; len(guardrails) > 0 {
-		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone // This file creates the account.
+		// guardrails.yaml is applied before account.yaml, so it needs the settings that create the account.
+		guardrails["name"], guardrails["timezone"] = account.Name, account.Timezone
 		guardrails["pseudonymize"] = own["pseudonymize"]
 		b.writePart(exportGuardrails, guardrails, "guardrails that have secrets; to restore them, set the environment variables used in %s, then apply that file before account.yaml")
 	}
@@ -178,7 +181,7 @@ func (b *specBuilder) writePart(name string, part fileObject, advice string) {
 func (b *specBuilder) section(ctx context.Context, part section) map[string]fileObject {
 	files := map[string]fileObject{exportConfiguration: {}, exportGuardrails: {}, exportServices: {}, exportMembers: {}}
 	for _, k := range Kinds() {
-		// Of the cluster's settings, a customer's export includes only the entity types and metrics in use.
+		// Without --cluster, the only cluster-wide settings exported are the entity types and metrics in use.
 		isOperators := part.entry == nil && k.arrange == nil
 		isWanted := b.isOfCluster || !isOperators
 		if !part.allows(k) || !isWanted || b.err != nil {
@@ -245,7 +248,9 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 	switch {
 	case b.isOfCluster:
 		return map[string]fileObject{exportConfiguration: complete}
-	case hasMask(stored) && k.file == "": // account.yaml keeps the stored secrets; the other file restores them.
+	// account.yaml gets the masked entry, which leaves stored secrets alone. A second file gets the entry with $NAME
+	// variables, which can create the object.
+	case hasMask(stored) && k.file == "":
 		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
 	case hasSecrets && slices.Contains(marksFor(stored), updateOnly):
 		out[updateOnly] = true

@@ -38,7 +38,8 @@ func fileKey(s *change.Setting) string {
 	return s.Name
 }
 
-// place is the position of a value in the file, with the context that the enclosing objects give to the value.
+// place says where in a configuration file a value is being decoded: the prefix for error messages, the metric that
+// amounts are in, and whether the enclosing object is an API key.
 type place struct {
 	where      string // where begins error messages, as in "account acme: policy careful: ".
 	capability string
@@ -184,7 +185,8 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 	}
 }
 
-// isRequiredAmount reports whether a field is an amount that is required, since omitting it would mean 0 or unlimited.
+// isRequiredAmount reports whether a field is an amount that a file must give, because an omitted amount would silently
+// mean 0 or unlimited.
 func isRequiredAmount(f *change.Setting) bool {
 	return f.Tag("unit") == "capability" && !strings.Contains(f.Tag("json"), "omitempty")
 }
@@ -314,7 +316,7 @@ func (form fileForm) value(s *change.Setting, value any, capability string) any 
 			entries[key] = form.value(s, entry, s.CapabilityOf("", key))
 		}
 		return entries
-	case json.Number: // The YAML encoder would write a json.Number as a string.
+	case json.Number: // Convert the number, because the YAML encoder would write a json.Number as a string.
 		if s.Type == reflect.TypeFor[priceValues]() {
 			return &yaml.Node{Kind: yaml.ScalarNode, Value: string(value)}
 		}
@@ -324,7 +326,7 @@ func (form fileForm) value(s *change.Setting, value any, capability string) any 
 			return string(value)
 		}
 		if err != nil {
-			x, _ := value.Float64() // This number is no amount, because amounts are integers.
+			x, _ := value.Float64() // A float is safe here: amounts are integers, and prices were handled above.
 			return x
 		}
 		if capability != "" {

@@ -34,13 +34,13 @@ type kind struct {
 	put    func(w *fileWriter, ctx context.Context, entry any) error
 	PutAll listWriter // PutAll writes a whole list of entries, and is used in place of put.
 
-	// previewed is true if an entry's write goes through the cluster's preview, and a dry run compares the request.
-	// Otherwise the entry is first compared with the stored object, and is written only if the two differ. Before that
-	// comparison, normal rewrites both objects in the cluster's canonical spelling.
+	// previewed is true if the cluster's preview decides whether an entry changes anything. Otherwise the client
+	// compares the entry with the stored object, and writes it only if the two differ. Before that comparison, the
+	// function normal rewrites both objects in the cluster's canonical spelling.
 	previewed bool
 	normal    func(change.Object)
 
-	// record names the export's file records/NAME.ndjson, which lists the objects as the API returns them.
+	// record is the NAME in an export's records/NAME.ndjson, which lists the objects as the API returns them.
 	record string
 	// file names the export's file that gets the entries. The default is account.yaml.
 	file string
@@ -51,7 +51,8 @@ type kind struct {
 
 	// remove deletes a stored object. If remove is nil, the resource type is never pruned.
 	remove func(s *cli.Conn, ctx context.Context, account, id string) error
-	// Place names the field that holds an object's entity. If Place is empty, --prune must name the type to prune it.
+	// Place names the field that holds the ID of the entity that an object is set on. If Place is empty, objects are
+	// pruned only if the user names their type, as in --prune=channels.
 	Place string
 	// keeps returns the reason why --prune must leave a stored object alone, or "" if the object may be removed.
 	keeps func(v *survey, ctx context.Context, stored any) string
@@ -158,7 +159,8 @@ func collect[T any](s *cli.Conn, list iter.Seq2[T, error]) (all []T, _ error) {
 	return all, nil
 }
 
-// The functions below adapt typed functions, mostly the API client's methods, to the untyped fields of kind.
+// The functions below adapt typed functions, mostly the API client's methods, to the function fields of the struct
+// kind, which take objects of any type.
 
 func listOf[T any](list func(*cli.Conn, context.Context, string) iter.Seq2[T, error]) source {
 	return sliceOf(func(s *cli.Conn, ctx context.Context, account string) ([]T, error) {

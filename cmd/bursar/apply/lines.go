@@ -28,7 +28,7 @@ import (
 // lines are compared with.
 
 const (
-	maxConfigurationLine = 1 << 20 // A line of an NDJSON file may have this many bytes.
+	maxConfigurationLine = 1 << 20 // This is the maximum length of an NDJSON line, in bytes.
 	linesAhead           = 2       // This many writes may wait, decoded, while another write is being sent.
 )
 

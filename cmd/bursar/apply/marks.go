@@ -16,8 +16,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
-// A mark is a boolean key of a file entry that restricts how the entry is applied. Marks let one export serve both to
-// restore an account and as the configuration file that is kept in git.
+// A mark is a boolean key of a file entry, such as create_only, that restricts how the entry is applied. With marks,
+// one export can both restore a lost account and be applied again and again to a live account.
 const (
 	// createOnly leaves an existing object alone, because somebody else, such as a customer, may have changed it.
 	createOnly = "create_only"
@@ -111,7 +111,8 @@ func (w *fileWriter) putBatch(batch []any, put func(batch []any) error) error {
 		return put(batch)
 	}
 	if len(ordinary) > 0 {
-		// An ordinary entry may need a create_only parent or pool that is still missing, so retry the whole batch.
+		// An ordinary entry may have failed because it needs a create_only entity or budget that does not exist yet. So
+		// retry with the whole batch.
 		if err := put(ordinary); err != nil {
 			return put(batch)
 		}
@@ -119,7 +120,8 @@ func (w *fileWriter) putBatch(batch []any, put func(batch []any) error) error {
 	return w.createAll(marked, put)
 }
 
-// createAll creates the objects of a batch that do not exist yet. It halves a batch that meets an existing object.
+// createAll creates the objects of a batch that do not exist yet. One existing object fails the whole request, so
+// createAll then retries each half of the batch separately.
 func (w *fileWriter) createAll(batch []any, put func(batch []any) error) error {
 	existed, err := w.creating(func() error { return put(batch) })
 	if !existed || len(batch) == 1 {
@@ -167,7 +169,7 @@ func (w *fileWriter) entriesToWrite(ctx context.Context, k *kind) ([]any, error)
 		return nil, message.New("Bursar could not check which %s marked %s exist already: %w", change.Noun(k.plural()), createOnly, err)
 	}
 	name := func(x any) string {
-		// Ignore a budget's time zone and anchor, which a customer's plan may have changed.
+		// Match budgets without their time zone and anchor date, which a customer's plan may have changed.
 		if _, isBudget := x.(*client.Assignment); isBudget {
 			return change.BudgetOf(change.ObjectOf(x)).Kind()
 		}

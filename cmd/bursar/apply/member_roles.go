@@ -14,8 +14,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// memberEntry is a member as a configuration file lists them: a spreadsheet row, plus further roles and an end date.
-// Apply adds the listed roles and removes none.
+// memberEntry is a member in a configuration file. It has the columns of the bulk member import (a spreadsheet row),
+// plus further roles and an end date. Apply adds the listed roles and removes none.
 type memberEntry struct {
 	client.MemberRow
 	Roles  []roleEntry `json:"roles,omitempty"`
@@ -30,10 +30,11 @@ type roleEntry struct {
 
 func (r roleEntry) lasts() bool { return r.EndsAt == nil }
 
-// hasRow reports whether the member goes through the spreadsheet import. An entry with only a list of roles does not.
+// hasRow reports whether the entry is sent to the bulk member import. An entry with only a list of roles is not.
 func (m memberEntry) hasRow() bool { return len(m.Roles) == 0 || m.Team+m.Role != "" }
 
-// joinsByRoles reports whether the member joins through the entry's list of roles, not through the import.
+// joinsByRoles reports whether the member is first invited with the entry's list of roles, instead of being created by
+// the bulk member import.
 func (m memberEntry) joinsByRoles() bool {
 	isInTeam := func(r roleEntry) bool { return r.lasts() && m.Team != "" && r.Entity == m.Team }
 	return !m.hasRow() || slices.ContainsFunc(m.Roles, isInTeam)
@@ -45,7 +46,7 @@ func (m memberEntry) addsToRow() bool {
 	return hasMore && !m.joinsByRoles()
 }
 
-// rows returns the spreadsheet rows of the members who go through the import.
+// rows returns the account's member entries that are sent to the bulk member import, in that import's format.
 func (a *accountEntry) rows() (all []client.MemberRow) {
 	for _, m := range a.Members {
 		if m.hasRow() {
@@ -60,8 +61,8 @@ func (a *accountEntry) hasRole(name string) bool {
 	return name != "" && slices.ContainsFunc(a.Roles, isMeant)
 }
 
-// members writes an account's members. Members who join through a list of roles are invited before the import, which
-// would otherwise give them the role "member".
+// members writes an account's members. Members who are to join with a list of roles are invited before the bulk import
+// runs, because the import would give them the role "member".
 func (w *fileWriter) members(ctx context.Context, k *kind) error {
 	err := w.skipFormerAddresses(ctx)
 	if err == nil {
@@ -170,7 +171,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 		}
 		fields = append(fields, fieldChange{Field: "roles", To: words})
 	}
-	// A new member's first invitation decides their team.
+	// The roles in the member's team go first, because a new member's first invitation decides their team.
 	invitations = slices.Insert(invitations, 0, client.Member{Roles: inTeam}, client.Member{Roles: lasting})
 	invitations = slices.DeleteFunc(invitations, func(x client.Member) bool { return len(x.Roles) == 0 })
 	if m.EndsAt != nil {
@@ -185,7 +186,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 		return nil
 	}
 
-	var link string // Each invitation replaces the previous invitation's link.
+	var link string // Only the last link is kept, because each invitation voids the previous link.
 	for _, x := range invitations {
 		x.Email = m.Email
 		x.Name = m.Name
@@ -220,7 +221,8 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		return nil
 	}
 	slices.SortFunc(entry.Roles, func(x, y roleEntry) int { return cmp.Compare(x.Entity+" "+x.Role, y.Entity+" "+y.Role) })
-	// Only a permanent role can place a member in a team. The member's own team is preferred to the first team.
+	// Choose the exported team among those where the member has a permanent role: the member's current team if
+	// possible, and otherwise the first such team.
 	for _, r := range entry.Roles {
 		isFirst := entry.Team == "" && slices.Contains([]string{people.TypeTeam, people.TierProject}, b.tree.known[r.Entity].Type)
 		isTheirs := r.Entity == m.Team || isFirst
@@ -241,7 +243,8 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 	if !people.IsAddress(m.Email) {
 		c.add(where, message.New("This is not an email address. Write it like ada@example.com."))
 	}
-	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // The membership would end with the roles.
+	// Without a permanent role, the membership would end when the temporary roles do.
+	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) {
 		c.add(where, message.New("All of this member's roles have an end date, but a member needs at least one permanent role. Add a role without ends_at, or give the member a team."))
 	}
 	for _, r := range m.Roles {

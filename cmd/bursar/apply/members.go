@@ -95,14 +95,15 @@ func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
 	return nil
 }
 
-// splitMembers divides the members' rows into those that the cluster can validate now, and those that must wait until
-// the file has created their team or role.
+// splitMembers divides the file's members into those whose import the cluster can validate now, and those that must
+// wait until the file has created their team or role.
 func (a *accountEntry) splitMembers(ctx context.Context, s *cli.Conn) (ready, waiting []client.MemberRow) {
 	var stored accountEntry
 	if len(a.Roles) > 0 {
 		stored.Roles, _ = client.Collect(s.Roles(ctx, a.ID)) // If the roles cannot be read, every role counts as new.
 	}
-	named := map[string][]string{} // A row may name an entity by ID or name, so both map to entity IDs.
+	// named maps entity IDs and names to IDs, because a member's team may be given as either.
+	named := map[string][]string{}
 	for _, e := range a.Entities {
 		for _, cell := range []string{strings.ToLower(e.ID), strings.ToLower(e.Name)} {
 			named[cell] = append(named[cell], e.ID)
@@ -124,7 +125,7 @@ func (a *accountEntry) splitMembers(ctx context.Context, s *cli.Conn) (ready, wa
 	return ready, waiting
 }
 
-// members reports the members' rows that the import would refuse.
+// members records a problem for each member in the file that the bulk member import would refuse.
 func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 	if len(a.rows()) == 0 {
 		return
@@ -136,7 +137,7 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 			for _, row := range problem.Errors {
 				c.add(in+": members", errors.New(row.Message))
 			}
-		} else if err != nil { // The account may not exist yet.
+		} else if err != nil { // The account may not exist yet, so check every member locally instead.
 			waiting = a.rows()
 		}
 	}
@@ -150,14 +151,16 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 	}
 }
 
-// compareMembers records the changes that importing an account's members would make. Requests on s are really sent.
+// compareMembers records the changes that importing an account's members would make. s must be a real connection, whose
+// requests the dry run does not intercept.
 func (d *dryRun) compareMembers(ctx context.Context, s *cli.Conn, a *accountEntry) error {
 	ready, waiting := a.splitMembers(ctx, s)
 	var result client.ImportedMembers
 	if len(ready) > 0 {
 		var err error
 		result, err = s.ImportMembers(ctx, a.ID, client.MemberImport{Members: ready, DryRun: true})
-		if cli.IsHidden(err) { // The account is new, or the caller may only read.
+		// The account is new, or the user may only read, so predict every member's result locally.
+		if cli.IsHidden(err) {
 			waiting = a.rows()
 		} else if err != nil {
 			return err

@@ -28,9 +28,10 @@ type unlisted struct {
 
 	Disabled bool `json:"disabled,omitempty"` // Disabled marks a key in recent use, which --prune only disables.
 
-	kind  *kind
-	key   *client.Key // key is the stored API key, if the object is a key that --prune removes.
-	depth int         // depth is the depth in the tree of an allocated budget's entity, and otherwise 0.
+	kind *kind
+	key  *client.Key // key is the stored API key, if the object is a key that --prune removes.
+	// depth is the entity's depth in the tree, for a budget that is allocated from an ancestor's budget; otherwise 0.
+	depth int
 }
 
 // survey is a read-only search of the cluster, or of one account, for stored objects that the file does not list. After
@@ -46,7 +47,7 @@ type survey struct {
 	listed    map[string]bool
 	bound     map[string]client.Bindings // bound caches each policy's bindings.
 	tree      *entityTree
-	prepaid   map[string]bool // prepaid caches the owners of prepaid budgets for hasCredits.
+	prepaid   map[string]bool // prepaid caches which objects, such as "policy ID", hold a prepaid budget.
 	heldRoles map[string]bool // heldRoles caches the roles in use for keepsRole.
 
 	found []unlisted
@@ -117,8 +118,8 @@ func (v *survey) entries(k *kind) (all []any) {
 	return all
 }
 
-// stored lists the stored objects of one resource type. If the list is cut short, stored adds the objects at the first
-// maxAsked entities in places.
+// stored lists the stored objects of one resource type. If the list is too long to read in full, stored also fetches
+// the objects of up to maxAsked of the entities whose IDs are in places.
 func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []any {
 	bound := v.s.MaxListed
 	if k.key == "prices" { // Prices are always read in full.
@@ -129,7 +130,8 @@ func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []
 	if errors.Is(err, errLongList) && k.at != nil {
 		seen := map[string]bool{}
 		for _, entity := range slices.Sorted(maps.Keys(places))[:min(len(places), maxAsked)] {
-			more, _ := k.at(entity).List(v.s, ctx, v.account) // The survey has already failed with errLongList.
+			// The error is ignored, because errLongList has already marked the result as incomplete.
+			more, _ := k.at(entity).List(v.s, ctx, v.account)
 			all = append(all, more...)
 		}
 		all = slices.DeleteFunc(all, func(x any) bool {
@@ -161,7 +163,8 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	for _, entry := range entries {
 		names[k.NameOf(v.account, entry)] = true
 		budget, isBudget := entry.(*client.Assignment)
-		isException := isBudget && budget.Subject != "" // An exception does not put its entity in scope.
+		// Listing a budget for one subject, such as an end user, must not get the entity's other budgets pruned.
+		isException := isBudget && budget.Subject != ""
 		if k.Place == "" || isException {
 			continue
 		}
@@ -183,7 +186,8 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 			continue
 		}
 		o := change.ObjectOf(x)
-		if !setting.DropReferences(o, isDormant) { // Exports omit objects of archived or moved entities too.
+		// Skip objects of archived or moved entities: exports omit them, so a file is not expected to list them.
+		if !setting.DropReferences(o, isDormant) {
 			continue
 		}
 		u := unlisted{Kind: k.plural(), Account: v.account, ID: cmp.Or(idOf(x), name), Name: name, kind: k}
@@ -207,18 +211,21 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	}
 }
 
-// partOf returns the scope that a file's entry opens to pruning: the entry's entity, type and subject. So an ordinary
-// budget never causes an exception to be pruned, and a default affects only defaults of the same type or subject.
+// partOf returns a key made of an object's entity, type and subject. An entry in the file lets --prune remove stored
+// objects with the same key. So an entity's budget never causes a budget for one end user to be pruned, and a default
+// affects only defaults of the same type or subject.
 func partOf(k *kind, o change.Object) string {
 	return fmt.Sprintf("%q %q %q", change.Text(o[k.Place]), change.Text(o["type"]), change.Text(o["subject"]))
 }
 
 // lastCall returns the time of a key's last call, or nil if there was none. Refused calls count as use too.
 func (v *survey) lastCall(ctx context.Context, k *client.Key) *time.Time {
-	if isRecent(k.LastUsedAt) || v.s.MaxListed > 0 { // A survey with a bound on its lists prunes nothing.
+	// Refused calls matter only for pruning, and nothing is pruned when lists are read only in part.
+	if isRecent(k.LastUsedAt) || v.s.MaxListed > 0 {
 		return k.LastUsedAt
 	}
-	refused, _ := v.s.Refusals(ctx, v.account, client.RefusalFilter{Key: k.ID, Limit: 1}) // The caller may lack access.
+	// The error is ignored, because the user may lack permission to read refused calls.
+	refused, _ := v.s.Refusals(ctx, v.account, client.RefusalFilter{Key: k.ID, Limit: 1})
 	if len(refused) > 0 {
 		return &refused[0].At
 	}
@@ -231,7 +238,8 @@ func isRecent(call *time.Time) bool { return call != nil && time.Since(*call) < 
 func (v *survey) budgets(ctx context.Context, k *kind) {
 	ofKeys, keys := v.budgetsOfKeys(ctx)
 	isOrdinary := func(entry any) bool { return v.marks[entry] != createOnly }
-	// In a large export, account.yaml lists only the budgets that customers manage. The rest are in tree.ndjson.
+	// In a large export, account.yaml lists only the create_only budgets, and the rest are in tree.ndjson. Such a
+	// partial list must not cause budgets to be pruned.
 	hasOnlyMarked := len(v.entries(k)) > 0 && !slices.ContainsFunc(v.entries(k), isOrdinary)
 	isBesideTree := hasOnlyMarked && !v.hasList(kindOf("entities"))
 	hasList := v.hasList(k) && !isBesideTree

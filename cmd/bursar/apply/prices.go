@@ -23,7 +23,7 @@ type priceEntry struct {
 	Prices priceValues `json:"prices"`
 }
 
-// priceValues holds one model's prices, in the format of a price map. Numbers are json.Number, never floats.
+// priceValues holds one model's prices by field, such as input_cost_per_token. Numbers are json.Number, never floats.
 type priceValues map[string]any
 
 // readPrices converts the YAML of a model's prices to JSON values, keeping each number's exact text.
@@ -56,7 +56,7 @@ func readPrices(n *yaml.Node) (value any, err error) {
 	return value, err
 }
 
-// priceEntries lists the stored price overrides. An alias follows the model that the alias refers to.
+// priceEntries lists the stored price overrides. A model that is an alias comes after the model that it refers to.
 func priceEntries(s *cli.Conn, ctx context.Context, _ string) ([]priceEntry, error) {
 	stored, err := client.Collect(s.ModelPrices(ctx, client.ModelPriceFilter{Source: client.SourceOverride}))
 	waiting := map[string]priceValues{}

@@ -152,7 +152,8 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 	}
 }
 
-// inRemovalOrder sorts objects for removal: keys before the budgets that limit them, and allocations before pools.
+// inRemovalOrder sorts objects for removal: keys before the budgets that limit them, and a budget that is allocated
+// from another budget before that other budget.
 func inRemovalOrder(all []unlisted) (ordered []unlisted) {
 	for _, k := range slices.Backward(Kinds()) {
 		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
@@ -191,7 +192,7 @@ func (u unlisted) removal() client.Write {
 	return client.Write{Method: http.MethodDelete, Path: cli.AccountPath(u.Account, u.kind.route, u.ID)}
 }
 
-// recentCall is how long after its last call a key still counts as in use. The span covers a monthly job.
+// recentCall is how long after its last call a key still counts as in use. It is long enough for a monthly job's key.
 const recentCall = 35 * 24 * time.Hour
 
 // retireKey renames and disables a key, which can be undone. A file that lists the old name again gets a new key.
@@ -210,7 +211,8 @@ func retireKey(ctx context.Context, s *cli.Conn, account string, k *client.Key) 
 	return err
 }
 
-// unbinding returns the edit that removes one binding, given as "POLICY ENTITY", without undoing concurrent writes.
+// unbinding returns the request that detaches a policy from one entity, given as "POLICY ENTITY". The request leaves
+// the policy's other bindings alone, so it undoes no concurrent write.
 func unbinding(account, binding string) client.Write {
 	policy, entity, _ := strings.Cut(binding, " ")
 	return client.Write{

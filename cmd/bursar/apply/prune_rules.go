@@ -54,8 +54,8 @@ func keptIf(condition bool, reason string) string {
 	return ""
 }
 
-// awaitsCredits reports whether a budget refuses all calls until credits are granted. Removing it would make calls
-// free.
+// awaitsCredits reports whether a budget refuses all calls until credits are granted. Removing such a budget would
+// allow calls that nobody has paid for.
 func awaitsCredits(limit *int64, c client.Cadence) bool {
 	return limit != nil && *limit == 0 && c.Every == string(schema.EveryNever)
 }
@@ -184,7 +184,8 @@ func (v *survey) keepsRole(ctx context.Context, r *client.Role) string {
 	return keptIf(v.heldRoles[r.ID], keptInUse)
 }
 
-// keepsChannel keeps two built-in email channels: the setup's channel to members, and the leader's to operators.
+// keepsChannel protects two built-in email channels from pruning: "members", which the first-time setup creates, and
+// "cluster", which the Raft leader creates for operators.
 func (v *survey) keepsChannel(_ context.Context, c *client.Channel) string {
 	return keptIf(c.ID == "members" || c.ID == "cluster", keptSetup)
 }

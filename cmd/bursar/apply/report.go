@@ -31,7 +31,8 @@ type applied struct {
 	CostReports  int `json:"cost_reports,omitempty"`
 	Members      int `json:"members,omitempty"`
 
-	More map[string]int `json:"more,omitempty"` // More counts the remaining resource types, by their keys in the file.
+	// More counts the entries of resource types that have no field above, by the type's key in the file.
+	More map[string]int `json:"more,omitempty"`
 
 	Invitations  []newInvitation `json:"invitations,omitempty"`
 	Secrets      []newSecret     `json:"secrets,omitempty"` // Secrets holds the secrets of new API keys.
@@ -56,7 +57,7 @@ func (a *applied) count(k *kind, n int) {
 
 // report prints the result of "bursar apply". After a failure, it adds the result so far to the returned error.
 func (a *applied) report(s *cli.Conn, err error) error {
-	// A CI job stores the JSON output but logs the error, so new secrets go only into the output.
+	// CI jobs log error messages, so with JSON output the new secrets go only into the JSON, and not into the error.
 	if err != nil && s.Format == cli.OutputJSON {
 		return errors.Join(fmt.Errorf("%w\n%s", err, a.counts()), cli.WriteJSON(s.Out, a))
 	}

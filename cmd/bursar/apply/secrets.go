@@ -123,7 +123,8 @@ func (b *specBuilder) addVariables(k *kind, out fileObject, stored change.Object
 				headers[name] = variable(name)
 			}
 			out.set(f.Name, headers)
-		// The field named by shownBy tells whether a secret is set. A secret without such a field is always set.
+		// The field named by the tag shownBy says whether the secret is set. Without that tag, the secret is always
+		// set.
 		case shownBy == "" || stored[shownBy] == true:
 			out[f.Name] = variable(f.Name)
 		}

@@ -49,7 +49,7 @@ func (c *fileCheck) provider(_ context.Context, where string, p *client.Provider
 	c.add(c.in()+"providers", converted.Validate())
 }
 
-// FillFromPreset fills in a provider's unset fields from the provider's preset.
+// FillFromPreset fills in a provider's unset fields from its preset, the built-in settings for a known vendor.
 func FillFromPreset(x *client.Provider) error {
 	return preset.Fill(preset.Settings{
 		Preset: &x.Preset, Kind: &x.Kind, BaseURL: &x.BaseURL, PricePrefix: &x.PricePrefix, OnHangup: &x.OnHangup,
@@ -122,7 +122,8 @@ func (w *fileWriter) signInRule(ctx context.Context, r *client.SignInRule) error
 		_, err := w.s.RequireSignIn(ctx, w.account, r.Require)
 		return err
 	}
-	// A dry run would mistake this request for a write of the whole account, so only ask whom the rule locks out.
+	// The sign-in rule is written to the account's own URL, which a dry run would mistake for a write of the whole
+	// account. So skip the write, and only preview whom the rule would lock out.
 	if d.previews != nil {
 		body := change.Encode(change.Object{"sign_in": r})
 		_, _ = d.sender.WarnOf(ctx, client.Write{

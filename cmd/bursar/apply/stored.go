@@ -68,7 +68,7 @@ func writesAll(ctx context.Context, s *cli.Conn, account string) bool {
 	})
 }
 
-// listedPerEntry limits how many objects of a long list are fetched for each file entry that is compared with the list.
+// listedPerEntry is how many stored objects are worth fetching for each file entry, in order to find unchanged entries.
 // Fetching that many objects costs about as much as previewing one entry.
 const listedPerEntry = 100
 

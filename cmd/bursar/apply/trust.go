@@ -71,7 +71,7 @@ func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {
 	if err == nil {
 		x.Key, err = keyNamed(ctx, s, account, t.Key)
 	}
-	// A real run would have created the key.
+	// In a dry run a missing API key is no error, because a real run would have created the key by now.
 	if _, missing := errors.AsType[cli.UsageError](err); missing && s.IsDryRun {
 		x.Key, err = t.Key, nil
 	}

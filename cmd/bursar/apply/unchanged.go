@@ -20,9 +20,9 @@ import (
 // unenforced, so an entry is skipped only if it is spelled exactly like the stored object. In any doubt the entry is
 // previewed, and the cluster decides.
 //
-// Some entries cannot be compared with a list, and are never skipped: entries with secrets, a policy's bindings, keys
-// with policies or with a budget that never resets, customer-managed budgets, provider caps that no operator has set,
-// and members.
+// Some entries are never skipped, because a comparison with the listed object cannot prove that a write has no effect:
+// entries with secrets, a policy's bindings, keys with policies or with a budget that never resets, customer-managed
+// budgets, budgets on a provider that no operator has set, and members.
 
 // maySkip reports whether unchanged entries may be skipped. A user with limited permissions sends every entry, because
 // only the cluster knows which entries to refuse. So an entry outside the user's role is refused even if unchanged.
@@ -72,7 +72,7 @@ func (k *kind) repeats(account string, stored, write any) bool {
 	}
 	setting := k.Declare()
 	given := change.ObjectOf(write)
-	// An empty secret counts too, because writing an empty secret removes the stored secret.
+	// A write that gives a secret is never skipped. That includes an empty secret, which removes the stored secret.
 	namesSecret := func(f *change.Setting) bool { return f.Secret && given[f.Name] != nil }
 	if slices.ContainsFunc(setting.Fields, namesSecret) {
 		return false
@@ -188,7 +188,8 @@ func PutEntities(ctx context.Context, s *cli.Conn, account string, entities []cl
 	return s.KeepOmitted().PutEntities(ctx, account, entities)
 }
 
-// batchPart maps the items that were sent in a bulk write to their positions in the full batch, with unchanged items.
+// batchPart maps the items sent in a bulk write to their positions in the full batch, which also has the unchanged
+// items that were not sent.
 type batchPart struct {
 	list      string // list is the list's name in the request, such as "entities".
 	positions []int

@@ -21,7 +21,7 @@ type fileWriter struct {
 	accountExisted bool // accountExisted is true if the account was found before its section was written.
 
 	defaultPolicy *string                           // defaultPolicy caches the result of lastDefaultPolicy.
-	keysAt        map[string]map[string]*client.Key // keysAt caches shared API keys by entity and name.
+	keysAt        map[string]map[string]*client.Key // keysAt caches non-personal API keys by entity and name.
 	keyDefaults   *[]client.Budget                  // keyDefaults caches the default budgets for new keys.
 }
 
@@ -87,7 +87,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 			if err := w.putEntry(ctx, k, entry, complete); err != nil {
 				return fmt.Errorf("%s %s: %w", k.Noun, name, err)
 			}
-			stored[name] = complete // A later entry may name the same object.
+			stored[name] = complete // Remember the written object, because a later entry may name the same object.
 		}
 		w.done.count(k, 1)
 	}
@@ -121,8 +121,8 @@ func (w *fileWriter) isAllStored(ctx context.Context, k *kind) bool {
 }
 
 // differs reports whether an entry may differ from the stored object, and records the differences in a dry run. stored
-// is nil for a new object, and complete is the entry with its secrets filled in. Repeating a write is not always
-// harmless: writing the retention period ends the pause of retention that follows a restore.
+// is nil for a new object, and complete is the entry with its secrets filled in. An unchanged entry must not be
+// written: after a restore, deletion of old ledger lines is paused, and writing the retention period resumes it.
 func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 	c := plannedChange{Action: "create", Kind: k.Noun, Account: w.account, Name: k.NameOf(w.account, entry)}
 	var before change.Object

@@ -11,10 +11,10 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// The effect of a flag on a stored list depends on the list. For a blocklist, or the entities that a policy is bound
-// to, the flag's items are added. Any other list grants access or names recipients, and the user could mean either to
-// extend or to narrow the list, so a flag that leaves out stored items is refused. The flag's struct tag "list" refines
-// these rules:
+// The effect of a flag on a stored list depends on the list. For a blocklist, or a list that binds policies to keys or
+// entities, the flag's items are added. Any other list grants access or names recipients, and the user could mean
+// either to extend or to narrow the list, so a flag that leaves out stored items is refused. The flag's struct tag
+// "list" refines these rules:
 //
 //	list:"adds"     the list is a restriction, so the flag's items are added
 //	list:"whole"    the list is a single value, such as an address, so the flag replaces the list
