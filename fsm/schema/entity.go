@@ -69,17 +69,17 @@ type Entity struct {
 	SwitchedAt int64 `msgpack:"switched_at,omitempty"`
 	// Observe says whether limits at and below the entity refuse calls or only record them; see fsm/entity_observe.go.
 	Observe Switch `msgpack:"observe,omitempty"`
-	// WasObserved is true if the entity's limits were only observed, and not enforced, until SwitchedAt.
+	// WasObserved is true if, until SwitchedAt, the entity's limits only recorded calls and refused none.
 	WasObserved bool `msgpack:"was_observed,omitempty"`
 }
 
-// ChangesRolesOf reports whether replacing old with this entity may change which roles allow a member's key there. That
-// is so if the entity has another parent, or another email address and so stands for another person.
+// ChangesRolesOf reports whether updating an entity from old to e may change which roles permit a member's API key at
+// the entity. That is so if the parent changes, or if the email address changes and so names another person.
 func (e *Entity) ChangesRolesOf(old *Entity) bool {
 	return e.Parent != old.Parent || e.Metadata["email"] != old.Metadata["email"]
 }
 
-// The ranks that Entity.Rank adds to those of package fold. A lower rank is a better match.
+// The ranks of search results that Entity.Rank uses, beyond those of fold.RankOf. A lower rank is a better match.
 const (
 	// RankOfMetadata is added to the rank of a match in metadata, so that every match in an ID or a name comes first.
 	RankOfMetadata = fold.None
@@ -112,7 +112,7 @@ func (e *Entity) HasText(lower string) bool {
 // Switch says whether the limits at and below an entity are enforced, or only observed without refusing any call.
 type Switch uint8
 
-// The values of Switch.
+// The settings for whether an entity's limits are enforced.
 const (
 	// SwitchUnset inherits the setting of the entity's parent. In a command, it keeps the stored setting.
 	SwitchUnset Switch = iota
@@ -124,7 +124,8 @@ const (
 	SwitchClear
 )
 
-// Observes returns the switch in the API's form: true to observe limits, false to enforce them, and nil if unset.
+// Observes returns the setting in the API's form: true if limits only record calls, false if limits are enforced, and
+// nil if the setting is inherited.
 func (s Switch) Observes() *bool {
 	if s == SwitchUnset {
 		return nil
@@ -132,8 +133,8 @@ func (s Switch) Observes() *bool {
 	return new(s == SwitchObserve)
 }
 
-// After returns the setting that is stored after a command. SwitchUnset in the command keeps the current setting,
-// SwitchClear unsets it, and any other value replaces it.
+// After returns an entity's enforcement setting once a command has been applied. SwitchUnset in the command keeps the
+// current setting, SwitchClear unsets it, and any other value replaces it.
 func (s Switch) After(command Switch) Switch {
 	if command == SwitchClear {
 		return SwitchUnset

@@ -46,7 +46,7 @@ func UnknownFormat(what string, format any) error {
 type FieldError struct {
 	Field   string `msgpack:"f" json:"field"`
 	Message string `msgpack:"m" json:"message"`
-	// Text is the same message as a format with typed arguments, or nil. Text is never stored.
+	// Text holds the message as a format string with typed arguments. It may be nil, and is never stored.
 	Text *message.Text `msgpack:"t,omitempty" json:"-"`
 }
 
@@ -58,7 +58,7 @@ type Error struct {
 	Fields  []FieldError `msgpack:"f,omitempty"`
 	// Numbers lists by name the figures that explain the rejection, such as a limit that was exceeded.
 	Numbers map[string]int64 `msgpack:"n,omitempty"`
-	// Text is the same message as a format with typed arguments, or nil. Text is never stored.
+	// Text holds the message as a format string with typed arguments. It may be nil, and is never stored.
 	Text *message.Text `msgpack:"t,omitempty"`
 }
 
@@ -119,7 +119,7 @@ func formerWords(text *message.Text, plain string) string {
 	return text.Reworded(replay.FormerWords)
 }
 
-// StoredWords returns a message as a log entry of the given cluster version stores it. Entries of older versions keep
+// StoredWords returns a message in the wording that the given cluster version writes to the store. Older versions keep
 // the older wording, so that the checksums of all replicas agree.
 func StoredWords(version Version, text *message.Text) string {
 	if replay.FormerWordsAreStored.HoldsAt(uint8(version)) {

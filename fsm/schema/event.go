@@ -31,12 +31,12 @@ type Event struct {
 	Model string `msgpack:"mo,omitempty"`
 	// Tier is the provider's service tier, such as batch.
 	Tier price.Tier `msgpack:"ti,omitempty"`
-	// Basis says whether Usage was reported, estimated or only reserved.
+	// Basis says whether Usage was reported, was estimated, or is the reserved amount because the usage is unknown.
 	Basis Basis `msgpack:"ba,omitempty"`
 	// Pricing records how the cost was computed. It is nil if the sender gave the cost, or named no model.
 	Pricing *Pricing `msgpack:"pr,omitempty"`
-	// Billing holds further details of the bill. Billing is nil for a call with one model, no price conditions and no
-	// doubt about its cost.
+	// Billing holds what else affects the cost, such as the region or the usage of further models. Billing is nil if
+	// there are no such details, and no doubt about the cost.
 	Billing *Billing `msgpack:"bi,omitempty"`
 	// Usage lists what was used, including derived amounts such as the cost, ascending by capability.
 	Usage []Quantity `msgpack:"us"`
@@ -44,7 +44,7 @@ type Event struct {
 	At int64 `msgpack:"at"`
 	// ReceivedAt is when a node accepted the event, in Unix milliseconds.
 	ReceivedAt int64 `msgpack:"rt"`
-	// TimeFlag reverses the rule that an event whose At equals ReceivedAt was sent without a time; see Untimed.
+	// TimeFlag marks the exceptions to the rule that At equals ReceivedAt exactly if the sender gave no time.
 	TimeFlag bool `msgpack:"tf,omitempty"`
 	// Node is the node that accepted the event.
 	Node lease.NodeNum `msgpack:"no"`
@@ -62,21 +62,21 @@ type Event struct {
 // event is untimed exactly if At equals ReceivedAt. TimeFlag reverses that rule.
 func (event *Event) Untimed() bool { return (event.At == event.ReceivedAt) != event.TimeFlag }
 
-// SetTime sets At, and sets TimeFlag so that Untimed returns untimed.
+// SetTime sets the event's time, and records in TimeFlag whether the sender left the time out (untimed).
 func (event *Event) SetTime(at int64, untimed bool) {
 	event.At = at
 	event.TimeFlag = (at == event.ReceivedAt) != untimed
 }
 
-// Replaces reports whether the event may replace held, which the ledger already has under the same ID. Only an event
-// that was charged its reserved amounts can be replaced: by real usage for the same reservation, or by an event
-// without that reservation that names the same key and entities.
+// Replaces reports whether the event may replace held, an event that the ledger already has under the same ID. held
+// must have been charged its reserved amounts because its usage was unknown. The new event must either give reported or
+// estimated usage for the same reservation, or lack that reservation but name the same key and entities.
 func (e *Event) Replaces(held *Event) bool {
 	switch {
 	case held.Basis != Held || held.Reservation == "":
 		return false
 	case e.Reservation == held.Reservation:
-		// Another copy of the reserved amounts is no better than the amounts that the node recorded.
+		// A second event that also knows only the reserved amounts adds no information, so it replaces nothing.
 		return e.Basis != Held
 	}
 	return slices.Equal(e.callers(), held.callers())
@@ -178,9 +178,9 @@ const (
 	Duplicate
 	// IDConflict means that an event with different content already has the same ID.
 	IDConflict
-	// Dropped means that the event's account is gone, or that its ID is invalid.
+	// Dropped means that the event was discarded, because its account is gone or its ID is invalid.
 	Dropped
-	// TooOld means that the event was refused because it might be a duplicate: retention or a write-off has removed the
-	// IDs of events that old.
+	// TooOld means that the event was refused because it might be a duplicate: the IDs of events that old were deleted
+	// by retention, or lost with their ledger lines.
 	TooOld
 )

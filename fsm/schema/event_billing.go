@@ -14,16 +14,17 @@ import (
 // One call may be billed for several models and tools. The call is still one event and one ledger line, whose Usage is
 // the total. Billing.Parts says how much each model used. An event passes through three forms:
 //
-//	joined   the sender's own usage has become the first part, and Usage is the total   (JoinParts)
+//	joined   the top-level usage has become the first part, and Usage is the total      (JoinParts)
 //	priced   each part has its Pricing and its usd; Unprice leads back to joined        (Pricer.Price)
-//	kept     the ledger's form, without the data that only served to find the price     (Keep)
+//	kept     the ledger's form, without the data that only served to find the price     (ToLedgerForm)
 //
 // The Raft log and a node's outbox hold priced events. Copies of an event share its Billing, so a Billing is never
 // changed once the event is joined.
 
-// Billing holds the details of an event's bill that go beyond one model, its service tier and its usage.
+// Billing holds the details of an event's cost that go beyond one model, its service tier and its usage.
 type Billing struct {
-	// Conditions select the call's price. They are empty if the call has parts, because each part has its own.
+	// Conditions holds the properties that select the call's price, such as its region. It is empty if the call is
+	// divided into Parts, because each part has its own conditions.
 	Conditions Conditions `msgpack:"c"`
 	// Parts divides the usage of a call that is billed for several models or tools.
 	Parts []CallPart `msgpack:"p,omitempty"`
@@ -33,7 +34,8 @@ type Billing struct {
 	Uncertain []string `msgpack:"u,omitempty"`
 	// Reported holds the numbers of the provider's usage object, ascending by name.
 	Reported []ReportedNumber `msgpack:"r,omitempty"`
-	// Requested is the model that the caller asked for, if the ledger line counts under another model that was served.
+	// Requested is the model that the caller asked for. It is set only if the provider ran another model, and the
+	// ledger line is recorded under that other model.
 	Requested string `msgpack:"q,omitempty"`
 }
 
@@ -52,7 +54,7 @@ func (b *Billing) OrNil() *Billing {
 
 // Conditions holds the properties of a call that select its price, apart from the model and the service tier.
 type Conditions struct {
-	// PriceAs lists names to look up in the price book before the model's own name.
+	// PriceAs lists alternative model names, which are looked up in the price book before the model's own name.
 	PriceAs []string `msgpack:"n,omitempty"`
 	// Served is the model that the provider says it ran. A ledger line does not store this field.
 	Served  string `msgpack:"m,omitempty"`
@@ -79,7 +81,8 @@ func (c *Conditions) FactorText() string {
 	return c.Factor.String()
 }
 
-// names returns the names to look up in the price book before the model's own name: PriceAs, then the served model.
+// names returns the model names to look up in the price book before the requested model: the alternative names in
+// PriceAs, then the model that the provider says it ran.
 func (c *Conditions) names() []string {
 	if c.Served == "" || slices.Contains(c.PriceAs, c.Served) {
 		return c.PriceAs
@@ -87,7 +90,7 @@ func (c *Conditions) names() []string {
 	return append(slices.Clip(c.PriceAs), c.Served)
 }
 
-// servedNames returns the names to look up in the price book, up to and including the served model's name.
+// servedNames returns the model names to look up in the price book, ending with the model that the provider ran.
 func (c *Conditions) servedNames() []string {
 	names := c.names()
 	return names[:slices.Index(names, c.Served)+1]
@@ -109,13 +112,14 @@ func (p *CallPart) NamesStandIn() bool {
 	return slices.ContainsFunc(p.Conditions.PriceAs, modelname.IsStandIn)
 }
 
-// HasMakersEntry reports whether a cloud sold the part, but the part was priced at the price of the model's maker.
+// HasMakersEntry reports whether a cloud provider resold the part's model, but the part was charged the price that the
+// model's maker lists.
 func (p *CallPart) HasMakersEntry() bool {
 	return p.Pricing != nil && price.IsMakersEntry(p.Pricing.Model, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.PriceAs})
 }
 
-// kept returns the part in the form that a ledger line stores. Of the part's PriceAs names, only the name that found
-// the price remains. An uncertain or unpriced part keeps all the names, because the part is likely to be repriced.
+// kept returns a part of a call in the form that a ledger line stores. Of the alternative model names (PriceAs), only
+// those needed to find the price again remain. An uncertain or unpriced part keeps all, as it is likely to be repriced.
 func (p CallPart) kept(stated, uncertain bool) CallPart {
 	c := &p.Conditions
 	names, served := c.names(), c.Served
@@ -201,9 +205,10 @@ func (e *Event) saysAdmission() bool {
 	return slices.ContainsFunc(e.Charges, func(c lease.Charge) bool { return c.Admitted != 0 })
 }
 
-// JoinParts merges an event's own usage with its parts. A sender reports parts in addition to Usage. Afterwards the
-// sender's own usage is the first part, and Usage is the total. The request count and a cost that the provider stated
-// belong to the whole call, and to no part. JoinParts returns an error if a total exceeds MaxAmount.
+// JoinParts makes an event's Usage the total of a call with several separately priced parts. A sender reports the main
+// model's usage in Usage, and only the further models and tools as parts. JoinParts turns that top-level usage into the
+// first part. The request count and a cost that the provider stated belong to the whole call, and to no part. JoinParts
+// returns an error if a total exceeds MaxAmount.
 func (e *Event) JoinParts() error {
 	if e.Billing = e.Billing.OrNil(); len(e.Parts()) == 0 {
 		return nil
@@ -236,10 +241,10 @@ func (e *Event) JoinParts() error {
 	return nil
 }
 
-// ToLedgerForm converts a priced event to the form that a ledger line stores, by dropping the data that only served to find the
-// price. Keep copies the Billing and Pricing that it changes, because other events may share them.
+// ToLedgerForm converts a priced event to the form that a ledger line stores, by dropping the data that only served to
+// find the price. It copies the Billing and Pricing that it changes, because other events may share them.
 func (e *Event) ToLedgerForm() {
-	// An event without a Billing has no PriceAs names, so its Pricing has no names to drop.
+	// Without a Billing there are no alternative model names to drop, and without doubts there are none to record.
 	if e.Billing == nil && !e.Uncertain() {
 		return
 	}
@@ -259,7 +264,8 @@ func (e *Event) ToLedgerForm() {
 	b.Parts = slices.Clone(b.Parts)
 	for i, p := range b.Parts {
 		if b.Parts[i] = p.kept(b.Stated, uncertain); p.Conditions.Served != "" {
-			// Only the part that holds the sender's own usage can name a served model.
+			// At most one part names the model that the provider ran: the first, which JoinParts made from the event's
+			// top-level usage. That part's model is therefore the event's model.
 			e.Model = b.Parts[i].Model
 		}
 	}
@@ -270,8 +276,8 @@ func (e *Event) ToLedgerForm() {
 }
 
 // EachShare splits a ledger line's usage by model, and calls f with each model's share as an event without parts.
-// events is the line's effect on the count of events. Only the first share, which belongs to the line's own model, gets
-// that count and lists every capability of the line. So a sum over all models counts the call once in each capability.
+// events is what the line adds to the number of events: 1, 0 or -1. The share of the line's own model comes first, and
+// alone gets that number and lists all the line's capabilities. So a sum over all models counts the call once.
 func (event *Event) EachShare(events int64, f func(share *Event, events int64)) {
 	if len(event.Parts()) == 0 {
 		f(event, events)

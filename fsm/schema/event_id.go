@@ -4,19 +4,19 @@ import "github.com/bursar-dev/bursar/internal/saturate"
 
 // An event is charged once, however often it is sent. The store keeps an EventRow under the event's ID, and the hash of
 // the event's body tells a retry from a different event. The rows of old events leave the store, and their IDs are then
-// searched for in the segments. Such a search is called a recall; see fsm/event_ids.go.
+// searched for in the segments, the files of old ledger lines. Such a search is called a recall; see fsm/event_ids.go.
 
-// Limits on forgetting and recalling the IDs of old events.
+// Limits on removing the IDs of old events from the store, and on searching for those IDs in segment files.
 const (
 	// MaxForgetLines is the most ledger lines whose event IDs one Raft entry removes from the store.
 	MaxForgetLines = 4096
-	// MaxAwaitingRecall is the most old events that may wait for a search of the segments for their IDs. A further
-	// event joins the queue when its node sends the event again.
+	// MaxAwaitingRecall is the most late events that may wait while old ledger files are searched for duplicates. An
+	// event that finds the queue full can join it when its node sends the event again.
 	MaxAwaitingRecall = 8192
-	// RecallMarginMS is how far from an event's time the segments are searched for the event's ID.
+	// RecallMarginMS is how far before and after an event's time old ledger files are searched for the event's ID.
 	RecallMarginMS = 60 * MinuteMS
-	// RecallLifeMS is the least time for which the store keeps the result of a search for an event's ID. The event's
-	// node needs only seconds to send the event again.
+	// RecallLifeMS is the least time for which the store keeps the result of searching old ledger files for an event's
+	// ID. The result must last until the event's node sends the event again, which takes only seconds.
 	RecallLifeMS = HourMS
 )
 
@@ -24,12 +24,12 @@ const (
 type EventRow struct {
 	// Hash is the hash of the event's body, which tells a retry from a different event with the same ID.
 	Hash [32]byte `msgpack:"h"`
-	// Seq is the number of the event's ledger line. 0 records that a search of the segments found no such event.
+	// Seq is the number of the event's ledger line. 0 records that a search of old ledger files found no such event.
 	Seq uint64 `msgpack:"s"`
 }
 
-// IsRecalled reports whether a stored EventRow is the result of a search of the segments (fsm.RecallEvents). Such a row
-// is encoded with msgpack, whereas the row of a newly settled event is packed by hand.
+// IsRecalled reports whether a stored EventRow is the result of searching old ledger files (fsm.RecallEvents). It tells
+// by the encoding: such a row uses msgpack, whereas the row of a newly settled event is packed by hand.
 func IsRecalled(value []byte) bool { return len(value) > 0 && value[0] == valueVersion }
 
 // KeepsID reports whether an event's ID must stay in the store, because a copy of the event may arrive with another
@@ -40,7 +40,8 @@ func KeepsID(e *Event) bool { return e.Untimed() || e.Basis == Held }
 // MayHaveForgotten reports whether an event is so old that it may be in the ledger although the store lacks its ID.
 func (k *LedgerMark) MayHaveForgotten(e *Event) bool {
 	at := e.At
-	// A charge of reserved amounts has the reservation's time, and the caller's own event may have another time.
+	// An event that charges only the reserved amounts has the reservation's time. The caller's report of the same call
+	// may be in the ledger under an earlier time, so the test allows a margin.
 	if e.Basis == Held {
 		at = saturate.Sub(at, RecallMarginMS)
 	}
@@ -61,7 +62,7 @@ func (k *LedgerMark) MayHaveForgotten(e *Event) bool {
 
 const (
 	namelessBytes = 12
-	// UsualFrom is the offset from which a split body hash repeats the bytes of the usual hash.
+	// UsualFrom is the offset from which a hash made by SplitBodyHash repeats the hash of the event's whole body.
 	UsualFrom = 16
 )
 
@@ -79,8 +80,8 @@ func IsSplitBodyHash(hash [32]byte) bool {
 		[namelessBytes]byte(hash[:]) != [namelessBytes]byte{}
 }
 
-// StoredBodyHash returns an event's body hash as a ledger line stores it. A split hash loses the half that depends on
-// people's names, and a usual hash is unchanged.
+// StoredBodyHash returns an event's body hash as a ledger line stores it. A hash made by SplitBodyHash loses its second
+// half, which depends on people's names. Any other hash is unchanged.
 func StoredBodyHash(hash [32]byte) [32]byte {
 	if IsSplitBodyHash(hash) {
 		clear(hash[UsualFrom:])

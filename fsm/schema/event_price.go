@@ -22,13 +22,14 @@ type Pricing struct {
 	// Revision is the revision of the price overrides and the built-in catalog. 0 means that the cost was computed by
 	// the original pricing rule, price.Model.Cost.
 	Revision uint64 `msgpack:"r,omitempty"`
-	// Layer is the layer of the price book in which Model was found. Layer is meaningful only if Revision is not 0.
+	// Layer says whether the price was built in, imported or an override. It is meaningful only if Revision is not 0.
 	Layer price.Layer `msgpack:"l,omitempty"`
 
-	// Names lists the PriceAs names that are needed to find the price again. The node that prices an event sets Names,
-	// Served and Doubts for the state machine, and a ledger line stores none of the three.
+	// Names lists the alternative model names (Conditions.PriceAs) that a repricing needs to find the same price.
+	// Names, Served and Doubts are temporary: the pricing node sets them, and ToLedgerForm folds them into
+	// Conditions.PriceAs, the model of the event or part, and Billing.Uncertain.
 	Names []string `msgpack:"n,omitempty"`
-	// Served is true if the ledger line counts under the model that was served, instead of the requested model.
+	// Served is true if the call was priced as the model that the provider ran, instead of the requested model.
 	Served bool `msgpack:"s,omitempty"`
 	// Doubts lists reasons why the cost may be wrong. Only an event's Pricing has doubts, and never a part's.
 	Doubts []string `msgpack:"d,omitempty"`
@@ -48,9 +49,9 @@ const (
 	DoubtNoModel = "usage.no_model"
 )
 
-// DoubtTurns marks a ledger line that may have been wrongly charged the higher price of a long prompt. Anthropic
-// reports the total of a call's server-side turns, and each turn under usage.iterations. No source says whether the
-// total or each turn decides that a prompt is long. Bursar goes by the total.
+// DoubtTurns marks a ledger line that may have been wrongly charged the higher price of a long prompt. One Anthropic
+// call can run the model several times, and reports the tokens of each such turn under usage.iterations. No source says
+// whether the turns' total or each turn decides that a prompt is long. Bursar goes by the total.
 const DoubtTurns = "usage.iterations"
 
 // Pricer computes the cost of events from one version and revision of the price book. The only error that its methods
@@ -62,11 +63,12 @@ type Pricer struct {
 	// Decimals returns a capability's number of decimals. It is called only for capabilities that can have a price.
 	Decimals func(capability string) uint8
 
-	// MarksPlain makes the Pricer mark a plain event as unpriced if its cost is in doubt. A plain event uses only the
-	// original pricing features (see Event.Extended), and cannot be marked as uncertain.
+	// MarksPlain makes the Pricer mark an event as unpriced if its cost is in doubt, but the event cannot be marked as
+	// uncertain. That applies to events that an older release could have sent (see Event.Extended).
 	MarksPlain bool
 
-	// Former leaves out the fallback rules that cluster version 11 added, so that older ledger lines can be verified.
+	// Former turns off the rules, new in cluster version 11, that charge a service tier or a kind of usage at the price
+	// of another. It serves to verify older ledger lines.
 	Former bool
 
 	// TotalsHaveNoPrice selects the rule from before cluster version 13, by which tokens cost nothing unless they are
@@ -76,7 +78,7 @@ type Pricer struct {
 	// At is the time of the event that is being priced, in Unix milliseconds.
 	At int64
 
-	// ForPart chooses another Pricer for each part of an event that is repriced. If nil, this Pricer prices all parts.
+	// ForPart returns the Pricer to use for one part of a call that is repriced. If nil, this Pricer prices all parts.
 	ForPart func(p *CallPart, q price.Quantities) *Pricer
 }
 
@@ -120,7 +122,8 @@ func (r *Pricer) Reprice(e *Event) (err error) {
 		e.ToLedgerForm()
 		return err
 	}
-	// A line without a price revision was priced by the original rule, whatever its capabilities are called.
+	// Revision 0 means that the line was priced by the original rule, price.Model.Cost. That rule must be used again,
+	// even if a capability of the line has a name that newer rules would price.
 	whole := e.AsPart()
 	err = r.pricePart(&whole, true, nil)
 	e.Usage, e.Pricing = whole.Usage, whole.Pricing
@@ -194,7 +197,8 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 		cost.Model = m.Name
 		cost.Nano, cost.Complete, err = m.Cost(q, p.Tier, &p.Pricing.Terms)
 	}
-	// A tool's fee without a price makes the line uncertain. A line that cannot record doubts is unpriced instead.
+	// If only a tool's fee lacks a price, the cost counts as priced but uncertain. If the caller collects no doubts,
+	// the uncertainty cannot be recorded, so the part counts as unpriced.
 	priced := cost.Model != "" && (cost.Complete || cost.OnlyFees && doubts != nil)
 	p.Pricing.Model, p.Pricing.Unpriced = cost.Model, !priced
 	if priced || cost.Nano > 0 {
@@ -238,8 +242,8 @@ func (r *Pricer) ListCost(p *CallPart, q price.Quantities) price.Cost {
 }
 
 // HasOwnPrice reports whether the price book has a real price for a part's model, as opposed to a fallback price.
-// hadMakersPrice says that a cloud sold the part, and that the part was charged the price of the model's maker. Then
-// only the cloud's price is real. Otherwise the maker's price counts too, since the cloud's may never be listed.
+// hadMakersPrice says that a cloud provider resold the model, but the part was charged the price of the model's maker.
+// Then only the cloud's price is real. Otherwise the maker's price counts too, since the cloud's may never be listed.
 func (r *Pricer) HasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice bool) bool {
 	cost := r.ListCost(p, q)
 	waits := hadMakersPrice || p.NamesStandIn()
@@ -249,8 +253,8 @@ func (r *Pricer) HasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice boo
 	case cost.Complete || !waits:
 		return cost.Complete || cost.Nano > 0
 	}
-	// A price that replaces a fallback price must cover both input and output tokens. Rarer usage may never get a
-	// price, and must not delay the repricing of the other lines in its group.
+	// A price that replaces a fallback price need only cover input and output tokens. Rarer kinds of usage may never
+	// get a price, and must not delay the repricing of the other lines that wait for the same price.
 	var plain price.Quantities
 	plain.Set(price.InputTokens, AmountOf(p.Usage, CapInputTokens), 0)
 	plain.Set(price.OutputTokens, AmountOf(p.Usage, CapOutputTokens), 0)
@@ -264,7 +268,7 @@ type priceSearch struct {
 	q    price.Quantities
 }
 
-// by returns the cost that the call would have with another model and other PriceAs names.
+// by returns what the call would cost if its price were looked up under the names priceAs, and then under model.
 func (s *priceSearch) by(model string, priceAs ...string) price.Cost {
 	call := s.call
 	call.Model, call.PriceAs = model, priceAs
@@ -273,8 +277,8 @@ func (s *priceSearch) by(model string, priceAs ...string) price.Cost {
 	return cost
 }
 
-// knowsServed reports whether the model that the provider served has its own price. If so, that price applies in
-// whichever layer of the price book it is, because an override for the requested model does not cover others.
+// knowsServed reports whether the model that the provider ran has its own price. If so, that price applies even if the
+// requested model has a price override, because an override does not cover other models.
 func (s *priceSearch) knowsServed(c *Conditions) bool {
 	names := c.servedNames()
 	cost := s.by(c.Served, names...)
@@ -283,20 +287,23 @@ func (s *priceSearch) knowsServed(c *Conditions) bool {
 	}
 	i := min(cost.Name, len(names)-1)
 	name := names[i]
-	// A region lists the price of a dated model under the model's name without the date.
+	// A regional price is listed under the model's name without its date. If the preceding name is the same model with
+	// a date, the match counts as a match of that dated name.
 	if i > 0 && sameModel(names[i-1], name) {
 		name = names[i-1]
 	}
 	return name == c.Served || strings.HasSuffix(name, "/"+c.Served)
 }
 
-// namesOf returns the fewest PriceAs names that a ledger line must store, beside its model, to find the same cost.
+// namesOf returns the alternative model names that a ledger line must store so that a repricing finds the same cost. It
+// returns no name or one name if that is enough, and otherwise all of the call's names.
 func (s *priceSearch) namesOf(cost price.Cost) []string {
 	all := s.call.PriceAs
 	if len(all) == 0 {
 		return nil
 	}
-	// The name of the price book's entry is tried before the name that found it, because the line already stores it.
+	// Prefer no name, then the name of the price book's entry, which the line stores anyway, and only then the
+	// alternative name that led to the entry.
 	for _, names := range [][]string{nil, {cost.Model}, {all[min(cost.Name, len(all)-1)]}} {
 		again := s.by(s.call.Model, names...)
 		if again.Name = cost.Name; again == cost {
@@ -333,8 +340,8 @@ func (e *Event) Unprice() {
 	}
 }
 
-// isLongBySum reports whether an event was charged the price of a long prompt for the total input of its server-side
-// turns, although at least one turn alone is too short for that price.
+// isLongBySum reports whether a call that ran the model several times (turns) was charged the price of a long prompt
+// for the total input of the turns, although at least one turn alone is too short for that price.
 func (e *Event) isLongBySum() bool {
 	if e.Billing == nil {
 		return false
@@ -354,12 +361,13 @@ func (e *Event) isLongBySum() bool {
 	for _, tokens := range inputsOfTurns(e.Billing.Reported) {
 		inputs = append(inputs, tokens)
 	}
-	// If the main part's input is that of a single turn, then the other turns are priced as separate parts.
+	// If the first part's input equals one turn's input, the turns were priced as separate parts, and not by their sum.
 	isOneTurn := slices.Contains(inputs, AmountOf(main.Usage, CapInputTokens))
 	return len(inputs) > 1 && !isOneTurn && slices.Min(inputs) <= threshold
 }
 
-// inputsOfTurns returns the input tokens of each server-side turn that the provider reported, by the turn's number.
+// inputsOfTurns returns the input tokens that the provider reported for each run of the model within one call, keyed by
+// the run's number.
 func inputsOfTurns(reported []ReportedNumber) (inputs map[string]int64) {
 	for _, n := range reported {
 		rest, isTurn := strings.CutPrefix(n.Name, "iterations.")

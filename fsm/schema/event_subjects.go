@@ -21,20 +21,20 @@ const (
 	MaxSubjectValueBytes = 256
 )
 
-// SubjectMember is the name of the built-in subject whose value is the call's member. An event has a separate field for
-// the member, so Subjects never contains this name.
+// SubjectMember is the name of the built-in subject (tag) whose value is the member who made the call. An event has a
+// separate field for the member, so Subjects never contains this name.
 const SubjectMember = "member"
 
-// SubjectEndUser is the subject that names a call's end user.
+// SubjectEndUser is the name of the subject (tag) that identifies a call's end user.
 const SubjectEndUser = "end_user"
 
-// EndUserPrefix begins an end user's subject in the form "name:value".
+// EndUserPrefix begins a call's end-user tag, when the tag is written as "name:value".
 const EndUserPrefix = SubjectEndUser + ":"
 
-// SubjectSession is the subject that names a conversation.
+// SubjectSession is the name of the subject (tag) that identifies a call's conversation.
 const SubjectSession = "session"
 
-// SubjectProvider is the subject under which gateways name the provider of a call, if providers have budgets.
+// SubjectProvider is the subject (tag) in which gateways name the provider of a call, if providers have budgets.
 const SubjectProvider = "bursar_provider"
 
 // SubjectWouldRefuse tags the ledger line of a call that a budget would have refused, had the budget been enforced and
@@ -265,8 +265,8 @@ func FoldAddress(address string) string {
 	return string(lower)
 }
 
-// LowerAddressInPlace lowercases an end user's email address in place. In an account that knows no end user by an address with
-// capitals, the result is the same as that of fsm.Machine.SpellEndUser.
+// LowerAddressInPlace lowercases an end user's email address in place. fsm.Machine.SpellEndUser gives the same result,
+// unless the account already counts some end user under an address with capital letters.
 func LowerAddressInPlace(subject []byte) {
 	for i := 0; i < len(subject); {
 		letter, size := utf8.DecodeRune(subject[i:])

@@ -114,7 +114,7 @@ func AppendAccount(b []byte, table byte, account string) []byte {
 // AccountKey returns the key of an account.
 func AccountKey(id string) []byte { return StringKey(TableAccount, id) }
 
-// LedgerMarkKey returns the key of an account's LedgerMark, which describes the account's ledger as a whole.
+// LedgerMarkKey returns the key of the record that says how far an account's ledger is exported, archived and deleted.
 func LedgerMarkKey(id string) []byte { return StringKey(TableLedgerMark, id) }
 
 // EntityTypeKey returns the key of an entity type.
@@ -134,7 +134,7 @@ func EntityKey(account, id string) []byte {
 	return append(AccountPrefix(TableEntity, account), id...)
 }
 
-// AssignmentIDKey returns the key that maps an assignment's ID to the assignment's number.
+// AssignmentIDKey returns the key that maps an assignment's ID to the number under which the assignment is stored.
 func AssignmentIDKey(account, id string) []byte {
 	return append(AccountPrefix(TableAssignmentID, account), id...)
 }
@@ -170,7 +170,7 @@ func CorrectionIDKey(account, id string) []byte {
 	return append(AccountPrefix(TableCorrectionID, account), id...)
 }
 
-// StatementKey returns the key of a monthly statement's head. from is the month's start in Unix milliseconds.
+// StatementKey returns the key of a monthly statement without its rows. from is the month's start in Unix milliseconds.
 func StatementKey(account string, from int64) []byte {
 	return binary.BigEndian.AppendUint64(AccountPrefix(TableStatement, account), uint64(from)^(1<<63))
 }
@@ -188,7 +188,8 @@ func NodeKey(n lease.NodeNum) []byte {
 	return binary.BigEndian.AppendUint16([]byte{TableNode}, uint16(n))
 }
 
-// ReleasesKey returns the key that records which of a node's Release messages have been applied since the node booted.
+// ReleasesKey returns the key that records which Release messages of a node have been applied since the node booted, so
+// that none applies twice. A Release returns part of a lease, or ends a reservation.
 func ReleasesKey(n lease.NodeNum) []byte {
 	return binary.BigEndian.AppendUint16([]byte{TableReleases}, uint16(n))
 }
@@ -224,7 +225,7 @@ func PriceMapKey(version uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{TablePriceMap}, version)
 }
 
-// PriceRevisionKey returns the key of a revision of the price book, which changes an override or the catalog.
+// PriceRevisionKey returns the key of one change to the price overrides or to the built-in price catalog.
 func PriceRevisionKey(revision uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{TableRevision}, revision)
 }
@@ -257,8 +258,8 @@ func SplitBudgetKey(key []byte) (num uint64, start int64, err error) {
 	return binary.BigEndian.Uint64(key[1:]), int64(binary.BigEndian.Uint64(key[9:]) ^ (1 << 63)), nil
 }
 
-// EndedReservationKey returns the key of the marker that says that a reservation has ended. hour is the time of the end, in
-// hours since 1970, so that old markers can be deleted as one range.
+// EndedReservationKey returns the key of the marker that says that a reservation has ended. hour is the time of the
+// end, in hours since 1970, so that old markers can be deleted as one range.
 func EndedReservationKey(hour uint32, id string) []byte {
 	return append(binary.BigEndian.AppendUint32(append(make([]byte, 0, 5+len(id)), TableEndedReservation), hour), id...)
 }
@@ -282,11 +283,12 @@ const (
 	// KeptPeriods is how many of an assignment's latest budgets are never pruned, whatever the clock says. So a clock
 	// that runs ahead cannot delete a budget that is in use, or that a carry-over still reads.
 	KeptPeriods = 400
-	// KeptPeriodsMS is the age in milliseconds below which no budget is pruned.
+	// KeptPeriodsMS is the age in milliseconds below which the budget of a past period is never deleted.
 	KeptPeriodsMS = 35 * DayMS
-	// MaxPruned bounds both the assignments that one log entry prunes and the expired records that the entry deletes.
+	// MaxPruned is the most assignments whose old budgets one log entry deletes, and also the most expired records that
+	// the entry deletes.
 	MaxPruned = 1024
-	// PruneDelayMS is how many milliseconds pruning waits after it is due, so that an assignment is pruned at most
-	// once a day.
+	// PruneDelayMS is how many milliseconds the deletion of old budgets waits after it is due, so that it runs at most
+	// once a day for each assignment.
 	PruneDelayMS = DayMS
 )

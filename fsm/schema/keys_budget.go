@@ -20,7 +20,7 @@ func SubjectKey(account string, sp Spender) []byte {
 	return slices.Concat(AccountPrefix(TableSubject, account), []byte(sp.Entity), []byte{0}, []byte(sp.Subject))
 }
 
-// SplitSubjectKey returns the account and the spender that SubjectKey has encoded in a key.
+// SplitSubjectKey returns the account, the entity and the subject that SubjectKey has encoded in a key.
 func SplitSubjectKey(key []byte) (account string, sp Spender) {
 	id, rest, _ := bytes.Cut(key[1:], []byte{0})
 	entity, subject, _ := bytes.Cut(rest, []byte{0})
@@ -34,19 +34,19 @@ func ForgottenPrefix(account, subject string) []byte {
 	return slices.Concat(AccountPrefix(TablePlanUsage, account), []byte("f"), hash[:16])
 }
 
-// ForgottenKey returns the key that records when an admin deleted a subject's value at one entity. If the value
-// returns, the record makes the value's new budgets start at zero.
+// ForgottenKey returns the key that records when an admin deleted a subject's value, such as one end user, at one
+// entity. If that end user calls again, the record makes their new budgets start at zero.
 func ForgottenKey(account string, sp Spender) []byte {
 	return append(ForgottenPrefix(account, sp.Subject), sp.Entity...)
 }
 
-// LeftBudgetsKey returns the key that keeps what an entity had used of the budgets of plans that the entity has left.
+// LeftBudgetsKey returns the key of the record that remembers how much an entity had used under its former plans.
 func LeftBudgetsKey(account, entity string) []byte {
 	return append(AccountPrefix(TablePlanUsage, account), "e"+entity...)
 }
 
-// ResumedUsageKey returns the key of the usage with which an assignment started, and which no ledger line has charged
-// to that assignment.
+// ResumedUsageKey returns the key of the usage that an assignment took over, for example from a budget that it
+// replaced. No ledger line charges that usage to the assignment, so it needs its own record.
 func ResumedUsageKey(account string, num uint64) []byte {
 	return append(AccountPrefix(TablePlanUsage, account), "a"+strconv.FormatUint(num, 10)...)
 }
@@ -96,7 +96,7 @@ func CreditIDKey(account, assignment, id string) []byte {
 	return append(CreditPrefix(account, assignment, creditIDs), id...)
 }
 
-// CreditMonthKey returns the key of the movements of an assignment's credits in one past month.
+// CreditMonthKey returns the key of the record of how an assignment's credit balance changed in one past month.
 func CreditMonthKey(account, assignment string, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(CreditPrefix(account, assignment, CreditMonths), seq)
 }
@@ -113,7 +113,7 @@ func DebitIDKey(account, assignment, id string) []byte {
 
 // The kinds of records in a credit journal, which tracks the changes of a balance after a restore.
 const (
-	// RowOfSaved marks the saved copy of a balance's grants, totals and repayments, from which a replay starts.
+	// RowOfSaved marks the saved copy of a credit balance, on which the journal's changes are replayed.
 	RowOfSaved = 'r'
 	// RowsOfSteps marks the journal's records that each describe one change of the balance.
 	RowsOfSteps = 's'
@@ -125,8 +125,8 @@ func JournalPrefix(c *credit.Checkpoint, a *Assignment, kind byte) []byte {
 	return append(binary.BigEndian.AppendUint64(CreditPrefix(a.Account, a.ID, CreditJournals), c.Journal), kind)
 }
 
-// JournalStepKey returns the key of one change in a credit journal. The keys sort in the order in which the changes
-// arrived: by ledger line, and then by the count of the journal's writes.
+// JournalStepKey returns the key of one recorded change of a credit balance. The keys sort in the order in which the
+// changes arrived: by the ledger's next line at that moment, and then by a counter of the journal's writes.
 func JournalStepKey(c *credit.Checkpoint, a *Assignment, nextLine, write uint64) []byte {
 	key := binary.BigEndian.AppendUint64(JournalPrefix(c, a, RowsOfSteps), nextLine)
 	return binary.BigEndian.AppendUint64(key, write)
@@ -136,7 +136,8 @@ func JournalStepKey(c *credit.Checkpoint, a *Assignment, nextLine, write uint64)
 const (
 	// RowsOfPayers marks the records that name the one credit grant that pays from a given ledger line on.
 	RowsOfPayers = 'p'
-	// RowsOfPayments marks the records that list the payments for a line that has several payers or a correction.
+	// RowsOfPayments marks the records that list what each credit grant paid for one ledger line. They are written for
+	// a line that several grants paid, or that was corrected.
 	RowsOfPayments = 'l'
 	// RowsOfRepayments marks the records that say how much of an overdraft was repaid by credit grants.
 	RowsOfRepayments = 'r'
@@ -152,8 +153,8 @@ func PaymentKey(a *Assignment, kind byte, line uint64) []byte {
 	return binary.BigEndian.AppendUint64(PaymentPrefix(a, kind), line)
 }
 
-// PlanAsOfKey returns the key of the latest as_of time with which an entity's plan was set. A write of the plan with an
-// earlier as_of time is ignored.
+// PlanAsOfKey returns the key of the latest as_of time that a request gave when it set an entity's plan. A request with
+// an earlier as_of time is out of date, and is ignored.
 func PlanAsOfKey(account, entity string) []byte {
 	return append(AccountPrefix(TablePlanUsage, account), "t"+entity...)
 }
@@ -178,7 +179,7 @@ func ClosedPeriodKey(account, entity string, position uint64) []byte {
 const ClosingOrderBytes = 3 * 8
 
 // ClosingOrderPrefix returns the prefix of the index that lists an account's closed plan periods in the order of
-// closing. The prefix has an empty assignment ID, so the keys cannot collide with an assignment's credit history.
+// closing. The index shares a table with credit histories, and avoids their keys by using an empty assignment ID.
 func ClosingOrderPrefix(account string) []byte {
 	return append(AccountPrefix(TableCreditHistory, account), 0)
 }
@@ -191,8 +192,8 @@ func ClosingOrderKey(account string, at int64, index, position uint64) []byte {
 	return binary.BigEndian.AppendUint64(key, position)
 }
 
-// RestatedSaleKey returns the key of the amount paid for a closed plan period, if that amount was restated after the period's
-// end. The amount needs a separate key because a closed period's own record never changes.
+// RestatedSaleKey returns the key of the amount paid for a closed plan period, if that amount was corrected after the
+// period's end. The amount needs a separate key because a closed period's own record never changes.
 func RestatedSaleKey(a *Assignment, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(CreditPrefix(a.Account, a.ID, CreditTotals), seq)
 }

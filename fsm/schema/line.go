@@ -6,7 +6,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
-// Line is one record of an account's ledger: an event, a correction of an event, or a booking. Lines are only appended.
+// Line is one record of an account's ledger: an event, a correction of an event, or a booking, which is a cost from a
+// provider's bill or a manual entry. Lines are only appended.
 type Line struct {
 	// Seq numbers the account's lines: 1, 2, 3 and so on, without gaps.
 	Seq uint64 `msgpack:"seq"`
@@ -66,15 +67,16 @@ type CorrectionRow struct {
 	Seq uint64 `msgpack:"s"`
 }
 
-// WouldHaveCharged reports whether the assignment existed when an event was accepted, and the event's chain includes
-// every entity of the assignment's scope. The caller must check that the assignment's own entity is in the chain.
+// WouldHaveCharged reports whether the assignment existed when an event was accepted, and the event charges every
+// entity in the assignment's Scope. The caller must check that the event also charges the assignment's own entity.
 func (a *Assignment) WouldHaveCharged(e *Event) bool {
-	// A default creates a subject's budget at the first call, which may be just after the event was received.
+	// The budget of a subject, such as an end user, is created by the subject's first call. So it applies even if it
+	// was created just after the event was received.
 	return (a.CreatedAt <= e.ReceivedAt || a.Subject != "") && !slices.ContainsFunc(a.Scope, func(s string) bool { return !slices.Contains(e.Chain, s) })
 }
 
 // Backfilled reports whether an assignment that was created before cluster version 13 began with a ledger line's usage
-// already counted. The assignment's entity must be in the line's chain. For newer assignments, see hasCounted in fsm.
+// already counted. The line must charge the assignment's entity. For newer assignments, see hasCounted in fsm.
 func (a *Assignment) Backfilled(zones period.Rules, l *Line) bool {
 	start, end := zones.Period(a.Cadence, a.CreatedAt)
 	isOfCustomer := a.BackfillWithin == "" || slices.Contains(l.Event.Chain, a.BackfillWithin)

@@ -18,8 +18,8 @@ const (
 // CapBookedUSD counts the part of CapUSD that comes from bills and manual entries, and not from calls.
 const CapBookedUSD = "booked_usd"
 
-// CapExemptUSD counts the part of CapBookedUSD that is exempt from every budget. The exemption is recorded as an
-// amount, so that a new budget can subtract it when the budget counts earlier usage from sums.
+// CapExemptUSD counts the costs from bills and manual entries that are exempt from every budget. The exemption is
+// recorded as an amount, so that a new budget can subtract it from the stored totals of earlier usage.
 const CapExemptUSD = "booked_exempt_usd"
 
 // MetadataDays is the metadata key under which a booking's ledger line records the dates it covers, as "FIRST/LAST".
@@ -38,7 +38,7 @@ type Booking struct {
 	Provider string `msgpack:"p"`
 	// Chain lists the entity that is charged, followed by the entity's ancestors.
 	Chain []string `msgpack:"c"`
-	// Member is the member who is charged. If Corrects is set, Member is in the form that the earlier line stores.
+	// Member is the member who is charged. If Corrects is set, Member is the name or pseudonym in the earlier line.
 	Member string `msgpack:"m,omitempty"`
 	Model  string `msgpack:"o,omitempty"`
 	Days   Days   `msgpack:"d"`
@@ -56,8 +56,8 @@ type Booking struct {
 	Charges []lease.Charge `msgpack:"h,omitempty"`
 }
 
-// Spenders returns the spenders whose budgets the booking may charge: each entity of its chain, and the named member at
-// each of those entities. An exempt booking has no spenders.
+// Spenders returns the owners of the budgets that the booking may charge: the charged entity, its ancestors, and the
+// given member at each of those entities. It returns nil for a booking that is exempt from budgets.
 func (b *Booking) Spenders(member string) (all []Spender) {
 	if b.Exempt {
 		return nil
@@ -118,9 +118,9 @@ func (d Days) Noons(zone period.Zone) (first, last int64) {
 	return noon(d.First), noon(d.Last)
 }
 
-// AmountInPeriod returns the amount of a capability that a new budget for the period [start, end) takes from summed
-// usage. Exempt bookings never count. A period shorter than a month counts no bookings at all, because sums do not
-// record which days a booking covers.
+// AmountInPeriod returns how much of a capability in usage, a stored total, counts towards a new budget for the period
+// [start, end). Bookings (costs from bills and manual entries) do not count if they are exempt from budgets. None count
+// in a period shorter than a month, because the totals do not record which days a booking covers.
 func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amount int64) {
 	leftOut := CapExemptUSD
 	if IsBookedAs(capability) && !HoldsAMonth(start, end) {

@@ -84,7 +84,7 @@ type ChainScratch struct {
 }
 
 // Hash computes a line's hash as Line.ChainHash does, but reuses buffers. If legacy is true, Hash uses the format of
-// the first release, which leaves out the basis "told".
+// the first release, which leaves out the event's Basis if the usage was reported (Told).
 func (s *ChainScratch) Hash(prev *[32]byte, line *Line, legacy bool) [32]byte {
 	s.content = s.appendContent(append(s.content[:0], prev[:]...), line, legacy)
 	return sha256.Sum256(s.content)
@@ -163,7 +163,7 @@ func appendPricing(b []byte, p *Pricing) []byte {
 	b = AppendNumber(b, p.Version)
 	b = AppendText(b, p.Model)
 	b = AppendNumber(b, uint64(len(p.Terms)))
-	// The buffer is longer than the name of any price field, and than the text of any price.
+	// 64 bytes hold the name of any price field and the text of any price, so the buffer never has to grow.
 	var scratch [64]byte
 	for i := range p.Terms {
 		t := &p.Terms[i]

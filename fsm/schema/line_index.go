@@ -13,11 +13,11 @@ import (
 // instead of single lines, so a reader reads at most 64 lines for each line that it wants. The index has these rows:
 //
 //   - A filter (FilterKey) holds a hash of each value in one complete block, such as an entity or a model. A query
-//     reads the filters in order, which is cheap because the store has only unsealed lines.
+//     reads the filters in order, which is cheap because the store holds only recent lines.
 //   - Blocks before LedgerMark.Filtered have no filter, but one row for each of their values (IndexPrefix). Such rows
-//     would be most of what an event writes, and sealing would delete them all again, so newer blocks do without them.
+//     would be most of what an event writes, and be deleted when the lines are archived, so newer blocks have none.
 //   - A time span (TimesKey) holds the range of the events' times in one block, in 64 blocks, and so on. A query for a
-//     range of time skips other lines in large strides.
+//     range of time skips every such run of lines whose times lie outside that range.
 //
 // The index of the current, incomplete block is kept in memory, and is rebuilt from the store after a restart.
 
@@ -30,16 +30,16 @@ const (
 )
 
 const (
-	// TermBytes is the size of one hash in the filter of a block of ledger lines.
+	// TermBytes is the size of one hash in a block's filter, the list of hashed values that occur in 64 ledger lines.
 	TermBytes = 4
-	// FiltersPerStep is how many blocks' filters a ledger query reads in one step.
+	// FiltersPerStep is the most blocks of ledger lines that a query rules out by their filters in one step.
 	FiltersPerStep = 64
 )
 
 // The dimensions by which the ledger index finds lines, as bytes in a key. IndexUnattributed, IndexUnpriced and
 // IndexUncertain are flags, whose only value is the empty text.
 const (
-	// IndexEntity finds lines by each entity of their chain, except the account's root, which every chain includes.
+	// IndexEntity finds lines by each entity that they charge, except the account's root, which every line charges.
 	IndexEntity = 'e'
 	IndexModel  = 'm'
 	IndexKey    = 'k'
@@ -101,13 +101,14 @@ func BlockOf(seq uint64) uint64 { return (seq - 1) >> BlockShift }
 // FirstLineOf returns the number of the first ledger line in an index block.
 func FirstLineOf(block uint64) uint64 { return block<<BlockShift + 1 }
 
-// IndexPrefix returns the prefix of the keys that list the blocks of ledger lines with one value of a dimension.
+// IndexPrefix returns the prefix of the keys that list the blocks of ledger lines in which a value occurs, such as one
+// model. dimension says which kind of value it is, such as IndexModel.
 func IndexPrefix(account string, dimension byte, value string) []byte {
 	return append(append(append(AccountPrefix(TableIndex, account), dimension), value...), 0)
 }
 
-// TimesKey returns the key of the TimeSpan of a run of ledger lines. A run is one block at level 0, 64 blocks at level
-// 1, and so on.
+// TimesKey returns the key of the earliest and latest event time in a run of ledger lines. A run is 64 lines at level
+// 0, 64² lines at level 1, and so on.
 func TimesKey(account string, level int, block uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(AccountPrefix(TableTimes, account), byte(level)), block)
 }
@@ -119,9 +120,9 @@ func FilterKey(account string, block uint64) []byte {
 
 // LedgerIndex is the in-memory index of the current, incomplete block of an account's ledger lines.
 type LedgerIndex struct {
-	// Block is the set of dimensions and values in the block's lines, if the block gets no filter.
+	// Block is the set of indexed values in the block's lines, if the block is indexed by one row for each value.
 	Block map[string]struct{}
-	// Terms collects the hashes of the values in the block's lines, if the block gets a filter.
+	// Terms collects the hashes of the values in the block's lines, if the block is indexed by one list of hashes.
 	Terms BlockTerms
 	Times [SpanLevels]TimeSpan
 }
@@ -143,7 +144,7 @@ func (s TimeSpan) Union(other TimeSpan) TimeSpan {
 // Overlaps reports whether the span includes any time from first through last.
 func (s TimeSpan) Overlaps(first, last int64) bool { return first <= s.Last && last >= s.First }
 
-// BlockTerms builds the filter of one block of ledger lines, by collecting a hash of each indexed value.
+// BlockTerms builds the filter of a block of 64 ledger lines: a sorted list with a hash of each indexed value.
 type BlockTerms struct {
 	Hashes []uint32
 	text   []byte

@@ -7,8 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// LedgerMark is the stored state of an account's ledger as a whole: how far its lines have been dropped, exported,
-// sealed and indexed. Lines are named by their Seq, and times are in Unix milliseconds.
+// LedgerMark is the stored state of an account's ledger as a whole: how far its lines have been deleted, exported,
+// sealed into segment files and indexed. Lines are named by their Seq, and times are in Unix milliseconds.
 type LedgerMark struct {
 	// Dropped is the last line that retention has deleted, or 0 if no line was deleted.
 	Dropped uint64 `msgpack:"d,omitempty"`
@@ -27,16 +27,19 @@ type LedgerMark struct {
 	// Evicted is the last line that has left the store, and so is only in a segment file.
 	Evicted uint64 `msgpack:"v,omitempty"`
 
-	// Filtered is the first line whose index block has a filter, or 0 if no block has a filter; see line_index.go.
+	// Filtered is the first line that is indexed by filters, which are lists of hashed values for blocks of 64 lines.
+	// It is 0 if no line is indexed that way; see line_index.go.
 	Filtered uint64 `msgpack:"f,omitempty"`
 
 	// BrokenDown is the first line that the breakdowns (sums by provider, member and so on) include, or 0 if they
 	// include no line; see rollup_breakdown.go.
 	BrokenDown uint64 `msgpack:"b,omitempty"`
-	// Gap is the latest time of an event that the breakdowns lack, because its line was dropped or lost too early.
+	// Gap is the latest time of an event that is missing from the breakdowns (sums by provider, member and so on),
+	// because its line was deleted or lost before it could be summed.
 	Gap int64 `msgpack:"n,omitempty"`
 
-	// Forgotten is the last line whose event ID may have left the store; see fsm/event_ids.go.
+	// Forgotten is the last line whose event ID the store may no longer hold for finding duplicates; see
+	// fsm/event_ids.go.
 	Forgotten uint64 `msgpack:"g,omitempty"`
 	// ForgottenAt is the latest time of any event whose ID has left the store.
 	ForgottenAt int64 `msgpack:"t,omitempty"`
@@ -46,8 +49,8 @@ type LedgerMark struct {
 
 	// WriteOffs lists the ranges of lines that were declared lost for good. The ranges ascend, and no two are adjacent.
 	WriteOffs []WriteOff `msgpack:"w,omitempty"`
-	// Closed lists the spans of time in which new events are refused, because lines were lost together with their event
-	// IDs. The tag is "x" because the first release's form of this record uses "c".
+	// Closed lists the spans of event time for which new events are refused: lines of those times were lost with their
+	// event IDs, so duplicates cannot be detected. The msgpack tag is "x" because the first release used "c".
 	Closed []TimeSpan `msgpack:"x,omitempty"`
 }
 
@@ -57,14 +60,15 @@ func (k *LedgerMark) UnsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
 // StoredAfter returns the last ledger line that has left the store. The store holds every later line.
 func (k *LedgerMark) StoredAfter() uint64 { return max(k.Evicted, k.Dropped) }
 
-// HasFilter reports whether the block of a ledger line is indexed by one filter, instead of by a row for each value.
+// HasFilter reports whether a line's block of 64 ledger lines is indexed by one list of hashed values (a filter),
+// instead of by a row for each value.
 func (k *LedgerMark) HasFilter(seq uint64) bool { return k.Filtered != 0 && seq >= k.Filtered }
 
 // IsBrokenDown reports whether the breakdowns (sums by provider, member and so on) include the given ledger line.
 func (k *LedgerMark) IsBrokenDown(seq uint64) bool { return k.BrokenDown != 0 && seq >= k.BrokenDown }
 
-// LastWithoutBreakdown returns the last ledger line that is not yet summed in the breakdowns, or 0 if they include every line.
-// last is the account's last line.
+// LastWithoutBreakdown returns the last ledger line that the breakdowns (sums by provider, member and so on) do not yet
+// include, or 0 if they include every line. last is the account's last line.
 func (k *LedgerMark) LastWithoutBreakdown(last uint64) uint64 {
 	if k.BrokenDown == 0 {
 		return last
@@ -72,8 +76,8 @@ func (k *LedgerMark) LastWithoutBreakdown(last uint64) uint64 {
 	return k.BrokenDown - 1
 }
 
-// NoteGap raises Gap if any ledger line in [from, through] was dropped or written off, and so could not be added to the
-// breakdowns.
+// NoteGap records in Gap that the breakdowns (sums by provider, member and so on) are incomplete, if any ledger line in
+// [from, through] was deleted or lost and so cannot be summed.
 func (k *LedgerMark) NoteGap(from, through uint64) {
 	if from <= k.Dropped {
 		k.Gap = max(k.Gap, k.DroppedLast)
@@ -99,7 +103,7 @@ func (k *LedgerMark) LostUntil() int64 {
 }
 
 // AddWriteOff records that a range of ledger lines is lost, and merges the range with adjacent ranges. It replaces the
-// mark's slices instead of changing them, because readers hold copies of the mark that share the slices.
+// LedgerMark's slices instead of changing them, because readers hold copies that share the slices.
 func (k *LedgerMark) AddWriteOff(w WriteOff) {
 	if someForgotten := w.From <= k.Forgotten && w.FirstAt <= k.ForgottenAt; someForgotten {
 		k.Closed = append(slices.Clip(k.Closed), TimeSpan{w.FirstAt, min(w.LastAt, k.ForgottenAt)})
@@ -118,7 +122,8 @@ func (k *LedgerMark) AddWriteOff(w WriteOff) {
 	k.WriteOffs = slices.Concat(before, []WriteOff{w}, after)
 }
 
-// DropWriteOffs removes the records of lost lines, and the closed spans of time, that retention has since passed.
+// DropWriteOffs forgets the ranges of lost lines that retention would by now have deleted anyway. It likewise forgets
+// the spans of time in which events were refused because of a loss.
 func (k *LedgerMark) DropWriteOffs() {
 	k.WriteOffs = slices.DeleteFunc(slices.Clone(k.WriteOffs), func(w WriteOff) bool { return w.Through <= k.Dropped })
 	k.Closed = slices.DeleteFunc(slices.Clone(k.Closed), func(s TimeSpan) bool { return s.Last <= k.DroppedLast })
@@ -129,7 +134,7 @@ func (k *LedgerMark) IsWrittenOff(seq uint64) bool {
 	return slices.ContainsFunc(k.WriteOffs, func(w WriteOff) bool { return seq >= w.From && seq <= w.Through })
 }
 
-// IsLost reports whether a ledger line cannot be read, because its segment is written off and the store has no copy.
+// IsLost reports whether a ledger line cannot be read, because its file was declared lost and the store has no copy.
 func (k *LedgerMark) IsLost(seq uint64) bool { return seq <= k.Evicted && k.IsWrittenOff(seq) }
 
 // WriteOffsOf returns the ranges of lost ledger lines that may include lines of the given statement.
@@ -182,7 +187,7 @@ type WriteOff struct {
 	LastAt  int64 `msgpack:"b"`
 }
 
-// WriteOffOf returns the WriteOff that covers all ledger lines of a segment.
+// WriteOffOf returns the record that declares all ledger lines of a segment file lost.
 func WriteOffOf(s *Segment) WriteOff {
 	return WriteOff{s.File.From, s.File.Through, s.FirstAt, s.LastAt}
 }

@@ -27,7 +27,7 @@ const (
 // milliseconds. Settings are compared with ==, so lists are kept as strings.
 type Settings struct {
 	ClusterID string `msgpack:"c"`
-	// Shares sizes the lease with which each node starts a period: at most the budget's limit divided by twice Shares.
+	// Shares bounds the lease with which each node starts a budget's period: the lease is at most limit / (2 × Shares).
 	// enforcer/LEASES.md calls this number S.
 	Shares int64 `msgpack:"s"`
 	// MaxStalenessMS is how many milliseconds a node may decide calls without hearing from a leader.
@@ -48,15 +48,15 @@ type Settings struct {
 	// SecretsDiscarded is true if the latest restore, or an earlier one, has discarded the stored secrets.
 	SecretsDiscarded bool `msgpack:"sd,omitempty"`
 
-	// SlicesCappedAfter is set by the upgrade that caps the lease with which a node starts a period. Periods that start
-	// no later than this time keep the uncapped leases of replay.SlicesAreUncapped.
+	// SlicesCappedAfter is set by the upgrade that caps the lease with which a node starts a period. In periods that
+	// start no later than this time, that lease stays a fixed share of the limit (replay.SlicesAreUncapped).
 	SlicesCappedAfter int64 `msgpack:"sc,omitempty"`
 
 	// ZoneRules says which releases of the time zone database the cluster has adopted, and when.
 	ZoneRules period.Rules `msgpack:"zr,omitempty"`
 
-	// EstimatesSince is when an upgrade ended the old rule replay.CreditsFollowWorstCases. An earlier ledger line may
-	// have been charged a call's worst-case cost without being marked so.
+	// EstimatesSince is when an upgrade began to derive credits from a call's estimated cost instead of its worst-case
+	// cost (replay.CreditsFollowWorstCases). An earlier ledger line may hold a worst-case cost without saying so.
 	EstimatesSince int64 `msgpack:"es,omitempty"`
 	// SeriesSince is when an upgrade changed how the IDs of plan periods are formed (replay.PeriodsHaveNoSeries). A
 	// period that opened earlier keeps the old form of ID, even when the period is replayed.
@@ -91,7 +91,8 @@ func (s *Settings) FreesAt(n *Node) int64 {
 	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlackMS
 }
 
-// IsFreed reports whether a removed node's leases have been freed, as far as the cluster's version frees them.
+// IsFreed reports whether a removed node's leases have been freed. Old cluster versions do not free the leases on
+// budgets that reset, so under those versions such leases are ignored.
 func (s *Settings) IsFreed(n *Node) bool {
 	if s.ClusterVersion().Old(replay.FreeingSkipsBudgetsThatReset) {
 		return n.Freed
@@ -134,7 +135,8 @@ type Node struct {
 	// Freed is true once a FreeLeases command has freed leases of this removed node.
 	Freed bool `msgpack:"freed,omitempty"`
 
-	// FreedAll is true if all the removed node's leases are freed. Old releases skipped the budgets that reset.
+	// FreedAll is true if all the removed node's leases are freed. It differs from Freed because old releases did not
+	// free the leases on budgets that reset.
 	FreedAll bool `msgpack:"freed_all,omitempty"`
 	// HeardAt is a time at which a dead node was still in contact with a leader, or 0 if no such time is known.
 	HeardAt int64 `msgpack:"heard_at,omitempty"`
@@ -147,9 +149,9 @@ type Node struct {
 // BornWith reports whether the node automatically has a lease in a budget period that begins at start. The answer
 // depends only on times in the log, so every replica agrees on it.
 //
-// A removed or dead node still gets leases of periods that begin within the staleness bound, because the node may be
-// cut off and not know its state. A node that has recovered gets its leases again, in the periods that no log entry has
-// touched meanwhile.
+// A removed or dead node still gets leases of periods that begin within maxStalenessMS, because the node may be cut off
+// and go on deciding calls for that long. A node that has recovered gets its leases again, in the periods that no log
+// entry has touched meanwhile.
 func (n *Node) BornWith(start, maxStalenessMS int64) bool {
 	if n.Drained || n.Leaving || n.AdmittedAt >= start {
 		return false
