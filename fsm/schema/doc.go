@@ -30,7 +30,7 @@
 //	0x01 "version"                      the highest log format that the first release has applied
 //	's'                                 Settings
 //	'n' node:u16                        Node
-//	'f' node:u16                        the releases that have been applied from the node's present boot
+//	'f' node:u16                        the node's Release messages that were applied since it last started
 //	'q' slot:u16                        the outcome of a recent command, in a ring
 //	'X'                                 the latest request to scrub deleted data, and each node's progress
 //	'H' 'x' time:u64 key                - (the record with this key is deleted at this time)
@@ -56,10 +56,10 @@
 //	'I' num:u64                         Succession: the budgets that the assignment has replaced
 //	'P' account· assignment· raise      the receipt of a raise whose ID the caller chose
 //	'D' account· default                Default
-//	'S' account· entity· subject        the day after a subject's value was last seen
+//	'S' account· entity· subject        the day after a tag's value was last seen
 //	'L' account· 'a' num in decimal     ResumedUsage: the usage with which the assignment started
 //	'L' account· 'e' entity             the entity's usage under plans that it has left
-//	'L' account· 'f' hash entity        when a subject's value with this hash was deleted
+//	'L' account· 'f' hash entity        when a tag's value with this hash was deleted
 //	'L' account· 't' entity             the latest as_of time of the entity's plan
 //	'R' reservation                     Reservation, while it is live
 //	'r' hour:u32 account/reservation    when the reservation ended
@@ -80,7 +80,8 @@
 //	'C' account· '/' entity· position:u64          a closed plan period
 //	'C' account· · time:u64 index:u64 position:u64 the entity of a closed period, in the order of closing
 //
-// The ledger, where seq is a line's number and a block is a run of 64 lines:
+// The ledger, where seq is a line's number and a block is a run of 64 lines. A group stands for the model names that
+// price a line. A sealed line has moved from the store to a segment file.
 //
 //	'l' account· seq:u64                        Line, packed
 //	'h' account                                 LedgerMark: the retention, and where the hash chain starts
@@ -89,10 +90,10 @@
 //	'x' account· seq:u64 seq:u64                a link from a line to a line that corrects it
 //	'W' account· group:u64 seq:u64              the event ID of a line that was charged a fallback price
 //	'O' account· group:u64 seq:u64              the event ID of a line that waits for any price
-//	'F' account· block:u64                      32-bit hashes of the values in the block's lines
+//	'F' account· block:u64                      32-bit hashes of the entities, models and so on in the block
 //	'd' account· dimension:u8 value· block:u64  - (the block has a line with this value; 'F' replaces these)
-//	'z' account· level:u8 stride:u64            the range of the times of a run of blocks
-//	'B' number:u64 kind:u8 position:u32         usage that is not in the rollups yet; in no snapshot
+//	'z' account· level:u8 stride:u64            the range of event times in a run of 64^level blocks
+//	'B' number:u64 kind:u8 position:u32         usage that is not in the rollups yet; snapshots omit it
 //	'w' account· bucket:u8 dimension:u8 start:i64 value· 0x01 model
 //	                                            a rollup: summed usage of one time bucket
 //	'G' account· seq:u64                        Segment: the file of sealed lines that ends with this line
@@ -156,8 +157,8 @@
 //	            | [factor coefficient | factor scale:u8]
 //	call part   flags | model | tier:u8 | [conditions] | usage | [pricing]
 //
-// The draw mode says which optional fields all the charges have. The conditions of most calls consist only of the
-// names to price as, so a billing then has that list alone.
+// The draw mode says which optional fields all of an event's charges have. "Price as" lists the model names under which
+// a price is looked up. Most calls have no other condition, and a billing then has that list in place of conditions.
 //
 // A ledger line contains a single event without tables. There, a repeated string is a back-reference to its first
 // appearance, and a charge's budget is "assignment | Δperiod start". The stored values are:
@@ -172,7 +173,8 @@
 //	extension   carried out | round | {awaited node} | flags | [unrelieved] | [booked]
 //
 // A [Part] is what one node contributes to a Reconcile entry of the log. In a part, a budget outside a block is
-// "assignment | period start". Holds and callers have no flag, and are present if bytes remain.
+// "assignment | period start". No flag announces the part's holds (requests to replicate a reservation) or their
+// callers (descriptions of the calls). They are present if bytes remain.
 //
 //	reconcile   command ID | at | leader | actor's type, ID, name, IP, agent and basis | {length | part}
 //	part        node + fenced bit | boot | release floor | {length | block} | {release} | {ask} | {exit}

@@ -11,7 +11,8 @@ import (
 
 // This file has the building blocks of the packed encoding, which the package comment describes.
 
-// PackedVersion is the first byte of a stored value that is packed by hand and not encoded in msgpack.
+// PackedVersion is the first byte of a stored value that uses Bursar's own compact ("packed") encoding instead of
+// msgpack.
 const PackedVersion = 2
 
 // packable is a stored type that can decode itself from the packed encoding.
@@ -43,10 +44,10 @@ func unpackValue(v []byte, into any) error {
 type Unpacker struct {
 	// Input is the whole input.
 	Input []byte
-	// Pos is the offset in B of the next byte to read.
+	// Pos is the offset in Input of the next byte to read.
 	Pos int
-	// Text holds the same bytes as B. Strings are returned as substrings of Text, which saves an allocation for each.
-	// Text may be empty if the caller reads no strings.
+	// Text holds the same bytes as Input. Strings are returned as substrings of Text, which saves an allocation for
+	// each. Text may be empty if the caller reads no strings.
 	Text string
 	bad  bool
 }
@@ -61,7 +62,7 @@ func (u *Unpacker) fail() {
 func (u *Unpacker) left() int { return len(u.Input) - u.Pos }
 
 func (u *Unpacker) uvarint() uint64 {
-	// Nearly all numbers fit into one byte.
+	// Nearly all numbers fit into one byte, so that case skips the general varint decoder.
 	if u.Pos < len(u.Input) && u.Input[u.Pos] < 0x80 {
 		u.Pos++
 		return uint64(u.Input[u.Pos-1])
@@ -237,7 +238,7 @@ func (t *near) take(u *Unpacker) string {
 	}
 	s := u.cut(int(head >> 1))
 	if _, found := t.find(s); found {
-		// A packer would have written this repeated string as a back-reference.
+		// The input is damaged, because a packer writes every remembered string as a back-reference.
 		u.fail()
 		return ""
 	}

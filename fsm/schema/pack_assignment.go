@@ -6,8 +6,8 @@ import (
 	"math"
 )
 
-// FastDecoder is a fast decoder for stored entities and assignments, which a node reads by the million when it starts. It
-// parses their msgpack without reflection, and shares the strings that many values repeat.
+// FastDecoder decodes stored entities and assignments, which a node reads by the million when it starts. It parses
+// their msgpack without reflection, and shares the strings that many values repeat.
 type FastDecoder struct {
 	msgpackScanner
 	// Words holds the strings that the decoded values share. It must not be nil.

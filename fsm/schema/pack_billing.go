@@ -27,7 +27,8 @@ const (
 	conditionTexts
 )
 
-// The flags in the first byte of a packed CallPart, which say whether its conditions and its pricing are written.
+// The flags in the first byte of a packed CallPart, which is a separately priced portion of a call. The flags say
+// whether the part's Conditions and Pricing are written.
 const (
 	callPartConditions byte = 1 << iota
 	callPartPricing

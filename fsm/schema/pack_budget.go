@@ -19,7 +19,8 @@ const (
 	budgetAllowed
 )
 
-// The flags in a packed budget's second flag byte, which announce the amounts Unrelieved and Booked. Bit 0 is Asked.
+// The flags in a packed budget's second flag byte. Each flag says that a nonzero amount follows: Budget.Unrelieved or
+// Budget.Booked. Bit 0 of the byte holds Budget.Asked.
 const (
 	budgetUnrelieved = 2
 	budgetBooked     = 4
@@ -87,7 +88,7 @@ func AppendBudget(dst []byte, b *lease.Budget) []byte {
 	if b.Alerts != nil {
 		dst = appendAlertState(dst, b.Alerts)
 	}
-	// All eight flags are taken, so a reader detects the remaining fields by the bytes that are left.
+	// The flag byte has no bit left for the fields below, so a reader expects them only if unread bytes remain.
 	if b.Held != 0 || b.TightAt != 0 || HasVersion5Fields(b) {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, b.Held), b.TightAt)
 	}
@@ -133,8 +134,8 @@ func appendAlertState(dst []byte, t *lease.AlertState) []byte {
 	return dst
 }
 
-// UnpackBudget reads a packed budget that starts after its version byte. It reuses the target's lists of leases and
-// acknowledgements.
+// UnpackBudget reads a packed budget into b. The unpacker must be positioned after the version byte. The memory of
+// b.Leases and b.Acks is reused.
 func UnpackBudget(b *lease.Budget, u *Unpacker) {
 	flags := u.flags(budgetUnlimited | budgetLeased | budgetForfeited | budgetAlerts |
 		budgetRaised | budgetCarried | budgetOpen | budgetAllowed)

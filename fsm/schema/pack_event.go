@@ -24,8 +24,9 @@ const (
 	eventMetadata
 )
 
-// The layout of a packed event's tier byte, which is written if eventTier is set. Bits 0 to 2 are the service tier, bit
-// 3 is Event.TimeFlag, and bits 4 and 5 are the basis. Bits 6 and 7 announce the event's subjects and its billing.
+// The layout of a packed event's tier byte, which is written if eventTier is set. Bits 0 to 2 hold the provider's
+// service tier, and bit 3 holds Event.TimeFlag. Bits 4 and 5 say whether the usage was reported, estimated or only
+// reserved. Bit 6 says that the event's tags (Subjects) follow, and bit 7 that its Billing follows.
 const (
 	TierTime     byte = 1 << 3
 	basisShift        = 4
@@ -33,7 +34,8 @@ const (
 	tierBilling  byte = 1 << 7
 )
 
-// The flags in the first byte of a packed Pricing. The highest three bits of that byte hold the price's layer.
+// The flags in the first byte of a packed Pricing. The highest three bits of that byte hold the price's source
+// (price.Layer), such as an override, an import or the built-in catalog.
 const (
 	pricingUnpriced byte = 1 << iota
 	pricingRevision
@@ -44,16 +46,17 @@ const (
 	layerShift = iota
 )
 
-// The draw modes of a packed event. A charge draws the amount that was set aside for it, in a lease or a reservation.
-// One mode describes all of an event's charges, so the common cases take no bytes per charge.
+// The draw modes of a packed event. A charge is what the event adds to one budget, and its drawn amount is the portion
+// that a lease or a reservation had set aside. One mode says how the drawn amounts of all an event's charges are
+// written, so in the common cases those amounts take no bytes.
 const (
 	// drewNothing means that no charge of the event was covered by a lease or a reservation.
 	drewNothing = 0
 	// drewAllHere means that every charge was fully covered by the lease of the node that accepted the event.
 	drewAllHere = 1
-	// drewAdmitted means that each charge states its drawn amount, the paying node, and when its call was admitted.
+	// drewAdmitted is like drewEach, but each charge also states when its call was admitted.
 	drewAdmitted = 2
-	// drewEach means that each charge states its drawn amount and the paying node.
+	// drewEach means that each charge states how much of it had been set aside, and on which node's lease.
 	drewEach = 3
 )
 
@@ -105,7 +108,8 @@ type EventPacker struct {
 	// tables belongs to the block that is being written, and is nil for a single event.
 	tables *blockTables
 	near   near
-	// start is the period start of a single event's previous charge. The next start is written as a difference from it.
+	// start is the period start of the budget that was last written. Outside a block, the next budget's period start is
+	// written as a difference from it.
 	start int64
 	// received is the previous event's ReceivedAt. The next event's time is written as a difference from it.
 	received int64
@@ -246,7 +250,8 @@ func sortedNames(names []string, m map[string]string) []string {
 	return names
 }
 
-// lines appends an event's charges, after a number that combines their count and their draw mode.
+// lines appends an event's charges to budgets. A leading number holds the count of the charges and, in its lowest two
+// bits, a mode such as drewNothing that says which optional fields each charge has.
 func (p *EventPacker) lines(b []byte, e *Event) []byte {
 	draws := drawsOf(e)
 	b = binary.AppendUvarint(b, uint64(len(e.Charges))<<2|uint64(draws))
@@ -270,7 +275,8 @@ func (p *EventPacker) lines(b []byte, e *Event) []byte {
 	return b
 }
 
-// drawsOf returns the draw mode, such as drewNothing, that describes all of an event's charges in the fewest bytes.
+// drawsOf chooses the shortest encoding, such as drewNothing, that can state how much of each of an event's charges was
+// covered by a lease or a reservation.
 func drawsOf(e *Event) int {
 	nothing, all := true, true
 	for i := range e.Charges {
@@ -433,8 +439,8 @@ func (t *blockTables) appendTables(b []byte) []byte {
 	return b
 }
 
-// number sorts the indexes 0 to n-1 by compare, and stores the sorted indexes in the field order. It returns the
-// position of each index after sorting, and reuses the memory of rank for the result.
+// number sorts the indexes 0 to n-1 by compare, and stores the sorted indexes in t.order. It returns the position of
+// each index after sorting, and reuses the memory of rank for the result.
 func (t *blockTables) number(rank []uint32, n int, compare func(x, y uint32) int) []uint32 {
 	t.order, rank = t.order[:0], slices.Grow(rank[:0], n)[:n]
 	for i := range n {

@@ -212,7 +212,8 @@ func (x *eventUnpacker) metadata() map[string]string {
 			m[name] = value
 		}
 	}
-	// Only a block can reuse metadata. In a single event, equal bytes may refer back to different strings.
+	// Only the events of a block can share a metadata map. Outside a block, strings are written as back-references, so
+	// equal bytes may stand for different metadata.
 	if x.tabled {
 		x.metadataBefore = m
 		x.packedBefore = x.Input[from:x.Pos]
@@ -220,7 +221,7 @@ func (x *eventUnpacker) metadata() map[string]string {
 	return m
 }
 
-// lines reads an event's charges.
+// lines reads the list of amounts that an event charges to budgets.
 func (x *eventUnpacker) lines(e *Event) {
 	head := x.uvarint()
 	draws := int(head & 3)
@@ -262,8 +263,8 @@ func (x *eventUnpacker) budget() lease.BudgetKey {
 	return x.mem.budget[i]
 }
 
-// UnpackMemory holds the structs and slices of unpacked events, but not their strings. Reusing it for each log entry
-// saves garbage collection. Nothing that was unpacked from the previous entry may be in use after Reset.
+// UnpackMemory holds the structs and slices of unpacked events, but not their strings. Reusing this memory for each log
+// entry saves garbage collection. Nothing that was unpacked from the previous entry may be in use after Reset.
 type UnpackMemory struct {
 	Parts      Slab[Part]
 	events     Slab[Event]

@@ -2,8 +2,8 @@ package schema
 
 import "encoding/binary"
 
-// The flags of a packed ledger line. lineOfKind announces a kind other than usage. lineCorrect announces the fields of
-// a correction: the corrected line, the correction's ID and the reason.
+// The flags of a packed ledger line. lineOfKind says that Line.Kind is written, which is omitted for ordinary usage.
+// lineCorrect says that the fields of a correction are written: the corrected line, the correction's ID and the reason.
 const (
 	lineOverage byte = 1 << iota
 	lineLate

@@ -10,9 +10,10 @@ import (
 // ErrDamagedLine is the error for a stored ledger line that cannot be decoded.
 var ErrDamagedLine = errors.New("a ledger line is damaged")
 
-// LineReader decodes only those fields of a stored ledger line that a backfill or a query's filter needs, many times
-// faster than a full decoding. Speed matters because log entries wait for a backfill, and a filter discards most lines.
-// The fields share memory with the stored value, and are valid until the next Read.
+// LineReader decodes only those fields of a stored ledger line that are needed to filter a query, or to count a new
+// budget's earlier usage (a backfill). That is many times faster than a full decoding. Speed matters because log
+// entries wait for a backfill, and a filter discards most lines. The fields share memory with the stored value, and are
+// valid until the next Read.
 type LineReader struct {
 	Settled int64
 	At      int64
@@ -63,8 +64,8 @@ func (l *LineReader) readPacked(value []byte) error {
 	return nil
 }
 
-// Add adds the usage of the ledger line last read to a backfill's total in used, if the line lies in the target's
-// period.
+// Add counts the ledger line last read toward a new assignment's earlier usage. If the line's time lies in the target's
+// period, Add adds the line's amount to used[target.Change].
 func (l *LineReader) Add(target BackfillTarget, used map[int]int64) {
 	if l.At < target.Start || l.At >= target.End {
 		return
@@ -99,8 +100,8 @@ func (p *LineDecoder) Decode(value []byte) (*Line, error) {
 	return &p.line, nil
 }
 
-// BackfillTarget describes a new assignment that starts with the usage that its current period already has in the
-// ledger.
+// BackfillTarget describes a new assignment (a configured limit) that does not start at zero, but counts the usage that
+// the ledger has already recorded in the assignment's current period.
 type BackfillTarget struct {
 	// Change is the assignment's index in the list of changes that the command makes.
 	Change     int
@@ -108,8 +109,9 @@ type BackfillTarget struct {
 	Start, End int64
 }
 
-// UsedBy returns each backfill target's usage in the sealed ledger lines, keyed by BackfillTarget.Change. fits is false
-// if the command carries no sum for some target, for example because a new period has begun since the sums were made.
+// UsedBy returns each new assignment's earlier usage in the ledger lines that have moved to segment files, keyed by
+// BackfillTarget.Change. The node that proposed the command has computed these sums. fits is false if some target has
+// no sum, for example because a new period has begun since the sums were computed.
 func (h *SealedLines) UsedBy(targets map[string][]BackfillTarget) (used map[int]int64, fits bool) {
 	if h == nil {
 		return nil, false
@@ -131,8 +133,8 @@ func (h *SealedLines) UsedBy(targets map[string][]BackfillTarget) (used map[int]
 	return used, true
 }
 
-// IsBackfilledByDefault reports whether a default budget created the assignment together with its period's earlier
-// usage. That usage is stored as a ResumedUsage.
+// IsBackfilledByDefault reports whether the assignment was generated from a default budget, and began with the usage
+// that its period already had. That starting usage is stored as a ResumedUsage.
 func (a *Assignment) IsBackfilledByDefault() bool {
 	return a.Backfill && a.ID == GeneratedAssignmentID(a.CreatedAt, a.Num)
 }

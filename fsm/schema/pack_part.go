@@ -8,7 +8,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
-// The flags of a packed Release. releaseEnds and releaseExpired announce fields that are otherwise not written.
+// The flags of a packed Release. releaseEnds says that a reservation's ID and account follow, and releaseExpired says
+// that an expiry time follows.
 const (
 	releaseFinal byte = 1 << iota
 	releaseEnds
@@ -33,8 +34,8 @@ const (
 // maxBlockEvents is the most events that are packed into one block. A part with more events has several blocks.
 const maxBlockEvents = 1024
 
-// PackedPart is the encoding of a Part in the Raft log. It refers to nothing outside itself, so the leader can copy the
-// bytes that a node has sent straight into a log entry.
+// PackedPart is an encoded Part, which is one node's events and lease requests for a Raft log entry. The encoding
+// refers to nothing outside itself, so the leader can copy the bytes that a node has sent straight into the entry.
 type PackedPart []byte
 
 // Unpack decodes the whole part. If the part is damaged, it returns an *Error with CodeCorrupt.
@@ -177,7 +178,7 @@ func UnpackPart(u *Unpacker, m *UnpackMemory, p *Part) {
 		if p.Events == nil {
 			p.Events = events
 		} else {
-			// The first block's slice has no spare capacity, so append copies it and cannot overwrite the slab.
+			// This append cannot overwrite other unpacked events, because Slab.Take leaves no spare capacity.
 			p.Events = append(p.Events, events...)
 		}
 	}

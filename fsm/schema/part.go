@@ -7,14 +7,14 @@ import "github.com/bursar-dev/bursar/fsm/lease"
 type Part struct {
 	Node lease.NodeNum `msgpack:"n"`
 	// Boot identifies the run of the node's process that sent the part. If the node has restarted since, the part's
-	// releases, holds and asks are ignored. The part's events still count, unless Fenced is set.
+	// requests about leases and reservations are ignored. The part's events still count, unless Fenced is set.
 	Boot uint64 `msgpack:"b"`
-	// ReleaseFloor is the sequence number below which the node knows that all its releases have been applied.
+	// ReleaseFloor confirms that the node has seen every Release of its own with a lower Seq applied.
 	ReleaseFloor uint64    `msgpack:"f"`
 	Events       []Event   `msgpack:"e,omitempty"`
 	Releases     []Release `msgpack:"r,omitempty"`
 	Asks         []Ask     `msgpack:"a,omitempty"`
-	// Exits are sent only by old releases, and appear only when their log entries are replayed.
+	// Exits are sent only by old versions of Bursar, and appear only when their log entries are replayed.
 	Exits []Exit `msgpack:"x,omitempty"`
 	Holds []Hold `msgpack:"h,omitempty"`
 
@@ -29,15 +29,16 @@ func (p *Part) Empty() bool {
 }
 
 // Release is a node's message that returns some of the node's lease on a budget, or ends a reservation. A repeated
-// Release counts only once, because the node, its boot and Seq identify the message.
+// Release counts only once, because the node, the run of its process (Part.Boot) and Seq identify the message.
 type Release struct {
 	Seq    uint64          `msgpack:"s"`
 	Budget lease.BudgetKey `msgpack:"b"`
 	Amount int64           `msgpack:"a"`
-	// Final reports that the sender has replicated all its reservations on the budget. A budget that has just become
-	// hard waits for this report from every live node; see fsm/lease/awaited.go.
+	// Final reports that the sender has replicated all its reservations on the budget. A budget that has just changed
+	// to a hard limit waits for this report from every live node; see fsm/lease/awaited.go.
 	Final bool `msgpack:"f,omitempty"`
-	// Gen repeats the budget's Round, so that a Final report from an earlier round of waiting is ignored.
+	// Gen says which of the budget's waits for Final reports (Budget.Round) this message answers, so that an answer to
+	// an earlier wait is ignored.
 	Gen uint32 `msgpack:"g,omitempty"`
 
 	// Ends is the ID of the reservation to end. A node may end its own reservations, and any replicated reservation.
@@ -45,8 +46,8 @@ type Release struct {
 	// Account is the account that owns the reservation to end.
 	Account string `msgpack:"c,omitempty"`
 
-	// Expired is the expiry time that the sender saw pass. A reservation that has been extended beyond that time stays
-	// live. If Expired is 0, the reservation ends unconditionally.
+	// Expired is the reservation's expiry time as the sender knew it, if the sender ends the reservation because that
+	// time has passed. A reservation that has since been extended stays live. With 0, the reservation ends regardless.
 	Expired int64 `msgpack:"x,omitempty"`
 	// Lapses is true if the reservation is charged on expiry. The reservation is then marked as Lapsed, and keeps its
 	// amounts until that charge is settled.

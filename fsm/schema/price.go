@@ -90,7 +90,8 @@ type PricesChanges struct {
 // MaxChangedNames limits how many added, changed or removed models the audit entry of a price import lists by name.
 const MaxChangedNames = 20
 
-// ChangedModels counts the models that a price import changed in one way, and names the first few.
+// ChangedModels counts the models that a price import added, changed or removed, and names the first few. Each of the
+// three groups has its own ChangedModels.
 type ChangedModels struct {
 	Count int `json:"count"`
 	// First lists the first model names in sorted order, up to MaxChangedNames.
@@ -107,7 +108,8 @@ func (c *ChangedModels) add(name string) {
 type PriceEdition struct {
 	// Version is the number of the price import in force. Zero means that no import is in force.
 	Version uint64
-	// Revision is the number of the latest price revision. It is zero under the old rule replay.NoPriceRevisions.
+	// Revision is the number of the latest price revision. It is zero while old log entries are replayed, from a
+	// cluster version that had only imported prices (replay.NoPriceRevisions).
 	Revision uint64
 	// From and Until bound the span [From, Until), in Unix milliseconds. A price revision applies to the span if the
 	// revision is effective at From.
@@ -136,14 +138,15 @@ type PriceRevision struct {
 	// Setting is non-nil if the revision changes a setting. Catalog, Model and Override are then unset.
 	Setting *PriceSetting `msgpack:"s,omitempty"`
 
-	// ExactNames is true if model names are looked up by price.Book.ExactNamesFirst while this revision is the latest.
-	// It is false only in revisions from older releases.
+	// ExactNames is true if, while this revision is the latest, an imported price does not hide a built-in price that
+	// one of the call's preferred model names finds; see price.Book.ExactNamesFirst. It is false only in revisions from
+	// older releases.
 	ExactNames bool `msgpack:"x,omitempty"`
-	// VendorRules is true if the vendors' pricing rules apply while this revision is the latest; see
-	// price.Book.WithVendorRules. Those rules count as part of the built-in catalog.
+	// VendorRules is true if the AI vendors' pricing rules that are written in code apply while this revision is the
+	// latest; see price.Book.WithVendorRules. The rules apply only together with a built-in catalog.
 	VendorRules bool `msgpack:"v,omitempty"`
-	// AllVendorRules is false in price revisions from cluster version 12, which apply only the rules of
-	// price.Book.WithFewerVendorRules.
+	// AllVendorRules is true if the full set of the vendors' pricing rules applies. It is false in revisions from
+	// cluster version 12, which apply only the smaller set of price.Book.WithFewerVendorRules.
 	AllVendorRules bool `msgpack:"w,omitempty"`
 }
 

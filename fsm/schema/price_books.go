@@ -89,8 +89,8 @@ func overrideEntries(overrides map[string]*PriceRevision) (entries []price.Entry
 	return entries
 }
 
-// StoredBooks reads price books from the store alone. The verifier uses StoredBooks so as not to rely on the live
-// state.
+// StoredBooks reads price books from the store alone. The ledger's verifier uses StoredBooks so as not to rely on the
+// state that a node holds in memory.
 type StoredBooks struct {
 	Get       GetFunc
 	books     PriceBooks

@@ -12,8 +12,8 @@ const (
 	pseudonymMark = '~'
 	// maxPseudonymDigits keeps a pseudonym's number far from overflow. A longer number is treated as ordinary text.
 	maxPseudonymDigits = 15
-	// SubjectText is the placeholder tag name for a name that is found in free text: an email address, or a string that
-	// looks like a pseudonym.
+	// SubjectText is used in place of a tag's name, such as end_user, for an email address or an apparent pseudonym
+	// that is found in free text and so belongs to no tag.
 	SubjectText = "@"
 )
 
@@ -49,7 +49,7 @@ func PseudonymNumber(value string) uint64 {
 	if len(value) < 2 || len(value) > 1+maxPseudonymDigits || value[0] != pseudonymMark || value[1] == '0' {
 		return 0
 	}
-	// ParseUint returns 0 unless every character is a digit.
+	// The error can be ignored: for anything but digits ParseUint returns 0, which means "not a pseudonym".
 	number, _ := strconv.ParseUint(value[1:], 10, 64)
 	return number
 }

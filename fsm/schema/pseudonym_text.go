@@ -10,8 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
-// These regular expressions match the three forms of a name in free text: an email address, a pseudonym, and a tag
-// written as "name:value".
+// These regular expressions match the three forms of a person's name in free text: an email address, a pseudonym, and a
+// tag written as "name:value".
 const (
 	emailPattern     = `[\pL\pN_][\pL\pN._%+'=&!#$^-]*@(?:[\pL\pN-]+\.)+\pL[\pL\pN-]*`
 	PseudonymPattern = `~[0-9]+`

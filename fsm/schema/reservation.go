@@ -8,8 +8,7 @@ import (
 )
 
 // Hold is a node's request to put a reservation into the replicated state, or to raise the amounts and the expiry of a
-// reservation that is already there. The replicated record is called the reservation's row. A Hold may arrive twice, or
-// after a later Hold.
+// reservation that is already there. A Hold may arrive twice, or after a later Hold.
 type Hold struct {
 	// Reservation is the reservation's ID.
 	Reservation string `msgpack:"r"`
@@ -20,19 +19,20 @@ type Hold struct {
 	// Amounts lists how much the reservation should set aside of each budget, sorted by budget.
 	Amounts []HoldAmount `msgpack:"m"`
 
-	// Caller and Step are copied to the fields of the same names in the stored Reservation.
+	// Caller is an encoded description of the call, and Step is the client's sequence number for its latest request to
+	// grow the reservation. Both are copied to the stored Reservation.
 	Caller string `msgpack:"c,omitempty"`
 	Step   uint32 `msgpack:"s,omitempty"`
 	// Change is a random ID of this change to the reservation. If Change is 0, the Hold can create the stored
 	// reservation, but cannot change it.
 	Change uint64 `msgpack:"h,omitempty"`
 	// After is the ID of the reservation's latest change when the sender computed this Hold. Comparing the ID keeps one
-	// of two concurrent changes from overwriting the other (INV8).
+	// of two concurrent changes from overwriting the other (invariant INV8 in docs/contributing/glossary.md).
 	After uint64 `msgpack:"f,omitempty"`
 	// Undoes is the ID of a change to take back, because the client was told that the change had failed. The failed
 	// change was computed from the state that After names, and may not have been applied yet. Amounts then lists the
-	// amounts from before the failed change, which may be lower than the stored amounts. A Hold that only returns an
-	// amount that its call will not use sets Undoes to its own Change.
+	// amounts from before the failed change, which may be lower than the stored amounts. A Hold that lowers the amounts
+	// only because its call needs less sets Undoes to its own Change.
 	Undoes uint64 `msgpack:"u,omitempty"`
 }
 
@@ -85,7 +85,8 @@ type Reservation struct {
 	// Caller describes the call, and the event to charge if the reservation expires. Package enforcer encodes Caller.
 	// The state machine reads only the time of admission from it; see Hold.AdmittedBy.
 	Caller string `msgpack:"c,omitempty"`
-	// Step is the highest step number with which the client has asked to grow the reservation.
+	// Step is the highest sequence number that the client has given to a request to grow the reservation. A retried
+	// request repeats its number, and so adds nothing.
 	Step uint32 `msgpack:"s,omitempty"`
 	// Change is the ID of the latest change that a Hold has applied to the reservation.
 	Change uint64 `msgpack:"g,omitempty"`
@@ -96,8 +97,8 @@ type Reservation struct {
 	// call; see fsm/credit/leftover.go. Admitted is zero in older records.
 	Admitted int64 `msgpack:"t,omitempty"`
 
-	// Permits lists the concurrency limits that the call occupies. Permits is set only once the reservation's node has
-	// stopped; see fsm.RowPermits.
+	// Permits lists the concurrency limits that the call counts against. Permits is set only once the node that made
+	// the reservation has stopped; see fsm.RowPermits.
 	Permits string `msgpack:"p,omitempty"`
 }
 

@@ -9,17 +9,18 @@ import (
 	"strings"
 )
 
-// A rollup is the sum of an account's ledger lines that share a bucket of time, one value of a dimension, and a model.
-// Usage is summed in the same Pebble batch that writes the lines, so a sum and its lines always agree.
+// A rollup is the sum of an account's ledger lines that share a bucket of time, a model, and one value of a dimension
+// (a property to group by, such as the member). Usage is summed in the same Pebble batch that writes the lines, so a
+// sum and its lines always agree.
 //
 // Buckets are hours, days and months in the account's time zone. The dimensions are these, and the breakdowns of
 // rollup_breakdown.go:
 //
-//	entity    every entity of the event's chain. So an entity's sum includes its subtree, as the
+//	entity    the event's entities and all their ancestors. So an entity's sum includes its subtree, as the
 //	          tree was when the events were accepted, and the root's row is the account's total
-//	type      every entity type in the chain; an event counts once, however many entities of the type it has
+//	type      the type of each such entity; an event counts once, however many entities of the type it has
 //	member    the event's member, if the event has a member
-//	subject   each of the event's subjects, as name:value
+//	subject   each of the event's tags, as name:value
 //
 // An event in a tree of five levels adds to about a dozen rows for each length of bucket, so usage is buffered first
 // (fsm/ledger/sum_buffer.go). Rollups can be recomputed from the lines, so the replicas' running checksum leaves them
@@ -30,16 +31,17 @@ type Rollup struct {
 	// Events is the number of events that were summed.
 	Events int64
 	Sums   []RollupSum
-	// Last is the time of the latest event, in Unix milliseconds. Only the rollups of uncertain lines, of unpriced
-	// lines and of last calls record a time. Other rollups have 0.
+	// Last is the time of the latest event, in Unix milliseconds. It is 0 except in rollups of lines whose cost is in
+	// doubt or unpriced, and in the rows that record a key's or a member's latest call.
 	Last int64
 
-	// isScratch is true if the rollup shares the capability names of the added usage, instead of copying the names.
+	// isScratch is true if the rollup does not copy the metric names (capabilities) of the usage that is added to it,
+	// and so shares their memory.
 	isScratch bool
 }
 
-// ResetAsScratch empties the rollup for temporary use. The rollup then shares the capability names of the added usage,
-// so the rollup is valid only while the memory of those names is unchanged.
+// ResetAsScratch empties the rollup for temporary use. The rollup then no longer copies the metric names of the usage
+// that is added to it, so the rollup is valid only while the memory of those names is unchanged.
 func (r *Rollup) ResetAsScratch() { *r = Rollup{Sums: r.Sums[:0], isScratch: true} }
 
 // AddEvent adds a ledger line's usage to the rollup. events is the line's effect on the number of events; see
@@ -51,8 +53,8 @@ func (r *Rollup) AddEvent(e *Event, events int64) {
 	}
 }
 
-// Add adds an amount to the sum of one capability. events is added to the number of events that have the capability: 1
-// for a new event, -1 for a voided event, and 0 for a changed amount.
+// Add adds an amount to the sum of one capability (a metric, such as usd). events is added to the count of events that
+// report the capability: 1 for a new event, -1 for a voided event, and 0 for a changed amount.
 func (r *Rollup) Add(capability string, amount, events int64) {
 	i := r.IndexOf(capability)
 	s := &r.Sums[i]
@@ -60,7 +62,8 @@ func (r *Rollup) Add(capability string, amount, events int64) {
 	s.Add(amount>>63, uint64(amount))
 }
 
-// IndexOf returns the index of a capability in Sums. If the capability is missing, Place inserts a zero sum in order.
+// IndexOf returns the index in Sums of a capability (a metric, such as usd). If the capability is missing, IndexOf
+// first inserts a zero sum at its sorted position.
 func (r *Rollup) IndexOf(capability string) int {
 	i := len(r.Sums)
 	// The search runs backwards, because a new capability usually sorts last.
@@ -115,11 +118,11 @@ func (r *Rollup) String() string {
 	return s.String()
 }
 
-// RollupSum is the sum of one capability in a Rollup. The value is Hi·2⁶⁴ + Lo, in two's complement. A sum needs 128
-// bits, because a few ledger lines of up to MaxAmount each would overflow an int64.
+// RollupSum is a Rollup's total for one capability (a metric, such as usd). The value is Hi·2⁶⁴ + Lo, in two's
+// complement. A sum needs 128 bits, because a few ledger lines of up to MaxAmount each would overflow an int64.
 type RollupSum struct {
 	Capability string
-	// Events is the number of summed events whose usage lists the capability.
+	// Events is the number of summed events that report an amount for this metric.
 	Events int64
 	Hi     int64
 	Lo     uint64

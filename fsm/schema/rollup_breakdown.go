@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A breakdown is a rollup that divides the usage within one place. A place is any entity of the event's chain that is
-// not an API key. The breakdowns are:
+// A breakdown is a rollup that divides the usage within one place, such as a team's usage by provider. A place is an
+// entity of the event or an ancestor of such an entity, unless it is an API key. The breakdowns are:
 //
 //	provider     events that a gateway sent, by provider
 //	member       events by member, in each place but the root, where the ordinary rollup by member serves
@@ -16,12 +16,12 @@ import (
 //
 // Further rows, outside the buckets of time, record the latest call of each key, and of each member in each place.
 //
-// Invariant: the breakdowns include exactly the lines from LedgerMark.BrokenDown on, except for the lost lines that
-// LedgerMark.Gap records. The first line that is broken down sets BrokenDown, and fsm.BreakDownLines lowers it by
-// adding earlier lines (fsm/ledger_rollup_rebuild.go).
+// Invariant: the breakdowns include exactly the ledger lines from the sequence number LedgerMark.BrokenDown on, except
+// for the lost lines that LedgerMark.Gap records. The first line that is added to the breakdowns sets BrokenDown, and
+// fsm.BreakDownLines lowers BrokenDown by adding earlier lines (fsm/ledger_rollup_rebuild.go).
 
-// The dimensions of breakdowns, as bytes in a rollup's key. The value in such a key is the place, a NUL, and the name
-// of the provider, member or other item within the place.
+// The bytes in a rollup's key that say how a breakdown divides usage, such as by provider. The key goes on to name the
+// entity or member whose usage is divided, then an escaped NUL, and then the provider or other item.
 const (
 	DimProvider  = 'p'
 	DimMemberIn  = 'n'
@@ -29,18 +29,20 @@ const (
 	DimSessionOf = 'o'
 	DimUncertain = 'q'
 	DimUnpriced  = 'u'
-	// BucketLastCall replaces the bucket's code in the key of a row that records the time of a latest call.
+	// BucketLastCall marks a row that records the time of a key's or a member's latest call. In the row's key, it takes
+	// the place of the byte that otherwise stands for hour, day or month.
 	BucketLastCall = 'a'
 )
 
 // KeyIDPrefix begins the ID of every API key.
 const KeyIDPrefix = "key_"
 
-// RollupOrigin holds the properties of an event, apart from its chain of entities, by which breakdowns divide usage.
+// RollupOrigin holds the properties of an event by which an entity's or a member's usage is subdivided in reports: the
+// member, the provider, the API key and the session.
 type RollupOrigin struct{ Member, Provider, SharedKey, ChildKey, Session string }
 
-// RollupOriginOf returns an event's RollupOrigin. ChildKey is the event's key if that key is not in the event's chain.
-// Session is set only for an event with a member.
+// RollupOriginOf returns the properties of an event by which usage is subdivided. ChildKey is the event's API key if
+// that key is not among the entities in Event.Chain. Session is set only for an event with a member.
 func RollupOriginOf(e *Event) RollupOrigin {
 	o := RollupOrigin{Member: e.Member, Provider: e.Metadata[MetadataProvider], SharedKey: e.SharedKey()}
 	if !slices.Contains(e.Chain, e.Key) {
@@ -52,8 +54,9 @@ func RollupOriginOf(e *Event) RollupOrigin {
 	return o
 }
 
-// EachBreakdown calls f with the name of each rollup by session, provider, member or shared key to which usage with
-// this origin is added.
+// EachBreakdown calls f with the name of each rollup that subdivides an event's usage: by session within the member,
+// and by provider, member or shared key within each entity of chain that is not an API key. chain lists the event's
+// entities and their ancestors.
 func (o RollupOrigin) EachBreakdown(account string, chain []string, model string, f func(RollupName)) {
 	if o.Session != "" {
 		f(RollupName{DimSessionOf, o.Member, o.Session, model})
@@ -71,7 +74,7 @@ func (o RollupOrigin) EachBreakdown(account string, chain []string, model string
 	})
 }
 
-// EachPlace calls f once with each entity of a chain that has breakdowns, which is every entity except API keys.
+// EachPlace calls f once with each distinct entity in chain, except API keys, whose usage is not subdivided.
 func EachPlace(chain []string, f func(place string)) {
 	for i, id := range chain {
 		if HasBreakdowns(id) && slices.Index(chain, id) == i {
@@ -84,8 +87,8 @@ func EachPlace(chain []string, f func(place string)) {
 // entity except an API key, which has too few ledger lines to need such sums.
 func HasBreakdowns(entity string) bool { return !strings.HasPrefix(entity, KeyIDPrefix) }
 
-// SharedKey returns the API key to which an event without a member is attributed. A child key counts as its parent key.
-// The result is "" if the event has a member or no key.
+// SharedKey returns the API key to which an event without a member is attributed. A key that was issued under another
+// key counts as that parent key. The result is "" if the event has a member or no key.
 func (e *Event) SharedKey() string {
 	if e.Member != "" || len(e.Chain) == 0 || HasBreakdowns(e.Chain[0]) {
 		return ""

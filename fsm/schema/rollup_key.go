@@ -29,7 +29,7 @@ const (
 // MinuteMS is one minute in milliseconds.
 const MinuteMS = 60_000
 
-// Buckets lists the lengths of time for which sums of every ledger line are stored. Code is the bucket's byte in a key.
+// Buckets lists the lengths of time by which stored rollups sum usage. Code stands for the length in a rollup's key.
 var Buckets = [...]struct {
 	Bucket Bucket
 	Code   byte
@@ -72,10 +72,12 @@ const (
 	DimSubject = 's'
 )
 
-// RollupName identifies a series of rollups over time, by a dimension, one value of the dimension, and a model.
+// RollupName identifies a series of usage sums over time. It names a dimension (a property to group by, such as the
+// member), one value of the dimension, and a model.
 type RollupName struct {
 	Dimension byte
-	// Place is set only in a breakdown, and names the entity or member within which the usage is summed.
+	// Place names the entity or member whose usage the rollup subdivides, such as the team in a team's usage by
+	// provider. Place is empty for the plain sums by entity, type, member and tag.
 	Place, Value, Model string
 }
 
@@ -110,8 +112,9 @@ func AppendRollupStart(dst []byte, start int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(start)^(1<<63))
 }
 
-// AppendRollupValue appends a dimension's value to a rollup's key, preceded by the breakdown's place if there is one.
-// NUL bytes are escaped, because a value such as a member's name can be any text.
+// AppendRollupValue appends a dimension's value, such as a provider's name, to a rollup's key. A nonempty place, which
+// is the entity or member whose usage is subdivided, precedes the value. NUL bytes are escaped, because a value such as
+// a member's name can be any text.
 func AppendRollupValue(dst []byte, place, value string) []byte {
 	if place != "" {
 		dst = append(AppendRollupValue(dst, "", place), 0, 0xff)

@@ -38,11 +38,11 @@ const (
 	MaxDetailBytes     = 4 << 10                // the largest document attached to a note in the audit trail
 	MaxCommandBytes    = 16 << 20               // the largest encoded command
 
-	// MaxWrittenBudgets is the most budgets that may be written for one spender, not counting the budgets from defaults
-	// and policies. Data that is already stored may exceed this limit.
+	// MaxWrittenBudgets is the most budgets that users may create for one entity, or for one value of a tag. Budgets
+	// that defaults and policies generate do not count. Imported or already stored data may exceed this limit.
 	MaxWrittenBudgets = 1_000
-	// DefaultShares is the default of Settings.Shares, by which a budget's limit is divided into the nodes' first
-	// leases.
+	// DefaultShares is the default of Settings.Shares. That setting is the number of nodes for which leases are sized,
+	// whatever the cluster's real size.
 	DefaultShares = 5
 )
 
@@ -60,8 +60,8 @@ const (
 	// MinReserveTTL and MaxReserveTTL bound the time to live of a reservation.
 	MinReserveTTL = time.Second
 	MaxReserveTTL = 48 * time.Hour
-	// MaxLeasedTTL bounds the time to live of a reservation that only its own node knows. Only old releases
-	// (replay.NoRows) kept such reservations for that long; today's bound is MaxLocalTTL.
+	// MaxLeasedTTL bounds the time to live of a reservation that is not replicated, so that only its own node knows it.
+	// Only old releases (replay.NoRows) kept such reservations for that long; today's bound is MaxLocalTTL.
 	MaxLeasedTTL = time.Hour
 )
 
@@ -172,7 +172,7 @@ func (f *Faults) Err() *Error {
 		return nil
 	}
 	var e *Error
-	// The field's name is passed as an argument only because the wording of old releases includes the name.
+	// These messages skip the first argument, the field's name. It is passed because old releases' wording uses it.
 	first := f.fields[0]
 	switch others := len(f.fields) - 1 + f.more; others {
 	case 0:

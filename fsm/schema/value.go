@@ -60,7 +60,8 @@ func DecodeValue(v []byte, into any) error {
 	return UnknownFormat("a stored value", v[0])
 }
 
-// DecodeItem decodes a stored value as an item of an unfiltered listing, so keep is true unless decoding fails.
+// DecodeItem decodes a stored value for a listing that has no filter. keep says whether to include the item in the
+// listing, and is true unless decoding fails.
 func DecodeItem[T any](value []byte) (item T, keep bool, err error) {
 	err = DecodeValue(value, &item)
 	return item, err == nil, err

@@ -11,11 +11,11 @@ type Version uint8
 const (
 	Version1  Version = iota + 1
 	Version2          // added calls with several parts, layers of prices, and price settings of providers
-	Version3          // added default budgets, subjects, budgets for some models, child keys and cloud providers
+	Version3          // added default budgets, tags, budgets for some models, child keys and cloud providers
 	Version4          // added replicated reservations, budgets that stop leasing when low, batches and imported keys
 	Version5          // let any node manage a replicated reservation
 	Version6          // added the write-off of lost ledger segments, and strict policies
-	Version7          // let members move, and recorded who bound a policy
+	Version7          // let members be moved, and recorded who bound a policy
 	Version8          // added presets, fallback prices, smaller leases and the replacement of nodes
 	Version9          // adopted release 2026f of the time zone database
 	Version10         // added prices with dates, and credits that are charged by a call's estimated cost

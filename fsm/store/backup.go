@@ -72,12 +72,13 @@ type BackupOrigin struct {
 	Cluster string
 	Lineage schema.Lineage
 	// Stored lists the locations of the scheduled backups that the cluster has recorded in its audit trail. The list
-	// omits backups from before the cluster's last restore, and audit entries that were moved into segment files.
+	// omits backups from before the cluster's last restore, and backups whose audit entries have moved to segment
+	// files.
 	Stored []string
 }
 
-// note updates the origin from one key and value of a snapshot, if they hold the cluster's settings or an audit entry.
-// It relies on receiving the audit entries oldest first.
+// note records the cluster's identity or the location of a scheduled backup, if one key and value of a snapshot hold
+// the cluster's settings or a relevant audit entry. It relies on receiving the audit entries oldest first.
 func (o *BackupOrigin) note(key, value []byte) error {
 	if bytes.Equal(key, schema.KeySettings) {
 		var s schema.Settings
@@ -158,7 +159,8 @@ func (b *BackupReader) CheckState() error {
 	return err
 }
 
-// State returns the decompressed stream at the backup's snapshot. Install the snapshot, then call NoteInstalled.
+// State returns the backup's decompressed stream, positioned at the start of the snapshot. Install the snapshot from
+// that stream, then call NoteInstalled.
 func (b *BackupReader) State() io.Reader { return b.r }
 
 // NoteInstalled sets the reader's Index and Segments from the state that the caller has installed from the backup.

@@ -25,8 +25,8 @@ const (
 	storePattern = "store-%06d"
 )
 
-// PrepareDirectory returns the name of the current store in a state directory, and deletes any other store or temporary file
-// that a crash left there. It creates the directory and the file CURRENT if they do not exist.
+// PrepareDirectory returns the name of the current store in a state directory, and deletes any other store or temporary
+// file that a crash left there. It creates the directory and the file CURRENT if they do not exist.
 func PrepareDirectory(fs vfs.FS, dir string) (string, error) {
 	if err := durable.MakeDir(fs, dir); err != nil {
 		return "", fmt.Errorf("create the state directory: %w", err)

@@ -12,8 +12,8 @@
 //	segments/       segment files: immutable files of old ledger lines
 //
 // A snapshot is installed into a new store with the next number. One rename then replaces CURRENT, so a crash leaves
-// either the old state or the new state. When the node starts, PrepareDirectory
-// deletes every store that CURRENT does not name.
+// either the old state or the new state. When the node starts, PrepareDirectory deletes every store that CURRENT does
+// not name.
 //
 // # The format number and the applied mark
 //

@@ -61,8 +61,8 @@ func (f *Failure) Err() error {
 // logFailed records a failure of Pebble's write-ahead log.
 func (f *Failure) logFailed(err error) { f.Set(fmt.Errorf("the store's log: %w", err)) }
 
-// RecoverFatal, when deferred, recovers the panic that a fatal Pebble error causes, and stores the error in *err. A runtime
-// error, or a panic whose value is not an error, continues to panic.
+// RecoverFatal, when deferred, recovers the panic that a fatal Pebble error causes, and stores the error in *err. A
+// runtime error, or a panic whose value is not an error, continues to panic.
 func RecoverFatal(err *error) {
 	p := recover()
 	if p == nil {
@@ -90,9 +90,9 @@ func (l storeLogger) Errorf(format string, args ...any) {
 	l.failure.log.Warn("pebble", "message", fmt.Sprintf(format, args...))
 }
 
-// Fatalf implements pebble.Logger. It records the failure and does not return. If package fsm or one of its layers
-// called Pebble, Fatalf panics, and the caller's RecoverFatal recovers. Otherwise the goroutine belongs to Pebble,
-// and Fatalf ends the goroutine.
+// Fatalf implements pebble.Logger. It records the failure and does not return. If Bursar's code called Pebble on this
+// goroutine, Fatalf panics, and the caller's RecoverFatal recovers. Otherwise the goroutine belongs to Pebble, and
+// Fatalf ends the goroutine.
 func (l storeLogger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("the store can no longer be trusted: "+format, args...)
 	l.failure.Set(err)
@@ -102,8 +102,8 @@ func (l storeLogger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// calledByUs reports whether a function of package fsm or of its layers called Pebble on this goroutine. It returns
-// false on Pebble's background goroutines.
+// calledByUs reports whether a function of package fsm, store, ledger or verify called Pebble on this goroutine. It
+// returns false on Pebble's background goroutines.
 func calledByUs() bool {
 	pcs := make([]uintptr, 64)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs)])
@@ -129,7 +129,8 @@ func isLayerOfFSM(function string) bool {
 func nothingToFlush(err error) bool { return err != nil && err.Error() == "pebble: empty table" }
 
 // failureListener returns a Pebble event listener that records background errors and corruption as the store's failure.
-// It is not a method, so that importers of this package need not load Pebble's types (see package kv).
+// It is not a method, because a method that names Pebble's types would make every importer of this package compile
+// Pebble's generic code (see package kv).
 func failureListener(f *Failure) *pebble.EventListener {
 	failed := func(what string, err error) {
 		if err != nil {
@@ -140,7 +141,8 @@ func failureListener(f *Failure) *pebble.EventListener {
 		BackgroundError: func(err error) {
 			f.Set(fmt.Errorf("background work of the store: %w", err))
 			if !errors.Is(f.Err(), ErrClosed) && !calledByUs() {
-				// End the goroutine, because Pebble would retry a failed flush forever. A closed store does not retry.
+				// End this background goroutine, because Pebble would otherwise retry a failed flush forever. A closed
+				// store does not retry, so its goroutines are left alone.
 				runtime.Goexit()
 			}
 		},
@@ -176,8 +178,8 @@ func (e *DamageError) Error() string {
 // Unwrap returns the error that revealed the damage.
 func (e *DamageError) Unwrap() error { return e.Cause }
 
-// Damaged wraps an error from reading a node's files in a DamageError. It returns nil, a DamageError, and errors that
-// need another remedy unchanged: a newer format, or a refusal by the operating system, such as a full disk or a missing
+// Damaged wraps an error from reading a node's files in a DamageError. These are returned unchanged: nil, a
+// DamageError, an error about a newer format, and a refusal by the operating system, such as a full disk or a missing
 // permission.
 func Damaged(err error) error {
 	var errno syscall.Errno

@@ -31,7 +31,8 @@ func (s *Store) Format() (uint32, error) {
 	return format, checkStoreFormat("the state in "+s.Dir, format)
 }
 
-// ClaimFormat durably writes this program's format number to the store, so that older programs refuse to open the store.
+// ClaimFormat durably writes this program's format number to the store, so that older programs refuse to open the
+// store.
 func (s *Store) ClaimFormat() error {
 	return s.DB.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.Sync)
 }

@@ -52,7 +52,8 @@ func Get(r kv.Reader, key []byte, into any) (bool, error) {
 	return err == nil, err
 }
 
-// GetAndUnpin reads one value like Get, and then releases the pin that the caller took on the store with Pins.Add.
+// GetAndUnpin reads one value like Get, and then calls Pins.Done. The caller must have called Pins.Add, which keeps the
+// store from being closed during the read.
 func (s *Store) GetAndUnpin(key []byte, into any) (ok bool, err error) {
 	defer s.Pins.Done()
 	defer RecoverFatal(&err)

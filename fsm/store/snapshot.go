@@ -259,8 +259,8 @@ func (s *snapshotReader) trailer() error {
 // installBatchBytes is the size at which LoadSnapshot commits a batch. It bounds the memory of loading.
 const installBatchBytes = 4 << 20
 
-// LoadSnapshot writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header. It
-// does not sync, so the caller must flush the store afterwards.
+// LoadSnapshot writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header.
+// It does not sync, so the caller must flush the store afterwards.
 func (s *Store) LoadSnapshot(r io.Reader) (SnapshotHeader, error) {
 	batch := s.DB.NewBatch()
 	defer func() { _ = batch.Close() }()

@@ -18,8 +18,8 @@ import (
 
 // Pebble's settings for one node's store.
 const (
-	// storeMemTableSize is the size of a memtable in bytes. A memtable must hold several of package fsm's write
-	// buffers: at half this size, each write buffer would become a file in level 0 (TestTailsShareAMemtable).
+	// storeMemTableSize is the size of a memtable in bytes. A memtable must hold several of the batches that package
+	// fsm commits: at half this size, each batch would become a file in level 0 (TestTailsShareAMemtable).
 	storeMemTableSize = 32 << 20
 	// storeBlockCache is the part of Pebble's cache, in bytes, that is left for data blocks.
 	storeBlockCache = 32 << 20
@@ -36,7 +36,8 @@ const (
 	storeL0Sublevels = 8
 	// storeL0Stop is the number of overlapping files in level 0 at which writers wait for compaction.
 	storeL0Stop = 24
-	// storeBaseBytes is the size of the level below level 0. A large size lets data pass through one level fewer.
+	// storeBaseBytes is the size in bytes of Pebble's first level below level 0. A large size means fewer levels, so
+	// compactions rewrite the data less often.
 	storeBaseBytes = 256 << 20
 	// filterBitsPerKey gives Pebble's Bloom filters about 1% false positives. Pebble's Get does not use the filters of
 	// the lowest level.
@@ -52,7 +53,7 @@ type Options struct {
 	FS vfs.FS
 	// Failure records the store's first error. All stores of one node share a Failure.
 	Failure *Failure
-	// DisableWAL turns Pebble's write-ahead log off. Loading a snapshot needs no log, because the load ends with a flush.
+	// DisableWAL turns off Pebble's write-ahead log. Loading a snapshot needs no log, because it ends with a flush.
 	DisableWAL bool
 	// Small makes the store use less memory and write more slowly, so that several nodes fit into one process.
 	Small bool
@@ -64,7 +65,7 @@ type Store struct {
 	DB   *kv.DB
 	Dir  string
 	fail *Failure
-	// Pins counts the readers that have pinned the store. The store's owner waits for Pins before closing the store.
+	// Pins counts the readers that are using the store. The store's owner waits for them before closing the store.
 	Pins sync.WaitGroup
 	// Small is true if the store was opened with Options.Small.
 	Small bool
@@ -154,7 +155,7 @@ func (s *Store) UnlessFailed(work func() error) error {
 	if err := s.fail.Err(); !errors.Is(err, ErrClosed) {
 		return err
 	}
-	// The state machine was closed and the store has not failed, so the function will return.
+	// The wait ended because the state machine was closed. The store has not failed, so work will still return.
 	return <-done
 }
 
