@@ -11,8 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// CreditsUsed returns the used amount of the budget that a row of credits belongs to. If the budget's assignment was
-// deleted, CreditsUsed returns the usage that the credits had already booked.
+// CreditsUsed returns the used amount of the budget whose prepaid credits are stored in row. If that budget was
+// deleted, CreditsUsed returns the usage that the credits' monthly totals already include.
 func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 	if row.Num == 0 {
 		return row.Credits.Booked, nil
@@ -22,8 +22,8 @@ func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 	return b.Used, err
 }
 
-// CreditsAt returns a budget's credits as a log entry at the time now (Unix milliseconds) would find them: due renewals
-// and expiries are made, all usage is assigned to grants, and revenue is booked. CreditsAt stores nothing.
+// CreditsAt returns a budget's prepaid credits as of now (Unix milliseconds): grants that are due have renewed or
+// expired, the usage is deducted from the grants, and the revenue is recorded. CreditsAt stores nothing.
 func CreditsAt(row *schema.CreditRow, r kv.Reader, zones period.Rules, now int64) (*credit.Change, error) {
 	used, err := CreditsUsed(row, r)
 	change := row.Credits.Change(zones, used, 0)
@@ -46,8 +46,8 @@ type CreditStatement struct {
 	credit.CreditMovements
 }
 
-// ReadCreditStatement returns one month's statement of a budget's credits. If grants is not nil, the movements of that
-// month and of all earlier months are also added to grants.
+// ReadCreditStatement returns one month's statement of a budget's credits. If grants is not nil, it receives the same
+// month's figures by grant, with all earlier months summed into the opening balances.
 func ReadCreditStatement(
 	row *schema.CreditRow, r kv.Reader, zones period.Rules, account, month string, now int64, grants *GrantStatements,
 ) (CreditStatement, error) {
@@ -79,16 +79,16 @@ func ReadCreditStatement(
 	return s, err
 }
 
-// GrantStatement accounts for the credits and money of one credit.GrantAccount in one month. The zero GrantAccount
-// collects the movements that belong to no grant's books: overdrafts, and older grants that have no books.
+// GrantStatement holds a credit grant's opening balance and its changes in one month, in credits and in money. The
+// statement with the zero GrantAccount collects the rest: overdrafts, and older grants whose money is not tracked.
 type GrantStatement struct {
 	credit.GrantMonth
 	OpeningCredits int64
 	OpeningMoney   int64
 }
 
-// GrantStatements adds up monthly movements into one statement for each credit.GrantAccount. Index gives each
-// statement's position in List, and must not be nil.
+// GrantStatements adds up the monthly changes of credit grants into one statement for each credit.GrantAccount. Index
+// gives each statement's position in List, and must not be nil.
 type GrantStatements struct {
 	List  []GrantStatement
 	Index map[credit.GrantAccount]int
@@ -119,7 +119,7 @@ func (s *GrantStatements) addGrant(m credit.GrantMonth, isEarlier bool) {
 	}
 }
 
-// InUse returns the statements that have an opening balance or a movement. InUse overwrites List.
+// InUse returns the statements that have an opening balance or a change in the month. InUse overwrites List.
 func (s *GrantStatements) InUse() []GrantStatement {
 	return slices.DeleteFunc(s.List, func(g GrantStatement) bool {
 		g.GrantAccount = credit.GrantAccount{}

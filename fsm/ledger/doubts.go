@@ -14,16 +14,16 @@ import (
 // A ledger line is doubtful if somebody should review its cost, because the cost is uncertain or a price is missing. A
 // correction of the line closes the doubt, and so does a real price that confirms a fallback price.
 //
-// Open doubts are summed for each entity, in breakdowns that count events and dollars:
+// Open doubts are kept in stored sums for each entity, which count events and dollars in two dimensions:
 //
 //	uncertain   each event once under the value "", and by model under the value ":REASON"
 //	unpriced    by the model that lacks a price
 //
-// Invariant: these breakdowns count the open doubts of every line that the breakdowns include. Code that closes a doubt
-// first subtracts all of the line's doubts, and then adds the doubts that remain.
+// Invariant: these sums count exactly the doubts that are still open, except for lines from before such sums were kept.
+// Code that closes a doubt first subtracts all of the line's doubts, and then adds the doubts that remain.
 
-// MaxDoubtfulLines bounds the uncertain lines that one Doubts reads in all accounts. Unpriced lines have a separate
-// bound of the same size, so that the many expected lines of abandoned streams cannot hide a missing price.
+// MaxDoubtfulLines bounds the lines with an uncertain cost that one Doubts value reads, over all accounts. Lines
+// without a price have a separate bound of the same size, so that many uncertain lines cannot hide a missing price.
 const MaxDoubtfulLines = 5 * MaxPage
 
 const reasonPrefix = ":"
@@ -34,8 +34,9 @@ func IsDoubtful(l *schema.Line) bool {
 	return l.Kind == schema.KindUsage && (unpriced || l.Event.Uncertain())
 }
 
-// DoubtsOf returns the names of the sums of uncertain and unpriced usage in which an uncorrected event counts. The
-// caller fills in each name's Place. confirmed is a reason for uncertainty that a real price has since resolved, or "".
+// DoubtsOf identifies the stored sums of uncertain and unpriced usage that count an uncorrected event. The caller sets
+// each result's Place to the entity that keeps the sum. confirmed is a reason for uncertainty to leave out, because a
+// real price has since resolved it, or "".
 func DoubtsOf(e *schema.Event, confirmed string) (rows []schema.RollupName) {
 	if e.Uncertain() {
 		for _, reason := range e.Billing.Uncertain {
@@ -65,8 +66,8 @@ func DoubtsOf(e *schema.Event, confirmed string) (rows []schema.RollupName) {
 	return rows
 }
 
-// OpenDoubtsOf returns the names of the sums of uncertain and unpriced usage in which a stored line still counts. A
-// corrected line counts in none, and a confirmed fallback price is no longer a reason for doubt.
+// OpenDoubtsOf identifies the stored sums of uncertain and unpriced usage that still count a ledger line. A corrected
+// line counts in none, and a fallback price that the real price has confirmed no longer makes the cost uncertain.
 func OpenDoubtsOf(r schema.RowReader, l *schema.Line) ([]schema.RollupName, error) {
 	if !IsDoubtful(l) {
 		return nil, nil
@@ -179,7 +180,7 @@ func (d *Doubts) addLines(r *Reader, f Filter, dimension byte) error {
 	if f.Unpriced {
 		read = &d.LinesRead[1]
 	}
-	// A short page counts as MaxPage lines, because the search for it cost as much as a full page.
+	// Each page but the last counts as MaxPage lines, because a short page took as much searching as a full page.
 	for after := uint64(0); *read < MaxDoubtfulLines; *read += MaxPage {
 		lines, next, err := r.Page(&f, after, MaxPage)
 		for i := 0; i < len(lines) && err == nil; i++ {

@@ -9,7 +9,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// IDSearch searches sealed lines for many event IDs at once, so that each segment's Bloom filters are read only once.
+// IDSearch searches the segments (files of old ledger lines) for many event IDs at once, so that each segment's Bloom
+// filters are read only once.
 type IDSearch struct {
 	// span covers the time ranges in which the wanted IDs are looked for.
 	span    schema.TimeSpan
@@ -61,8 +62,8 @@ func (s *IDSearch) Results(err error) (found []RecalledEvent, unknown []error) {
 	return s.found, s.unknown
 }
 
-// segment searches one segment for the wanted event IDs. A written-off (lost) segment is skipped: either the store
-// still has the segment's IDs, or the segment's time range is closed to new events.
+// segment searches one segment file for the wanted event IDs. A file that was written off as lost is safe to skip:
+// either the store still has the file's event IDs, or new events in the file's time range are refused.
 func (s *IDSearch) segment(r *Reader, seg *schema.Segment) {
 	mayHave := func(w wantedID) bool { return w.span.Overlaps(seg.FirstAt, seg.LastAt) }
 	if seg.WrittenOff || !s.span.Overlaps(seg.FirstAt, seg.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
@@ -130,7 +131,8 @@ func (r *Reader) EventLine(id string) (uint64, error) {
 		return newSealedScan(r, &Filter{EventID: id, SkipWrittenOff: true}, max(r.mark.Dropped, from)+1,
 			min(r.mark.Forgotten, through), found.take).run()
 	}
-	// A repricing looks up consecutive events, so the search begins near the line that was found last.
+	// Events are repriced in order, so this event's line is probably near the line that was found last. Try there
+	// first.
 	near := r.lastFound.Load()
 	err := find(near-min(near, schema.MaxForgetLines), near+schema.MaxForgetLines)
 	if found.Seq == 0 {

@@ -24,7 +24,7 @@ type Filter struct {
 	Unattributed bool
 	Unpriced     bool
 	Uncertain    bool
-	// Basis is the name of a schema.Basis, which says where an event's amounts came from.
+	// Basis matches how an event's amounts were obtained: reported, estimated or reserved. See schema.Basis.String.
 	Basis string
 	// MetadataKey matches the events that have a value for this metadata key. Reader.Page and Reader.List do not
 	// support the field.
@@ -84,7 +84,8 @@ func (f *Filter) texts(account string) (all [][]byte) {
 	return all
 }
 
-// prefixes returns the key prefixes of the ledger's index under which the block of every matching line is listed.
+// prefixes returns a key prefix in the ledger's index for each indexed value that the filter requires, such as the
+// model. A block of 64 lines can contain a match only if the index lists the block under every prefix.
 func (f *Filter) prefixes(account string) (all [][]byte) {
 	add := func(dimension byte, value string) { all = append(all, schema.IndexPrefix(account, dimension, value)) }
 	if f.Entity != "" && f.Entity != account {

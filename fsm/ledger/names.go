@@ -12,8 +12,8 @@ import (
 // maxKnownNames bounds the cache of translated pseudonyms in one Names.
 const maxKnownNames = 1 << 14
 
-// SpellingFunc returns the capitalized spellings that the ledger contains of a lower-case value. hasAny reports whether
-// any value of the subject has such a spelling. See Spellings.Of.
+// SpellingFunc returns the forms with capital letters in which the ledger stores a lower-case name. subject selects
+// members or end users, and hasAny reports whether any of their names is stored with capitals. See Spellings.Of.
 type SpellingFunc func(account, subject, value string) (all []string, hasAny bool)
 
 // Names translates between the names of an account's members and tags and the pseudonyms that are stored in their place
@@ -74,8 +74,8 @@ func (n *Names) lookUp(stored string) (subject, value string) {
 	return subject, value
 }
 
-// Name returns the name behind a stored value of a subject, such as schema.SubjectMember. A value that is not a known
-// pseudonym of that subject is returned unchanged.
+// Name translates a pseudonym back to a name. subject says what is named: a member (schema.SubjectMember) or a tag,
+// such as end_user. A value that is not a known pseudonym for that subject is returned unchanged.
 func (n *Names) Name(subject, stored string) string {
 	if owner, value := n.lookUp(stored); owner == subject && value != "" {
 		return value
@@ -104,7 +104,8 @@ func (n *Names) StoredForms(subject, value string) []string {
 		if pseudonym != "" {
 			all = append(all, pseudonym)
 		}
-		// A name that looks like a pseudonym would match the lines of the person who has that pseudonym.
+		// Lines may also hold the name in plain text. Skip that form if it looks like a pseudonym, because it would
+		// match the lines of the person who has that pseudonym.
 		mayBeInLines := n.Mixed() && schema.PseudonymNumber(name) == 0
 		if pseudonym == "" || mayBeInLines {
 			all = append(all, name)
@@ -126,8 +127,8 @@ func (n *Names) spellingsOf(subject, value string) []string {
 	return append(others, folded)
 }
 
-// HasSeveralForms reports whether one value of a subject may be stored in several forms, such as two capitalizations or
-// a name and its pseudonym. Readers must count all forms as the same value.
+// HasSeveralForms reports whether one member, or one value of the tag named subject, may be stored in several forms:
+// two capitalizations, or a name and its pseudonym. Readers must count all forms as the same value.
 func (n *Names) HasSeveralForms(subject string) bool {
 	if subject == schema.SubjectMember || n.Mixed() {
 		return true
@@ -230,8 +231,8 @@ func (n *Names) Alert(a *schema.Alert) *schema.Alert {
 	return named
 }
 
-// Statement returns a statement with names in place of the pseudonyms in its groups and in its adjustments' reasons.
-// Rows that are grouped by a subject are sorted again, by name. The given statement is not changed.
+// Statement returns a copy of a monthly statement with names in place of the pseudonyms in the rows' Group and Reason.
+// Rows that are grouped by member or by tag are sorted again, by name. The given statement is not changed.
 func (n *Names) Statement(s *schema.Statement) *schema.Statement {
 	if !n.HasPseudonyms() {
 		return s

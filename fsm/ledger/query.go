@@ -15,7 +15,7 @@ import (
 // MaxPage is the largest number of items that one page of a query returns.
 const MaxPage = 1_000
 
-// MaxScan bounds the stored values that a filtered query reads for one page.
+// MaxScan bounds the ledger lines that a query examines for one page, and separately the query's steps in the index.
 const MaxScan = 10_000
 
 // PageSize clamps a requested page size to the range from 1 to MaxPage.
@@ -126,9 +126,10 @@ type ledgerQuery struct {
 	line  schema.LineReader
 
 	mark schema.LedgerMark
-	// terms holds the hashes that the index must list for a block with a matching line.
+	// terms holds the hashes of the values that the filter requires, such as the model. A block of lines whose index
+	// record lacks any of these hashes is skipped.
 	terms []uint64
-	// filters iterates over the blocks' records of hashes. It is nil if the query requires no hashes.
+	// filters iterates over the index records that list the hashes of each block's values. It is nil if terms is empty.
 	filters kv.Iterator
 }
 
@@ -306,8 +307,8 @@ func (q *ledgerQuery) find(block uint64) (found uint64, ok bool, err error) {
 	}
 }
 
-// seekFilter returns the first block of lines, from block on, whose record of hashes includes all of the query's terms.
-// After ruling out schema.FiltersPerStep blocks, seekFilter returns the next block untested.
+// seekFilter returns the first block of lines, from block on, whose index record lists the hash of every value that the
+// query requires. After ruling out schema.FiltersPerStep blocks, seekFilter returns the next block untested.
 func (q *ledgerQuery) seekFilter(block uint64) (found uint64, ok bool, err error) {
 	complete := q.last >> schema.BlockShift
 	if q.filters == nil || block >= complete {
@@ -332,8 +333,8 @@ func (q *ledgerQuery) seekFilter(block uint64) (found uint64, ok bool, err error
 	return schema.BlockOf(q.mark.Filtered) - 1, q.mark.Filtered > 1, it.Error()
 }
 
-// seekRows skips blocks that lack a value which the filter requires. It serves the older blocks, which the index lists
-// in one row for each value. Newer blocks have one record of hashes, and use seekFilter.
+// seekRows skips blocks of lines that lack a value which the filter requires. It serves older blocks, for which the
+// index has one row per value. A newer block has a single record with its values' hashes, which seekFilter reads.
 func (q *ledgerQuery) seekRows(block uint64) (found uint64, ok bool, err error) {
 	for i := range q.parts {
 		if block, ok, err = q.seek(i, block); err != nil || !ok {

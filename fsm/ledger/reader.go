@@ -46,7 +46,7 @@ type Reader struct {
 	zone  period.Zone
 	mark  schema.LedgerMark
 
-	// maxSealedRead bounds sealedRead, the number of sealed lines that were read. 0 means no bound.
+	// maxSealedRead bounds sealedRead, the number of lines that were read from segment files. 0 means no bound.
 	maxSealedRead int
 	sealedRead    int
 	// lastFound is the sequence number of the sealed line that a search by event ID found last.
@@ -72,8 +72,8 @@ func (r *Reader) HasAccount() bool { return r.known }
 // Zone returns the account's time zone.
 func (r *Reader) Zone() period.Zone { return r.zone }
 
-// Mark returns the record of how far the account's lines are sealed, evicted and dropped. The caller must not change
-// the record.
+// Mark returns the record that says up to which line the account's ledger is copied to segment files, removed from the
+// store, and dropped by retention. The caller must not change the record.
 func (r *Reader) Mark() *schema.LedgerMark { return &r.mark }
 
 // DroppedUntil returns the latest time of an event that retention has dropped, in Unix milliseconds. ok is false if
@@ -194,8 +194,8 @@ func (r *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 			if beyond = l.Seq > through; beyond {
 				return ErrStopScan
 			}
-			// The last few written-off lines may still be in the store. They are skipped too, so that a result does not
-			// change when they are evicted.
+			// Lines of a segment file that was written off as lost may still be in the store. Skip them too, so that
+			// the result does not change when they leave the store.
 			if f.SkipWrittenOff && r.mark.IsWrittenOff(l.Seq) {
 				return nil
 			}
@@ -269,8 +269,8 @@ func (r *Reader) Position() (p Position, err error) {
 	return p, err
 }
 
-// ShareFunc receives one model's share of a line or of a subtotal, as an event without parts. events is the amount that
-// the share adds to the count of events. The event is valid only during the call, but the event's strings may be kept.
+// ShareFunc receives one model's share of the usage in one or more ledger lines, as an event of that model alone.
+// events is the change to the count of events. The event is valid only during the call, but its strings may be kept.
 type ShareFunc func(e *schema.Event, events int64) error
 
 func (f ShareFunc) lines(l *schema.Line, n int64) (err error) {
@@ -281,7 +281,7 @@ func (f ShareFunc) lines(l *schema.Line, n int64) (err error) {
 func (f ShareFunc) line(l *schema.Line) error { return f.lines(l, 1) }
 
 // Totals visits the usage of the lines that pass a filter, split by model. Where possible, Totals reads a segment's
-// subtotals instead of its lines. A subtotal keeps the entity chain, member, model and usage, and the time to the hour.
+// precomputed hourly subtotals instead of its lines. Subtotals keep only the entities, member, model, usage and hour.
 func (r *Reader) Totals(f *Filter, visit ShareFunc) error {
 	return r.EachTotal(f, AllLines, visit.lines)
 }

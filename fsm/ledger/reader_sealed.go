@@ -58,7 +58,7 @@ func (s *sealedScan) run() error {
 	if err != nil {
 		return err
 	}
-	// next is the line that the following segment must contain. A gap between segments is an error.
+	// next is the sequence number that the next segment must contain, so that a gap between segments is detected.
 	next, more := s.from, true
 	if !s.filter.OldestFirst {
 		next = s.through

@@ -48,7 +48,7 @@ func (r *Rows) filesOf(lower, upper []byte) (files []schema.RowFile, err error) 
 }
 
 // Get decodes the value of a key from the store or from a sealed file, and reports whether the key exists. Get must not
-// be used for a sum, which may have parts in several places.
+// be used for a usage sum, whose total may be spread over the store, the files and the sum buffers.
 func (r *Rows) Get(key []byte, into any) (bool, error) {
 	if ok, err := store.Get(r.snapshot, key, into); ok || err != nil {
 		return ok, err
@@ -169,7 +169,8 @@ type rowIterator struct {
 	// open holds the remaining rows of each file that was read. No element is empty.
 	open [][]segment.Pair
 
-	// buffered holds the cursors in the sum buffers. Each cursor has already moved past the current key.
+	// buffered holds the cursors over the usage that is buffered in memory. Each cursor is already past the current
+	// key.
 	buffered []*bufferCursor
 
 	bufferedRead int64
@@ -233,7 +234,7 @@ func (it *rowIterator) next() bool {
 	if it.store.Valid() && bytes.Equal(it.store.Key(), it.key) {
 		it.store.Next()
 	}
-	// No rows of unread files need to be skipped, because those files begin after the current key.
+	// Pass no key to skip to: every unread file begins after the current key, so all of its rows are still wanted.
 	return it.choose(nil)
 }
 
@@ -277,8 +278,8 @@ func (it *rowIterator) leastKey() []byte {
 	return least
 }
 
-// gather sets the value of the current key. A key that occurs more than once is the key of a sum, so its values are
-// added up.
+// gather sets the value of the current key. Only a usage sum can occur in several of the store, the files and the
+// buffers, so several values are added up.
 func (it *rowIterator) gather() bool {
 	it.addends = 0
 	if it.store.Valid() && bytes.Equal(it.store.Key(), it.key) {

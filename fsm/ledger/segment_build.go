@@ -18,8 +18,8 @@ const (
 	maxSegmentBytes = 128 << 20
 )
 
-// QuietLines is the number of unsealed lines that justifies a segment file. An account with fewer lines waits longer
-// before they are sealed; see SegmentSpan.
+// QuietLines is the number of ledger lines that are worth writing to a segment file. An account with fewer new lines
+// waits longer before its lines are written to a file; see SegmentSpan.
 const QuietLines = 4096
 
 var errUnfaithful = errors.New("differ from the lines in the store")

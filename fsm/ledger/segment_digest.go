@@ -16,12 +16,12 @@ import (
 // statement's hash is in the state before, the draft jumps to the state after. Any other draft reads the column, so a
 // wrong guess costs only time.
 
-// maxDigests bounds the months for which one segment records the state of a statement's hash. A segment's events cannot
-// span so many months.
+// maxDigests bounds the months for which one segment records the state of a statement's hash. A statement of any
+// further month reads the lines' hashes from the segment's file.
 const maxDigests = 16
 
-// HashSegment adds the hashes of all lines in a segment to sum, the running SHA-256 of a statement. It reads the
-// segment's file only if no recorded digest fits.
+// HashSegment adds the hashes of all lines in a segment to sum, the running SHA-256 of a statement. It avoids reading
+// the segment's file if the segment records the state that sum reaches after these lines.
 func (r *Reader) HashSegment(sum hash.Hash, seg *schema.Segment) error {
 	before := sha256.Sum256(stateOf(sum))
 	for _, d := range seg.Digests {
@@ -79,8 +79,8 @@ func (d *digester) add(l *schema.Line) error {
 	return nil
 }
 
-// resume starts the digest of the month that begins at the time from. The month's hash continues from the latest
-// segment that has a digest of that month.
+// resume starts computing the statement hash of the month that begins at the time from. The hash continues from the
+// state that the latest earlier segment recorded for that month, if there is such a segment.
 func (d *digester) resume(from int64) error {
 	sum := sha256.New()
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, d.reader.account))
@@ -92,8 +92,8 @@ func (d *digester) resume(from int64) error {
 		if i := slices.IndexFunc(s.Digests, func(x schema.StatementDigest) bool { return x.From == from }); i >= 0 {
 			return false, setState(sum, s.Digests[i].After)
 		}
-		// The search ends at a segment that was settled over a day before the month began, because earlier segments
-		// have no line of the month.
+		// Stop at a segment whose lines were all written over a day before the month began. Earlier segments cannot
+		// have a line of the month.
 		return s.LastSettled >= from-schema.DayMS, nil
 	})
 	d.digests, d.hashes = append(d.digests,

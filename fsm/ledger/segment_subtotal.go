@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// maxSubtotals bounds the memory that sealing needs. A segment ends when it has this many subtotals.
+	// maxSubtotals bounds the hourly subtotals (sums of similar lines) that are held in memory while a segment file is
+	// written. The segment ends when it has this many subtotals.
 	maxSubtotals = 1 << 16
 	// maxSubtotalAmount is the amount above which a subtotal takes no more lines. Adding one more line to a smaller
 	// subtotal cannot overflow int64, in the whole or in any model's share.

@@ -49,7 +49,7 @@ func (s *Snapshot) ScanUnsealed(lower, upper []byte, f func(key, value []byte) (
 // buffer different usage, but these rows are the same on every replica.
 func (s *Snapshot) EachReplicatedRow(visit func(key, value []byte) error) error {
 	f := func(key, value []byte) (bool, error) { return true, visit(key, value) }
-	// The buffers' own table is skipped. That table sorts before the table of sums.
+	// Skip the table that stores the sum buffers, because it differs between replicas. It sorts before the usage sums.
 	buffers, from := schema.TableRange(schema.TableSumBuffer)
 	if err := store.Scan(s, nil, buffers, false, f); err != nil {
 		return err

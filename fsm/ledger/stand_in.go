@@ -21,7 +21,7 @@ type StandInGroup struct {
 	Unpriced bool
 }
 
-// Table returns the store's table that lists the group's waiting lines.
+// Table returns the store's table that lists the group's ledger lines, which wait for a real price.
 func (g StandInGroup) Table() byte {
 	if g.Unpriced {
 		return schema.TableUnpriced
@@ -29,7 +29,7 @@ func (g StandInGroup) Table() byte {
 	return schema.TableStandIn
 }
 
-// Prefix returns the key prefix of the records that list the group's waiting lines.
+// Prefix returns the key prefix of the records that list the group's ledger lines, which wait for a real price.
 func (g StandInGroup) Prefix() []byte {
 	return binary.BigEndian.AppendUint64(schema.AccountPrefix(g.Table(), g.Account), g.Names)
 }
@@ -43,8 +43,9 @@ func (g StandInGroup) AtMakersPrice() StandInGroup {
 	return StandInGroup{Account: g.Account, Names: ^g.Names}
 }
 
-// StandInGroupOf returns the group in which a line first waits for its real price. mark is the line's reason for
-// waiting: price.MarkStandIn, price.MarkApproximate, or "" if the line has never waited.
+// StandInGroupOf returns the group in which a ledger line first waited for its real price. mark says why: the line had
+// a fallback price (price.MarkStandIn), or the model maker's price instead of the cloud provider's
+// (price.MarkApproximate). mark is "" if the line has never waited.
 func StandInGroupOf(r schema.RowReader, l *schema.Line) (g StandInGroup, mark string, err error) {
 	if g, waits := MarkedGroupOf(l, price.MarkStandIn, (*schema.CallPart).NamesStandIn); waits {
 		return g, price.MarkStandIn, nil
@@ -61,14 +62,14 @@ func StandInGroupOf(r schema.RowReader, l *schema.Line) (g StandInGroup, mark st
 	return g, price.MarkApproximate, nil
 }
 
-// MarkedGroupOf returns the group in which a usage line waits for a real price because of mark, a reason for
-// uncertainty. waits selects the parts of the call whose model names identify the group. ok is false if the line lacks
-// the mark, or if no part waits.
+// MarkedGroupOf returns the group in which a usage line waits for a real price. mark is the reason for an uncertain
+// cost that the line must state, such as price.MarkStandIn. waits reports whether a part of the call lacks its real
+// price; the model names of those parts identify the group. ok is false if the line lacks mark, or if no part waits.
 func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) bool) (_ StandInGroup, ok bool) {
 	e := &l.Event
 	hasMark := e.Billing != nil && slices.Contains(e.Billing.Uncertain, mark)
-	// For the sake of older programs' hashes, schema.Pricer.Price calls a plain event only unpriced, and adds no reason
-	// for uncertainty.
+	// An event that uses only the original pricing features is flagged as unpriced instead of stating why its cost is
+	// uncertain, so that its hash matches older programs'. Such an event may therefore have an approximate price.
 	cannotCarryMark := e.Pricing != nil && e.Pricing.Unpriced && !e.Extended()
 	mayHaveMark := mark == price.MarkApproximate && cannotCarryMark
 	isMarked := hasMark || mayHaveMark
@@ -81,7 +82,7 @@ func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) boo
 			names = schema.AppendTexts(names, append([]string{p.Model}, p.Conditions.PriceAs...))
 		}
 	}
-	// Any sender can put the mark on an event, so the mark alone does not make a line wait.
+	// Any sender can state this reason for uncertainty, so the line waits only if some part lacks its real price.
 	if names == nil {
 		return StandInGroup{}, false
 	}

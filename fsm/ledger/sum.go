@@ -54,7 +54,7 @@ func ParseSumCursor(cursor string) (k SumKey, ok bool) {
 // Sum adds up usage by capability, in 128 bits so that no total overflows. The zero value is an empty sum.
 type Sum struct{ rollup schema.Rollup }
 
-// Add adds an event's usage to the sum, and adds events to the sum's count of events.
+// Add adds an event's usage to the sum, and changes the sum's count of events by the argument events.
 func (s *Sum) Add(e *schema.Event, events int64) { s.rollup.AddEvent(e, events) }
 
 // Merge adds the amounts and the event count of another sum to this sum.

@@ -32,19 +32,20 @@ const (
 	// MaxBufferBytes is the total size of the sum buffers above which the oldest buffer is folded into the stored sums.
 	// The size holds about 240,000 pairs of caller and model.
 	MaxBufferBytes = 128 << 20
-	// minFoldedNames is the least work that a commit spends on due buffers, counted in names of sums. This work takes
-	// about 10 ms. A commit also folds two names for each name that it has added to a buffer.
+	// minFoldedNames is how many buffered sums a commit adds to the stored sums, if that many are due. This takes about
+	// 10 ms. For each sum that the commit has newly buffered, the commit moves two more.
 	minFoldedNames = 1024
 	// emptyBufferBytes estimates the memory of a sum buffer that holds no usage.
 	emptyBufferBytes = 1 << 10
 
-	// MaxAccountBuffers bounds the sum buffers of one account, because a reader must merge them all. Beyond the bound,
-	// usage of any hour but the current one goes directly to the stored sums.
+	// MaxAccountBuffers bounds the hourly usage buffers of one account, because a reader must merge them all. Beyond
+	// the bound, usage of an hour that has no buffer goes directly to the stored sums, unless it is the current hour.
 	MaxAccountBuffers = 64
 	// BufferIdleMS is how long a buffer of any hour but the current one waits for more usage, before it is folded into
 	// the stored sums.
 	BufferIdleMS = 60_000
-	// crowdedBuffers is the number of sum buffers above which an account's buffers wait only CrowdedIdleMS.
+	// crowdedBuffers is the number of usage buffers above which an account's idle buffers are added to the stored sums
+	// sooner: after CrowdedIdleMS instead of BufferIdleMS.
 	crowdedBuffers = 48
 	// CrowdedIdleMS replaces BufferIdleMS for an account with many sum buffers, so that an import which moves from hour
 	// to hour can always open another buffer.
@@ -54,13 +55,15 @@ const (
 // A sum buffer identifies a sum by a name: the sum's key without the account and the time. The name's first byte says
 // which kind of stored row the name stands for.
 const (
-	// NameOfLastCall begins a buffered name that stands for one row, which records the time of a latest call.
+	// NameOfLastCall is the first byte of a buffer entry's key if the entry updates a stored time of the latest call.
 	NameOfLastCall = schema.BucketLastCall
-	// NameInBuckets begins a buffered name that stands for three stored sums: the hour's, the day's and the month's.
+	// NameInBuckets is the first byte of a buffer entry's key if the entry adds to an hourly, a daily and a monthly
+	// sum.
 	NameInBuckets = 'b'
 )
 
-// These bytes mark the three kinds of rows in which a sum buffer is stored. The rows sort in this order.
+// These bytes in a stored key say whether the row holds a sum buffer's header, the keys of its entries, or a value. The
+// rows sort in this order.
 const (
 	bufferHeadRow  = 'h'
 	bufferNamesRow = 'n'
@@ -71,17 +74,19 @@ const (
 type BufferHead struct {
 	Account string              `msgpack:"a"`
 	Starts  schema.BucketStarts `msgpack:"s"`
-	// Folded is the last name whose usage was added to the stored sums. While Folded is nil, the buffer accepts usage.
+	// Folded is the key of the last buffer entry that was added to the stored sums. The entries are added in key order.
+	// The buffer accepts new usage only while Folded is nil.
 	Folded []byte `msgpack:"f,omitempty"`
 }
 
 // isOf reports whether a time lies in the buffer's hour. A change of the clocks may end that hour sooner than isOf
-// assumes, which only delays folding the buffer.
+// assumes, which only delays adding the buffer's usage to the stored sums.
 func (h *BufferHead) isOf(now int64) bool {
 	return now >= h.Starts[0] && now < h.Starts[0]+schema.HourMS
 }
 
-// appendKey appends the key of the stored sum that a buffered name stands for. bucket is an index into schema.Buckets.
+// appendKey appends the key of a stored sum, given the shortened key (name) under which the buffer holds the sum.
+// bucket is an index into schema.Buckets, and selects the hour, the day or the month.
 func (h *BufferHead) appendKey(dst, name []byte, bucket int) []byte {
 	code, start := schema.Buckets[bucket].Code, h.Starts[bucket]
 	if name[0] == NameOfLastCall {
@@ -91,7 +96,8 @@ func (h *BufferHead) appendKey(dst, name []byte, bucket int) []byte {
 	return append(schema.AppendRollupStart(dst, start), name[2:]...)
 }
 
-// rowOfName converts a buffered value into the encoded sum that must be added to each stored row of a name.
+// rowOfName converts a buffer entry's value into the form of a stored sum: the time of the latest call if the entry's
+// key (name) begins with NameOfLastCall, and otherwise the usage.
 func rowOfName(name, value []byte) []byte {
 	lastCall, size := binary.Varint(value)
 	if name[0] == NameOfLastCall {
@@ -122,7 +128,8 @@ type SumBuffers struct {
 	// next is the number that the next new buffer gets.
 	next  uint64
 	bytes int
-	// checked is the latest second of the log's clock in which a commit left no buffer due for folding.
+	// checked is the latest second of the log's clock in which a commit finished adding all due buffers to the stored
+	// sums.
 	checked int64
 
 	// changed lists the buffers that have received usage since the last commit.
@@ -216,8 +223,8 @@ func (c *SumBuffers) enqueue(b *sumBuffer) {
 	c.bytes += emptyBufferBytes + b.table.Bytes()
 }
 
-// addDeltas schedules a buffered value to be added to the stored sums that a name stands for. The caller must not
-// change the value afterwards.
+// addDeltas schedules a buffer entry's value to be added to the stored sums that the entry's key (name) identifies. The
+// caller must not change the value afterwards.
 func (c *SumBuffers) addDeltas(head *BufferHead, name, value []byte) {
 	if c.deltas == nil {
 		c.deltas = map[string][]byte{}
@@ -256,8 +263,8 @@ type SumWrite struct {
 	MaxBytes int
 }
 
-// Write adds the usage that has arrived since the last commit to the commit's batch. Write also folds a part of the
-// buffers that are due into the stored sums.
+// Write adds the usage that has arrived since the last commit to the commit's batch. Write also moves some usage to the
+// stored sums from the buffers that are idle or exceed the memory limit.
 func (c *SumBuffers) Write(w SumWrite) error {
 	added := 0
 	for _, b := range c.changed {
@@ -268,15 +275,15 @@ func (c *SumBuffers) Write(w SumWrite) error {
 	return c.writeDeltas(w)
 }
 
-// foldDue moves usage from the buffers that are due to the stored sums, oldest buffer first. It stops after about the
-// given number of names.
+// foldDue moves usage from the buffers that are due (see isDue) to the stored sums, oldest buffer first. It stops after
+// about names buffer entries.
 func (c *SumBuffers) foldDue(w SumWrite, names int) {
 	second := w.Now / 1000
 	// Every account may have a buffer, so the buffers are checked once a second instead of in every commit.
 	if second == c.checked && c.bytes <= w.MaxBytes {
 		return
 	}
-	// finished collects adjacent buffers that are completely folded, so that one range deletion removes their rows.
+	// finished collects adjacent buffers whose usage was all moved, so that one range deletion removes their rows.
 	var finished []*sumBuffer
 	for i := 0; i < len(c.queue); {
 		b := c.queue[i]
@@ -308,7 +315,8 @@ func (c *SumBuffers) isDue(b *sumBuffer, w SumWrite) bool {
 		return true
 	case b.isOf(w.Now):
 		return false
-	// The idle time is negative only if the log's clock was set back.
+	// The log's clock was set back, so the idle time is unknown. Treat the buffer as due rather than wait for the
+	// clock.
 	case idle < 0:
 		return true
 	case len(c.accounts[b.Account]) > crowdedBuffers:
@@ -337,11 +345,11 @@ func (c *SumBuffers) writeHead(batch *kv.Batch, b *sumBuffer) {
 	c.fail(batch.Set(b.rowKey(nil, bufferHeadRow, 0), value, nil))
 }
 
-// fold schedules the usage of about the given number of a buffer's names to be added to the stored sums. It returns the
-// unused part of that number, which is at least 1 if the buffer is finished, and otherwise 0.
+// fold schedules about names entries of a buffer to be added to the stored sums. It returns how many of that allowance
+// are left: at least 1 if the buffer is finished, and otherwise 0.
 func (c *SumBuffers) fold(b *sumBuffer, names int) (left int) {
 	for it := b.view().unfolded(); it.Valid(); it.Next() {
-		// A name may have several values, and progress is recorded by name. So folding stops only between names.
+		// Several entries may share a key, and Folded records progress by key. So stop only where the key changes.
 		if names <= 0 && !bytes.Equal(it.Name(), b.Folded) {
 			return 0
 		}
@@ -354,7 +362,7 @@ func (c *SumBuffers) fold(b *sumBuffer, names int) (left int) {
 
 func (c *SumBuffers) dequeue(b *sumBuffer) {
 	i := slices.Index(c.queue, b)
-	// The removed buffer is usually near the front of the queue, so the buffers before it are shifted.
+	// The removed buffer is usually near the front of the queue, so shifting the buffers before it copies the least.
 	copy(c.queue[1:], c.queue[:i])
 	c.queue[0], c.queue = nil, c.queue[1:]
 	c.accounts[b.Account] = slices.DeleteFunc(c.accounts[b.Account], func(other *sumBuffer) bool { return other == b })
@@ -405,8 +413,8 @@ func (c *SumBuffers) writeDeltas(w SumWrite) error {
 	return c.err
 }
 
-// FoldRange completes the stored sums in [lower, upper), by folding into the store every buffer that has usage for
-// them. Both keys must belong to one account.
+// FoldRange brings the stored sums with keys in [lower, upper) up to date: every buffer that has usage for them is
+// added to the stored sums, and removed. Both keys must belong to one account.
 func (c *SumBuffers) FoldRange(w SumWrite, lower, upper []byte) error {
 	for _, b := range slices.Clone(c.accounts[AccountOfRollup(lower)]) {
 		if len(b.view().cursors(lower, upper)) > 0 {
@@ -429,7 +437,7 @@ func (c *SumBuffers) Drop(batch *kv.Batch, account string) {
 // DiscardUnbuffered discards the unbuffered usage that the next commit would add to the stored sum with the given key.
 func (c *SumBuffers) DiscardUnbuffered(key []byte) { delete(c.deltas, string(key)) }
 
-// Heads returns the account, the hour and the progress of folding for each buffer, oldest buffer first.
+// Heads returns each buffer's account, its hour, and how far it was added to the stored sums, oldest buffer first.
 func (c *SumBuffers) Heads() (heads []BufferHead) {
 	for _, b := range c.queue {
 		heads = append(heads, b.BufferHead)

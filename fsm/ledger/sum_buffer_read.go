@@ -68,7 +68,8 @@ func (b *bufferView) cursors(lower, upper []byte) (all []*bufferCursor) {
 // cursor returns a key several times if several buffered values add to the same sum.
 type bufferCursor struct {
 	head *BufferHead
-	// kind is NameOfLastCall or NameInBuckets, the first byte of the names that the cursor visits.
+	// kind is the first byte of the buffer keys that the cursor visits: NameOfLastCall for the times of last calls, or
+	// NameInBuckets for usage sums.
 	kind   byte
 	bucket int
 	names  *namegroup.Iterator

@@ -11,17 +11,17 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// maxRememberedSums bounds the keys for which AddSums caches the target that its callback returned.
+// maxRememberedSums bounds the cache in which AddSums remembers where to add the stored sums of each value and model.
 const maxRememberedSums = 1 << 16
 
 // SumRange selects stored sums of one dimension and one bucket length (hour, day or month).
 type SumRange struct {
 	Bucket schema.Bucket
-	// From and To select the buckets that begin in [From, To), in Unix milliseconds.
+	// From and To select the hours, days or months that begin in [From, To), in Unix milliseconds.
 	From, To  int64
 	Dimension SumDimension
-	// Place is the entity or member within which a breakdown, such as SumByProvider, is kept. Other dimensions leave
-	// Place empty.
+	// Place is the ID of the entity whose usage is split up, for a dimension such as SumByProvider. For SumBySessionOf,
+	// Place is the member. Dimensions that cover the whole account leave Place empty.
 	Place string
 	// Values lists the wanted values of the dimension in ascending order. If Values is nil, every value that begins
 	// with Prefix is wanted.
@@ -53,7 +53,8 @@ func (r *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error
 				return err
 			}
 			firstStart = min(firstStart, k.Start)
-			// Many ranges have only one bucket, so targets are cached only from the second bucket on.
+			// A cache pays only if a key recurs in another hour, day or month. Many ranges have just one, so caching
+			// starts with the second.
 			mayComeAgain := !s.PerBucket && k.Start > firstStart
 			if !s.PerBucket {
 				k.Start = 0
@@ -113,8 +114,8 @@ func (r *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 	return cmp.Or(err, it.close())
 }
 
-// sumKeyWithin parses the key of a stored sum, given without the table's prefix. If place is set, the sum belongs to a
-// breakdown within that entity, and the entity is removed from the front of the key's Value.
+// sumKeyWithin parses the key of a stored sum, given without the prefix of account, bucket length and dimension. If the
+// sum is kept within an entity or a member, place names it, and is removed from the front of the key's Value.
 func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 	var ok bool
 	if k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row); !ok {
@@ -126,11 +127,12 @@ func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 	return k, nil
 }
 
-// wantedRows steps through the key prefixes that a SumRange selects: one prefix for each bucket and wanted value.
+// wantedRows steps through the key prefixes that a SumRange selects: one for each wanted value in each hour, day or
+// month.
 type wantedRows struct {
 	SumRange
 	prefix []byte
-	// start is the start of the current bucket, and at is the index of the current value in Values.
+	// start is the start of the current hour, day or month, and at is the index of the current value in Values.
 	start int64
 	at    int
 	key   []byte
@@ -219,9 +221,9 @@ func (r *Reader) LastCallsOfMembers(place string, visit func(member string, at i
 		})
 }
 
-// EachBucketRange covers the time range [from, to) with the longest buckets that fit, so that a whole month is read as one sum
-// instead of 720 hourly sums. EachBucketRange visits hours up to midnight, days up to the first of a month, whole months, and
-// then the remaining days and hours.
+// EachBucketRange covers the time range [from, to) with the longest periods that fit, so that a whole month is read as
+// one sum instead of 720 hourly sums. EachBucketRange visits hours up to midnight, days up to the first of a month,
+// whole months, and then the remaining days and hours.
 func EachBucketRange(from, to int64, zone period.Zone, visit func(b schema.Bucket, from, to int64)) {
 	const day, month = schema.EveryDay, schema.EveryMonth
 	next := func(every schema.Every, at int64) int64 {
@@ -239,7 +241,7 @@ func EachBucketRange(from, to int64, zone period.Zone, visit func(b schema.Bucke
 	}
 	firstDay, lastDay := next(day, from), last(day, to)
 	firstMonth, lastMonth := next(month, from), last(month, to)
-	// A range within one day has only hourly buckets.
+	// The range lies inside one day, so only hourly sums fit.
 	if firstDay > lastDay {
 		add(schema.BucketHour, from, to)
 		return

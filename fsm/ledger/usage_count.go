@@ -12,9 +12,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// BackfillSlack is how long before its event's time a line can have been settled by the log's clock, in milliseconds.
-// An event's time may be up to schema.MaxFuture ahead of the clock of the node that accepted the event, and that clock
-// may be wrong by as much again.
+// BackfillSlack is how far an event's time can lie after the time at which its ledger line was written, in
+// milliseconds. An event's time may be up to schema.MaxFuture ahead of the clock of the node that accepted the event,
+// and that clock may differ from the log's clock by as much again.
 const BackfillSlack = 2 * int64(schema.MaxFuture/time.Millisecond)
 
 // maxIndexedValues is the most members or tag values whose lines are looked up separately in the index. For more
@@ -35,9 +35,9 @@ type BackfillCount struct {
 	groups  map[sumGroup]SpenderSums
 }
 
-// NewBackfillCount marks the given sums as Unfinished, and prepares to compute their amounts. maxLines bounds the lines
-// that the count reads, and 0 means no bound. withinSince returns a time from which all of an entity's lines belong to
-// the given customer.
+// NewBackfillCount prepares to compute the past usage with which new budgets start, and marks the given sums as
+// Unfinished. maxLines bounds the ledger lines to read, and 0 means no bound. withinSince returns a time from which all
+// of an entity's lines are also charged to the given customer.
 func NewBackfillCount(
 	sums []schema.BackfillSum, maxLines int, withinSince func(entity, customer string) int64,
 ) *BackfillCount {
@@ -60,8 +60,9 @@ func NewBackfillCount(
 	return c
 }
 
-// Run computes the amounts of the backfill sums. After an error, the incomplete sums stay Unfinished. A sum whose
-// Subject has no value is a template for all values: found then holds a filled copy for each value that has usage.
+// Run computes the past usage of each new budget. After an error, the incomplete sums stay Unfinished. A sum whose
+// Subject is "name:", without a value, stands for every value of that tag: found holds a copy for each value with
+// usage.
 func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.BackfillSum, err error) {
 	c.counter.Reader = reader
 	c.counter.names = names
@@ -78,7 +79,7 @@ func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.Backf
 	return found, nil
 }
 
-// usageCounter holds the ledger reader and the bound on lines that all groups of a BackfillCount share.
+// usageCounter holds what all passes of a BackfillCount share: the ledger reader, and the bound on the lines read.
 type usageCounter struct {
 	*Reader
 	names *Names
@@ -90,22 +91,22 @@ type usageCounter struct {
 	lines    int
 }
 
-// sumGroup identifies the backfill sums that one pass over the ledger can compute together. The sums of a group differ
-// only in their subject's value, their capability and their models.
+// sumGroup identifies the new budgets whose past usage one pass over the ledger can compute together. These budgets
+// differ only in their member or tag value, their capability and their models.
 type sumGroup struct {
 	schema.Interval
 	entity, subjectName, within, scope string
 }
 
-// groupReading is one pass over the ledger, which computes all backfill sums of one sumGroup.
+// groupReading is one pass over the ledger, which computes the past usage of the new budgets in one sumGroup.
 type groupReading struct {
 	*usageCounter
 	sumGroup
 	sums SpenderSums
-	// template holds the sums that are wanted for every value of the subject. It is nil if only listed values are
+	// template holds the sums to copy for every member or tag value that has usage. It is nil if only listed values are
 	// wanted.
 	template []*schema.BackfillSum
-	// found collects the copies of the template sums, for each value of the subject that has usage.
+	// found collects the sums that were copied from template, for each member or tag value that has usage.
 	found []*schema.BackfillSum
 	// lostUntil is the latest time of a needed line that was dropped or written off, or 0 if no such line is missing.
 	lostUntil int64
@@ -122,8 +123,8 @@ func (r *groupReading) finish() {
 	}
 }
 
-// sumsOf returns the backfill sums of a subject, given as "name:value", or of the entity itself for "". For a new
-// value, sumsOf first copies the template sums.
+// sumsOf returns the sums of past usage for a member or tag, given as "name:value", or for the entity itself, given as
+// "". For a value that has no sums yet, sumsOf first creates them from r.template.
 func (r *groupReading) sumsOf(subject string) []*schema.BackfillSum {
 	sp := schema.Spender{Entity: r.entity, Subject: subject}.Folded()
 	if r.sums[sp] == nil && sp.SubjectName() == r.subjectName {
@@ -161,8 +162,8 @@ func (r *groupReading) read() error {
 	return r.readLines(stored, schema.Interval{Start: lastHour, End: whole.End})
 }
 
-// storedRange selects stored sums that include all lines which the group must count. isExact reports that the selected
-// sums include no other lines.
+// storedRange selects stored usage sums that include every ledger line which the new budgets must count. isExact
+// reports that the selected sums include no other lines.
 func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) {
 	isRoot := r.entity == r.account
 	isBrokenDown := false
@@ -196,8 +197,8 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 	return stored, isExact, err
 }
 
-// eachSum merges the stored sums of some whole hours into the targets that the callback into returns. The callback
-// receives each sum's model and subject. The subject is "name:value", or "" for the entity's own sum.
+// eachSum adds each stored sum of some whole hours to the target that the callback into returns for it. The callback
+// receives the sum's model, and its member or tag as "name:value", or "" for the entity's own sum.
 func (r *groupReading) eachSum(
 	stored SumRange, hours schema.Interval, into func(subject, model string) SumTarget,
 ) (err error) {
@@ -219,8 +220,8 @@ func (r *groupReading) eachSum(
 	return err
 }
 
-// readLines adds the ledger lines of a time range to the backfill sums. It first checks the stored sums of the
-// surrounding hours, and looks only for the subjects that have usage there.
+// readLines adds the ledger lines of a time range to the new budgets' past usage. It first checks the stored sums of
+// the surrounding hours, and looks only for the members or tag values that have usage there.
 func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
 	if of.Start >= of.End {
 		return nil
@@ -247,7 +248,7 @@ func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
 	return nil
 }
 
-// filtersFor returns filters that together find each line of the given subjects in a time range exactly once.
+// filtersFor returns filters that together find each line of the given members or tags in a time range exactly once.
 func (r *groupReading) filtersFor(subjects []string, of schema.Interval) (all []Filter) {
 	whole := Filter{Entity: r.entity, From: of.Start, To: of.End, SkipWrittenOff: true}
 	if subjects[0] == "" || r.subjectName == schema.SubjectProvider || len(subjects) > maxIndexedValues {
@@ -283,13 +284,13 @@ func (r *groupReading) addLine(e schema.Event) error {
 	return nil
 }
 
-// sumsOfModel is a SumTarget that adds one model's stored sums to the backfill sums of one spender.
+// sumsOfModel is a SumTarget that adds one model's stored usage to the past usage with which some new budgets start.
 type sumsOfModel struct {
 	sums  []*schema.BackfillSum
 	model string
 }
 
-// Merge adds a stored sum to each backfill sum that counts the model.
+// Merge adds stored usage to the past usage of each new budget that covers the model.
 func (t *sumsOfModel) Merge(stored *Sum) {
 	usage := make([]schema.Quantity, stored.Capabilities())
 	for i := range usage {
@@ -306,12 +307,12 @@ func (t *sumsOfModel) Merge(stored *Sum) {
 	}
 }
 
-// SpenderSums holds the backfill sums that are being computed, by spender. Each key is normalized with
-// schema.Spender.Folded, so that the case of a name does not matter.
+// SpenderSums holds the past usage that is being computed for new budgets, by spender: an entity, or a member or tag
+// value at an entity. Each key is normalized with schema.Spender.Folded, so that the case of a name does not matter.
 type SpenderSums map[schema.Spender][]*schema.BackfillSum
 
-// Add adds a stored line's event to the sums of every spender that the event counts for. Add first replaces the event's
-// pseudonyms with names.
+// Add adds a ledger line's event to the sums of every entity, member and tag value that the event is charged to. Add
+// first replaces the event's pseudonyms with names.
 func (all SpenderSums) Add(names *Names, e schema.Event) {
 	names.Reveal(&e)
 	e.EachSpender(true, func(sp schema.Spender) {
@@ -321,8 +322,8 @@ func (all SpenderSums) Add(names *Names, e schema.Event) {
 	})
 }
 
-// AddToEachInChain adds an event to the sums of each entity in the event's chain, and ignores subjects. An entity that
-// occurs twice in the chain counts the event twice.
+// AddToEachInChain adds an event to the sums of each entity that the event is charged to (Event.Chain), and not to the
+// sums of members or tags. An entity that occurs twice in Event.Chain counts the event twice.
 func (all SpenderSums) AddToEachInChain(e *schema.Event) {
 	for _, id := range e.Chain {
 		for _, sum := range all[schema.Spender{Entity: id}] {

@@ -30,10 +30,11 @@ func BySubject(name string) schema.Dimension { return schema.Dimension(schema.By
 // UsageQuery asks for sums of an account's ledger lines. A filter field that is left zero matches all lines.
 type UsageQuery struct {
 	Bucket schema.Bucket
-	// From and To select the buckets that begin in [From, To), in Unix milliseconds.
+	// From and To select the hours, days or months that begin in [From, To), in Unix milliseconds.
 	From, To int64
 	GroupBy  []schema.Dimension
-	// Provider, Spender and Feature each select one group, and require grouping by ByProvider, BySpender or ByFeature.
+	// Provider, Spender and Feature each restrict the result to one provider, one member or key, or one set of priced
+	// features. They require grouping by ByProvider, BySpender and ByFeature respectively.
 	Provider string
 	Spender  OneSpender
 	Feature  string
@@ -51,7 +52,7 @@ type UsageQuery struct {
 	Capability string
 	// After is the cursor that the previous page returned, or empty for the first page.
 	After string
-	// Limit is the page size, at most MaxPage. The page ends after the group that reaches the limit.
+	// Limit is the number of rows on a page, at most MaxPage. A page may be longer, so that a group is not split.
 	Limit int
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// settledBefore reports whether a ledger line was settled before an entity or an assignment was created. The arguments
-// give the time and the log index of the creation; an index of 0 means unknown. Log indexes decide if the two times are
+// settledBefore reports whether a ledger line was written before an entity or an assignment was created. at and index
+// are the time and the log index of the creation; an index of 0 means unknown. Log indexes decide if the two times are
 // equal, or if the log's clock was ever set back and the index is known.
 func (v *verifier) settledBefore(l *schema.Line, at int64, index uint64) bool {
 	if l.Settled == at || len(v.resets) > 0 && index != 0 {

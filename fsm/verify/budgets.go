@@ -29,7 +29,7 @@ type budgetCheck struct {
 
 	// assignments holds the assignments that the current pass checks, by assignment number.
 	assignments map[uint64]*checkedAssignment
-	// backfilled holds the current pass's assignments whose backfill must be recomputed, by entity ID.
+	// backfilled holds, by entity ID, this pass's assignments that began with usage counted from earlier ledger lines.
 	backfilled map[string][]*checkedAssignment
 	used       map[lease.BudgetKey]*checkedBudget
 }
@@ -120,7 +120,7 @@ func (c *budgetCheck) load() error {
 	})
 }
 
-// resume starts a recomputed budget at the stored usage with which its assignment began. No ledger line charges that
+// resume sets a recomputed budget to the usage that its assignment took over when it began. No ledger line charges that
 // usage to the assignment. See fsm/budget_policy_usage.go, fsm/plan_adopt.go, fsm/budget_successor.go and
 // fsm/budget_count.go.
 func (c *budgetCheck) resume(a *schema.Assignment) error {
@@ -163,8 +163,8 @@ func (c *budgetCheck) budget(k lease.BudgetKey) *checkedBudget {
 	return b
 }
 
-// count adds a ledger line to the backfill of each assignment that was created after the line was settled, and whose
-// entity and first period match the line.
+// count adds a ledger line to the initial usage of each assignment that was created after the line was written, and
+// whose entity and first period match the line.
 func (c *budgetCheck) count(l *schema.Line) {
 	e := &l.Event
 	for i, id := range e.Chain {
@@ -257,7 +257,8 @@ type checkedBudget struct {
 // checkedAssignment is an assignment with the facts that are needed to recompute its budgets.
 type checkedAssignment struct {
 	schema.Assignment
-	// made is the log index of the entry that created the assignment. It is set only for a recomputed backfill.
+	// made is the log index of the entry that created the assignment. It is set only if the assignment's initial usage
+	// must be recomputed from earlier ledger lines.
 	made uint64
 	// start and end bound the period in which the assignment was created, in Unix milliseconds.
 	start, end int64

@@ -17,7 +17,8 @@ import (
 //
 //	For each grant, granted = used + expired + voided + debited + remaining.
 //	The monthly totals add up to the grants' granted, expired and voided amounts, to the debits, and to the usage.
-//	The budget's Net and Drawn are sums over the grants, and the budget's limit includes Net.
+//	The stored Net (granted − expired − voided − debited) and Drawn (usage paid by grants) agree with the grants.
+//	The budget's limit includes Net.
 func (v *verifier) credits() error {
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableCredits, v.account))
 	return v.Scan(lower, upper, false, func(key, value []byte) (bool, error) {

@@ -16,7 +16,7 @@ import (
 // each correction count only once.
 type historyCheck struct {
 	v *verifier
-	// rows compares the rows of event IDs. The rows of corrections are compared by historyCheck itself.
+	// rows checks the stored rows that map event IDs to ledger lines. historyCheck checks the corrections' rows itself.
 	rows *rowCheck
 }
 
@@ -47,7 +47,8 @@ func (h *historyCheck) correction(seq uint64, l *schema.Line) error {
 	case !ok || row.Seq != seq:
 		bad(fmt.Sprintf("the row of correction %q", l.Correction), fmt.Sprintf("line %d", seq), fmt.Sprintf("line %d, stored %v", row.Seq, ok))
 	}
-	// Retention has dropped the corrected line, together with the row that linked that line to this correction.
+	// If retention has dropped the corrected line, the row that linked it to this correction is gone too. So nothing is
+	// left to check.
 	if l.Corrects <= v.mark.Dropped {
 		return nil
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 // blockCheck recomputes the ledger's index, which describes blocks of 64 lines (see fsm/schema/line_index.go). A block
-// has either one filter with the hashes of the block's values, or one index row for each value. The index also stores
-// the range of event times of each stride: a block at level 0, 64 blocks at level 1, and so on.
+// has either one filter with the hashes of its lines' values (such as models), or one index row for each value. The
+// index also stores the range of event times of each stride: a run of 64 lines at level 0, 64² at level 1, and so on.
 type blockCheck struct {
 	v *verifier
 	// rows compares the expected index rows with the stored index rows.
@@ -23,8 +23,8 @@ type blockCheck struct {
 	terms schema.BlockTerms
 	key   []byte
 	times [schema.SpanLevels]schema.TimeSpan
-	// starts records, for each level of the index, whether the current stride of lines was read from its first line.
-	// The time range of a partly read stride cannot be checked.
+	// starts records, for each level of the index (runs of 64 lines, 64² lines, and so on), whether the current run was
+	// read from its first line. The time range of a partly read run cannot be checked.
 	starts [schema.SpanLevels]bool
 }
 
@@ -37,8 +37,8 @@ func newBlockCheck(v *verifier, rows *rowCheck) *blockCheck {
 	return b
 }
 
-// add adds a ledger line to the recomputed index. If the line completes a block or a larger stride of lines, add
-// compares the stored filter and time ranges.
+// add adds a ledger line to the recomputed index. If the line completes a run of 64 lines, 64² lines and so on, add
+// compares what the stored index says about that run.
 func (b *blockCheck) add(seq uint64, l *schema.Line) error {
 	// A line that has left the store is indexed by its segment file, and not by the store's index.
 	if seq <= b.v.mark.Evicted {
@@ -78,7 +78,8 @@ func (b *blockCheck) add(seq uint64, l *schema.Line) error {
 	return nil
 }
 
-// filter compares the stored filter of a completed block with the hashes of the values in the block's lines.
+// filter compares the hashes that the index stores for a completed block of 64 lines with the hashes of the values in
+// those lines, such as their models and members.
 func (b *blockCheck) filter() error {
 	want, key := b.terms.Take(nil), schema.FilterKey(b.v.account, b.block)
 	// Skip a block that retention has partly dropped, because the block's filter may include values of dropped lines.
@@ -99,7 +100,8 @@ func (b *blockCheck) filter() error {
 	return err
 }
 
-// span compares the stored range of event times of a completed stride of lines with the recomputed range.
+// span compares the stored range of event times of a completed run of lines with the recomputed range. A run has 64
+// lines at level 0, 64² at level 1, and so on. stride is the run's number within its level.
 func (b *blockCheck) span(level int, stride uint64) error {
 	if b.rows.naming || !b.starts[level] {
 		return nil
@@ -126,7 +128,7 @@ func (b *blockCheck) flush() (err error) {
 		}
 	}
 	clear(b.names)
-	// Hashes are left over only if the block's last line is missing, so that the block's filter was never compared.
+	// Discard the hashes of a block whose last line is missing, so that they do not count toward the next block.
 	b.terms.Hashes = b.terms.Hashes[:0]
 	return err
 }
@@ -141,7 +143,7 @@ type rowCheck struct {
 	// naming is true during the second pass over the lines, which looks up each row to identify the faulty rows.
 	naming bool
 
-	// stored is the number of index rows in the store, not counting the filters of blocks.
+	// stored is the number of index rows in the store, not counting the records that list a whole block's hashes.
 	stored uint64
 	// indexed is the number of required index rows that the second pass has found in the store.
 	indexed uint64
@@ -150,8 +152,8 @@ type rowCheck struct {
 
 func newRowCheck(v *verifier) *rowCheck { return &rowCheck{v: v, printer: newPrinter()} }
 
-// index adds a required index row to the expected fingerprint. In the second pass it looks the row up instead. The name
-// argument is the row's dimension byte followed by the indexed value.
+// index adds an index row that the ledger lines require to the expected fingerprint. In the second pass it looks the
+// row up instead. name is one byte that says which field is indexed, such as the model, followed by the field's value.
 func (c *rowCheck) index(key []byte, name string, block uint64) error {
 	if !c.naming {
 		c.want.index.add(c.printer.pair(key, nil))
@@ -277,7 +279,8 @@ func (c *rowCheck) eachEventRow(visit func(id []byte, row *schema.EventRow, dama
 		if err == nil && c.v.mark.IsLost(row.Seq) {
 			return true, c.v.step()
 		}
-		// No ledger line requires the row of a forgotten event ID that was recalled from a segment file, so skip it.
+		// Skip a row that only caches an old event ID which was found again in a segment file. The ID's ledger line
+		// requires no row, so the expected fingerprint lacks it.
 		if err != nil || !schema.IsRecalled(value) || c.v.mark.Forgotten < max(row.Seq, 1) {
 			visit(key[len(lower):], &row, err)
 		}

@@ -28,12 +28,14 @@ type sumCheck struct {
 	ranges []sumRange
 	// stored is the number of usage sums that the account has in the store.
 	stored uint64
-	// current is the key range that this pass compares row by row. It is zero if the pass compares no rows.
+	// current is the key range of usage sums that this pass compares row by row. It is zero if the pass compares no
+	// rows.
 	current sumRange
 
 	// prints computes fingerprints. It is nil unless the current pass compares usage sums by fingerprint.
 	prints *printer
-	// nearest caches the index of the key range that was found last, for each bucket length and dimension of a sum.
+	// nearest caches the position in ranges that was found last, for each combination of a sum's period (hour, day or
+	// month) and dimension (such as entity or member).
 	nearest [256]int
 
 	rows map[string]*schema.Rollup
@@ -76,8 +78,8 @@ func newSumCheck(v *verifier) (*sumCheck, error) {
 	return c, err
 }
 
-// times returns a time range that covers every event in the usage sums with keys in [lower, upper). It returns an
-// unbounded range unless both keys have the same bucket length and dimension.
+// times returns a time range that covers every event in the usage sums with keys in [lower, upper). The range is
+// unbounded unless both keys have the same period (hour, day or month) and dimension (such as entity or member).
 func (c *sumCheck) times(lower, upper []byte) (from, to int64) {
 	n := len(schema.RollupPrefix(nil, c.v.account, 0, 0))
 	if len(lower) < n+8 || len(upper) < n+8 || !bytes.Equal(lower[:n], upper[:n]) {
@@ -130,7 +132,8 @@ func (c *sumCheck) line(l *schema.Line) error {
 	return nil
 }
 
-// share adds one model's share of a ledger line to the usage sums of every bucket length and dimension.
+// share adds one model's share of a ledger line to the hourly, daily and monthly sums of each entity, member, tag and
+// other grouping that the line counts in.
 func (c *sumCheck) share(e *schema.Event, events int64) {
 	if c.prints != nil {
 		c.linePrint = c.prints.line(e, events)
@@ -230,8 +233,8 @@ func (c *sumCheck) types(l *schema.Line) error {
 	return nil
 }
 
-// partOf returns the index of the key range that contains a usage sum's key. Sums of one bucket length and dimension
-// usually arrive in key order, so partOf first tries the range that it found last for the same kind.
+// partOf returns the index of the key range that contains a usage sum's key. kind stands for the sum's period (hour,
+// day or month) and dimension. Successive sums of a kind tend to share a range, so partOf tries the last range first.
 func (c *sumCheck) partOf(kind byte, key []byte) int {
 	near := &c.nearest[kind]
 	if part := &c.ranges[*near]; bytes.Compare(key, part.from) < 0 || bytes.Compare(key, part.to) >= 0 {
@@ -275,8 +278,8 @@ func (c *sumCheck) comparePrints() (differ []sumRange, err error) {
 	return differ, nil
 }
 
-// followsFromLines reports whether the rollup row with the given key is a sum of amounts, which can be recomputed. The
-// rows for last calls and for uncertain or unpriced lines only point to ledger lines, and are not checked.
+// followsFromLines reports whether the row with the given key is a usage sum that the ledger lines alone determine. The
+// times of last calls, and the sums of uncertain or unpriced usage that still awaits review, are not checked.
 func (c *sumCheck) followsFromLines(key []byte) bool {
 	kind := key[len(schema.AccountPrefix(schema.TableRollup, c.v.account)):]
 	return len(kind) < 2 || kind[0] != schema.BucketLastCall && kind[1] != schema.DimUncertain &&
@@ -289,7 +292,7 @@ func (c *sumCheck) compare() error {
 	if c.current.to == nil {
 		return nil
 	}
-	// With several key ranges, comparePrints has already counted the sums for the report.
+	// Count the sums for the report only if there is one key range. Otherwise comparePrints has already counted them.
 	all := len(c.ranges) == 1
 	n := len(schema.RollupPrefix(nil, v.account, 0, 0))
 	err := v.Scan(c.current.from, c.current.to, false, func(key, value []byte) (bool, error) {

@@ -29,7 +29,8 @@ const (
 	FaultDuplicateEvent = "double_event"
 	// FaultEvent means that the row that maps an event ID to its ledger line is missing or wrong.
 	FaultEvent = "event_row"
-	// FaultCorrection means that a row by which a correction is found is missing or wrong.
+	// FaultCorrection means that a row that maps a correction's ID, or a corrected line, to the correction's ledger
+	// line is missing or wrong.
 	FaultCorrection = "correction_row"
 	// FaultPrice means that an event's cost does not follow from the price book version that the event names.
 	FaultPrice = "price_terms"
