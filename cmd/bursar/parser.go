@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/cmd/bursar/cmdline"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 )
 
@@ -25,11 +25,10 @@ func newParser(ctx context.Context, c *commandTree, more ...kong.Option) (*kong.
 	)...)
 }
 
-// parserFor returns a parser for one command line. To build all commands takes longer than most of them run,
-// so it has only the one that the line begins with, if that is enough.
+// parserFor returns a parser for one command line. It has only the command that the line begins with, if that is enough.
 func parserFor(ctx context.Context, c *commandTree, args []string) (*kong.Kong, error) {
 	if len(args) > 0 && !readsOtherCommands(args) {
-		if k, err := newParser(ctx, c, withoutCommandsBut(args[0])); err == nil && childCommand(k.Model.Node, args[0]) != nil {
+		if k, err := newParser(ctx, c, cmdline.OnlyCommand(c, args[0])); err == nil && childCommand(k.Model.Node, args[0]) != nil {
 			return k, nil
 		}
 	}
@@ -40,17 +39,4 @@ func parserFor(ctx context.Context, c *commandTree, args []string) (*kong.Kong, 
 func readsOtherCommands(args []string) bool {
 	namesFile := func(arg string) bool { return strings.HasPrefix(arg, "--config") }
 	return args[0] == "help" || args[0] == "__complete" || os.Getenv("BURSAR_CONFIG") != "" || slices.ContainsFunc(args, namesFile)
-}
-
-// withoutCommandsBut leaves out the commands at the top level that cannot have this name.
-func withoutCommandsBut(name string) kong.Option {
-	var others []string
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[commandTree]()) {
-		_, isCommand := f.Tag.Lookup("cmd")
-		isNamed := strings.EqualFold(f.Name, strings.ReplaceAll(name, "-", "")) || f.Tag.Get("name") == name
-		if isCommand && !isNamed {
-			others = append(others, f.Name)
-		}
-	}
-	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
 }
