@@ -35,7 +35,7 @@ func (c *Cluster) Must(args ...string) string {
 func (c *Cluster) Bursar(i int, args ...string) (stdout, stderr string, code int) {
 	c.T.Helper()
 	cmd := exec.Command(Program(c.T), args...)
-	cmd.Env = append(environment(c.Dir), "BURSAR_ADMIN=http://"+c.Nodes[i].Admin, "BURSAR_TOKEN="+c.Token)
+	cmd.Env = append(environment(c.Dir), "BURSAR_ADMIN=http://"+c.Nodes[i].Admin, "BURSAR_TOKEN="+c.Token, suite.LessCollection)
 	var out, bad bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &bad
 	if err := cmd.Run(); cmd.ProcessState == nil {

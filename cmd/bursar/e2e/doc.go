@@ -6,6 +6,7 @@
 //	roots.go               the environment of such a run
 //	datadir.go             where nodes keep their state
 //	cluster.go             nodes that are started, killed and asked
+//	request.go             HTTP calls, once or until the cluster can answer
 //	command.go, dev.go     commands against a cluster; `bursar dev`
 //	load.go, books.go      clients that keep their own books, and the comparison with the cluster's
 //	peernet.go             the network between the nodes, cut and delayed

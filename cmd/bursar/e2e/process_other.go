@@ -6,4 +6,6 @@ import "syscall"
 
 func DieWithParent() *syscall.SysProcAttr { return nil }
 
+func inOwnSession() *syscall.SysProcAttr { return nil }
+
 func memoryDir() string { return "" }

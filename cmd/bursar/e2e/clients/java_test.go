@@ -26,7 +26,8 @@ func TestJavaChecksAndIngestsWithStreamedBodies(t *testing.T) {
 		list = append(list, fmt.Sprintf(`{"id":"e%d",%s}`, i, call))
 	}
 	url := "http://" + c.Nodes[0].HTTP
-	java := exec.CommandContext(t.Context(), "java", "testdata/Streamed.java",
+	const withoutOptimizer = "-XX:TieredStopAtLevel=1" // which costs a short program more than it saves
+	java := exec.CommandContext(t.Context(), "java", withoutOptimizer, "testdata/Streamed.java",
 		url+"/v1/check", `{"wait_ms":5000,`+call+`}`, url+"/v1/ingest", `{"events":[`+strings.Join(list, ",")+`]}`)
 	java.Env = []string{"BURSAR_TOKEN=" + c.Token}
 	out, err := java.CombinedOutput()

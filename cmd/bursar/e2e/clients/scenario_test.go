@@ -155,7 +155,7 @@ func TestScenarios(t *testing.T) {
 		t.Fatal(err)
 	}
 	drivers := startDrivers(t)
-	c := e2e.StartCluster(t, 3, nil)
+	c := e2e.StartCluster(t, 3, e2e.WithPrices)
 	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme", Pseudonymize: &[]string{}}) // lines are compared with what was sent
 	c.MakeTeam("unused", 1)
 	var token client.Token

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 func TestTheControlPlanesTypesAreNotStale(t *testing.T) {
@@ -23,6 +24,7 @@ func TestTheControlPlanesTypesAreNotStale(t *testing.T) {
 		t.Fatal(err)
 	}
 	check := exec.Command("go", "run", "./internal/tools/clientgen", "-check")
+	check.Env = append(check.Environ(), suite.LessCollection)
 	check.Dir, check.Stdin = root, bytes.NewReader(document)
 	if text, err := check.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)

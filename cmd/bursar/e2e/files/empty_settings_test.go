@@ -189,12 +189,33 @@ func (r *waysRig) call(address, way, path, model string) string {
 	body := fmt.Sprintf(`{"model":%q,"max_tokens":5,"messages":[{"role":"user","content":"Hello"}]}`, model)
 	q, _ := http.NewRequest(http.MethodPost, "http://"+address+path, strings.NewReader(body))
 	q.Header.Set("Authorization", "Bearer "+r.keys[way])
-	resp, err := r.HTTP.Do(q)
+	resp, err := e2e.Send(r.HTTP, q)
 	if err != nil {
 		r.T.Fatal(err)
 	}
 	defer resp.Body.Close()
-	return fmt.Sprint(resp.StatusCode, " $", resp.Header.Get(client.HeaderCost), "; ")
+	return fmt.Sprint(resp.StatusCode, " $", r.cost(way, resp), "; ")
+}
+
+// cost returns what a call has cost, or "" if it has no price. A busy gateway leaves the header out.
+func (r *waysRig) cost(account string, resp *http.Response) string {
+	cost, event := resp.Header.Get(client.HeaderCost), resp.Header.Get(client.HeaderEvent)
+	if cost != "" || event == "" || resp.StatusCode != http.StatusOK {
+		return cost
+	}
+	e2e.Eventually(r.T, e2e.ReadyWithin, func() error {
+		var lines client.List[client.LedgerLine]
+		err := r.Get(0, "/v1/accounts/"+account+"/ledger?limit=20", &lines)
+		i := slices.IndexFunc(lines.Items, func(l client.LedgerLine) bool { return l.EventID == event })
+		if i < 0 {
+			return fmt.Errorf("the ledger lacks the event %s: %v", event, err)
+		}
+		if line := lines.Items[i]; !line.Unpriced {
+			cost = client.Dollars(line.Usage["usd"])
+		}
+		return nil
+	})
+	return cost
 }
 
 func (r *waysRig) provider(way, at string) change.Object {

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
@@ -66,7 +67,7 @@ var upheavals = []string{
 var choice = regexp.MustCompile(`<[^<>]*>`)
 
 func TestAnExportGivesAnEmptyClusterTheSameConfiguration(t *testing.T) {
-	seeds := 3
+	seeds := suite.Size(1, 3)
 	if e2e.Long() {
 		seeds = 20
 	}
@@ -242,7 +243,7 @@ func TestAFilesEntryWithAFormerAddressChangesNothing(t *testing.T) {
 		user := map[string]any{
 			"schemas": []string{"urn:ietf:params:scim:schemas:core:2.0:User"}, "userName": address, "emails": []any{map[string]any{"value": address}},
 		}
-		if status, body, err := s.Do(t.Context(), "PUT", "http://"+s.Nodes[0].Admin+"/scim/v2/Users/"+member, user); status != http.StatusOK {
+		if status, body, err := s.Ask("PUT", "http://"+s.Nodes[0].Admin+"/scim/v2/Users/"+member, user); status != http.StatusOK {
 			t.Fatal(status, string(body), err)
 		}
 	}

@@ -11,12 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/cmd/bursar/cmdline"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
@@ -30,11 +32,14 @@ type site struct {
 	proxy   string // of the commands that run in this process; may be empty
 }
 
-func start(t *testing.T) site {
+func start(t *testing.T, changes ...func(*e2e.Node)) site {
 	e2e.NotShort(t)
 	key := saved(t, strings.Repeat("k", 32))
 	return site{account: "acme", Cluster: e2e.StartCluster(t, 1, func(n *e2e.Node) {
 		n.ExtraArgs = append(n.ExtraArgs, "--master-key-file", key, "--outbound-allow", "127.0.0.0/8")
+		for _, apply := range changes {
+			apply(n)
+		}
 	})}
 }
 
@@ -57,7 +62,7 @@ func (s site) try(request string) (response map[string]any, err error) {
 	if text != "" {
 		body = json.RawMessage(text)
 	}
-	status, data, err := s.Do(s.T.Context(), method, "http://"+s.Nodes[0].Admin+path, body)
+	status, data, err := s.Ask(method, "http://"+s.Nodes[0].Admin+path, body)
 	if err != nil || status >= http.StatusBadRequest {
 		return nil, fmt.Errorf("%s: %d %s %v", request, status, data, err)
 	}
@@ -75,11 +80,27 @@ func (s site) must(requests ...string) (last map[string]any) {
 	return last
 }
 
+// parserOf returns a parser of one top-level command, such as the program builds.
+func parserOf(t *testing.T, command string, options ...kong.Option) *kong.Kong {
+	commands := new(ctl.Commands)
+	options = append(options, ctl.Vars(), cli.Durations(), cmdline.OnlyCommand(commands, command))
+	options = append(options, kong.BindTo(t.Context(), (*context.Context)(nil)), kong.Bind(ctl.LogLevel("")))
+	parser := kong.Must(commands, options...)
+	if len(parser.Model.Children) == 0 {
+		t.Fatalf("%s is not the name of a command", command)
+	}
+	return parser
+}
+
+// allCommands returns the root of all commands.
+var allCommands = sync.OnceValue(func() *kong.Application {
+	return kong.Must(new(ctl.Commands), ctl.Vars(), cli.Durations()).Model
+})
+
 // run runs a command in this process, where planted bugs reach it.
 func (s site) run(args ...string) (stdout, stderr string, status int) {
 	var out, bad strings.Builder
-	withContext := kong.BindTo(s.T.Context(), (*context.Context)(nil))
-	parser := kong.Must(new(ctl.Commands), ctl.Vars(), kong.Writers(&out, &bad), withContext)
+	parser := parserOf(s.T, args[0], kong.Writers(&out, &bad))
 	k, err := parser.Parse(append(args, "--admin", cmp.Or(s.proxy, "http://"+s.Nodes[0].Admin), "--token", s.Token))
 	if err != nil {
 		return "", err.Error(), cli.ExitUsage

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
 const before = `
@@ -57,9 +58,9 @@ accounts:
 `
 
 // startShared returns an account to which a file, a vendor's backend and a customer have written.
-func startShared(t *testing.T) site {
+func startShared(t *testing.T, changes ...func(*e2e.Node)) site {
 	t.Parallel()
-	s := start(t)
+	s := start(t, changes...)
 	s.apply(0, before)
 	made := s.must(`PUT /entities/data/plan {"plan":"pro"}`,
 		`PUT /assignments {"assignments":[{"entity":"data","capability":"usd","limit":5,"cadence":{"every":"never"}}]}`)

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // traffic is what commands have sent to a cluster.
@@ -81,7 +82,7 @@ func company(teams int) string {
 
 func TestApplyReadsEachKindOnceAndSendsOnlyWhatDiffers(t *testing.T) {
 	t.Parallel()
-	const teams = 22
+	teams := suite.Size(10, 22)
 	s, file := start(t), company(teams)
 	sent := s.sentBy(func(s site) { contains(t, s.apply(0, file, "--dry-run"), fmt.Sprint(2+7*teams, " to create")) })
 	if sent.assumed > 3000 { // the batch of budgets needs every team

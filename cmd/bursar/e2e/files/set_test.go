@@ -2,7 +2,6 @@ package files
 
 import (
 	"bytes"
-	"context"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,15 +13,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
-	"github.com/bursar-dev/bursar/cmd/bursar/cli"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // setter runs commands in this process, since there are over a thousand of them.
 type setter struct {
 	*e2e.Cluster
-	parser   *kong.Kong
+	parsers  map[string]*kong.Kong // by top-level command
 	output   bytes.Buffer
 	warnings bytes.Buffer
 	words    *strings.Replacer // for what is known only at run time
@@ -36,11 +34,10 @@ func startSetter(t *testing.T) *setter {
 		}
 	}
 	s := &setter{Cluster: e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
 		n.ExtraArgs = append(n.ExtraArgs, "--outbound-allow", "127.0.0.1/32", "--master-key-file", filepath.Join(dir, "master"))
 	})}
-	withContext := kong.BindTo(t.Context(), (*context.Context)(nil))
-	withLogLevel := kong.Bind(ctl.LogLevel(""))
-	s.parser = kong.Must(new(ctl.Commands), ctl.Vars(), cli.Durations(), kong.Writers(&s.output, &s.warnings), withContext, withLogLevel)
+	s.parsers = map[string]*kong.Kong{}
 	words := []string{"DIR", dir, "HOST", "http://127.0.0.1:1", "ISSUER1", e2e.Issuer(t), "ISSUER2", e2e.Issuer(t)}
 	s.words = strings.NewReplacer(words...)
 	s.must(t, setPreparations...)
@@ -63,12 +60,17 @@ func (s *setter) run(line string) error {
 	if !slices.Contains(args, "--admin") {
 		args = append(args, "--admin", s.Nodes[0].Admin)
 	}
-	for _, command := range s.parser.Model.Leaves(false) {
+	parser := s.parsers[args[0]]
+	if parser == nil {
+		parser = parserOf(s.T, args[0], kong.Writers(&s.output, &s.warnings))
+		s.parsers[args[0]] = parser
+	}
+	for _, command := range parser.Model.Leaves(false) {
 		for _, f := range command.Flags {
 			f.Set = false // the parser remembers it from the last command
 		}
 	}
-	k, err := s.parser.Parse(append(args, "--token", s.Token))
+	k, err := parser.Parse(append(args, "--token", s.Token))
 	if err != nil {
 		return err
 	}
@@ -271,8 +273,12 @@ func TestASetCommandChangesOnlyWhatItNames(t *testing.T) {
 					t.Errorf("no flag fills %s", f.Name)
 				}
 			}
+			triedKinds := map[string]bool{}
 			for _, f := range c.rows() {
-				t.Run(f.field, func(t *testing.T) { s.checkFlag(t, c, f) })
+				if !triedKinds[f.kind] || suite.Full() { // the small case has each kind of flag once for each command
+					t.Run(f.field, func(t *testing.T) { s.checkFlag(t, c, f) })
+				}
+				triedKinds[f.kind] = true
 			}
 		})
 	}
@@ -285,7 +291,7 @@ func TestEachFlagOfASetCommandIsTried(t *testing.T) {
 		tried += "\n" + c.command + " " + strings.Join(strings.Fields(strings.ReplaceAll(c.flags, "&", " ")), " ")
 	}
 	ofNoField := []string{"keep", "replace", "remove", "admin", "token", "token-file", "output", "account"}
-	for _, command := range kong.Must(new(ctl.Commands), ctl.Vars()).Model.Leaves(false) {
+	for _, command := range allCommands().Leaves(false) {
 		if !slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "keep" }) {
 			continue
 		}

@@ -88,7 +88,7 @@ func TestAnOwnExportUndoesNothingOfCustomers(t *testing.T) {
 }
 
 func TestACommandSaysWhatItLiftsAndWhatGoesOn(t *testing.T) {
-	s := startShared(t)
+	s := startShared(t, e2e.WithPrices)
 	s.must(`PUT /guardrails/pii {"type":"http","url":"http://127.0.0.1:1"}`,
 		`PUT /policies/all {"default":true,"max_key_days":90,"guardrails":["pii"]}`,
 		`PUT /policies/weekly {"allowance":{"capability":"credits","amount":90,"cadence":"week"}}`,

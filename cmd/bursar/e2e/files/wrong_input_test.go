@@ -93,7 +93,7 @@ func TestEveryCommandRefusesWrongInputInWholeSentences(t *testing.T) {
 		flagStep, leastRefused = 1, 300
 	}
 	flags, refused := 0, 0
-	for _, command := range s.parser.Model.Leaves(true) {
+	for _, command := range allCommands().Leaves(true) {
 		isOfDataPlane := slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "endpoint" })
 		lines, ofFlags := wrongLines(command)
 		for _, line := range ofFlags {

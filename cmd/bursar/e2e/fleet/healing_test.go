@@ -109,7 +109,7 @@ func TestTheOnlyNodeServesUntilItsEarlierStreamsHaveEnded(t *testing.T) {
 		const body = `{"model":"mid","stream":true,"messages":[{"role":"user","content":"1000 chunks"}]}`
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, gateway+"/v1/chat/completions", strings.NewReader(body))
 		request.Header = http.Header{"Authorization": {"Bearer " + f.keys[0]}, "Content-Type": {"application/json"}}
-		response, err := f.HTTP.Do(request)
+		response, err := e2e.Send(f.HTTP, request)
 		if err != nil || response.StatusCode != http.StatusOK {
 			t.Fatalf("%+v, %v", response, err)
 		}

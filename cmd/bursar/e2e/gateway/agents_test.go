@@ -28,7 +28,7 @@ func TestGatewaysShareFilesExposedKeysAndProviderHealth(t *testing.T) {
 	g.Put(0, "/v1/providers/down", map[string]any{"kind": "openai", "base_url": "http://127.0.0.1:" + fmt.Sprint(e2e.FreePorts(t, 1)), "models": []string{"down"}, "priority": -1})
 	g.Put(0, "/v1/providers/company", map[string]any{"kind": "demo", "models": []string{"demo"}, "credential": "none"})
 	admin := func(path string, into any) error {
-		return g.Call(http.MethodGet, "http://"+g.Nodes[0].Admin+path, nil, into)
+		return g.Insist(http.MethodGet, "http://"+g.Nodes[0].Admin+path, nil, into)
 	}
 
 	g.post("acme", g.inside+"/v1/responses", `{"model":"down","input":"x"}`, http.StatusBadGateway)

@@ -28,7 +28,7 @@ func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
 		go func() {
 			q, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+gateway+chat, strings.NewReader(body))
 			q.Header.Set("Authorization", "Bearer "+g.keys["acme"])
-			a, err := new(http.Client).Do(q)
+			a, err := e2e.Send(new(http.Client), q)
 			if err != nil {
 				done <- err.Error()
 				return
@@ -42,7 +42,7 @@ func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
 	var all client.List[client.Request]
 	pending := func(count int) string {
 		e2e.Eventually(t, e2e.ReadyWithin, func() error {
-			if err := g.Call(http.MethodGet, account+"/requests?order=desc", nil, &all); err != nil || len(all.Items) != count || all.Items[0].State != "pending" {
+			if err := g.Insist(http.MethodGet, account+"/requests?order=desc", nil, &all); err != nil || len(all.Items) != count || all.Items[0].State != "pending" {
 				return fmt.Errorf("want %d requests, the last pending: %+v, %v", count, all.Items, err)
 			}
 			return nil
@@ -67,7 +67,7 @@ func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
 	if got := <-third; !strings.HasPrefix(got, "200 ") {
 		t.Fatalf("after a direct raise: %s", got)
 	}
-	if err := g.Call(http.MethodGet, account+"/requests?state=pending", nil, &all); err != nil || len(all.Items) > 0 {
+	if err := g.Insist(http.MethodGet, account+"/requests?state=pending", nil, &all); err != nil || len(all.Items) > 0 {
 		t.Errorf("a request that nobody needs any more: %+v, %v", all.Items, err)
 	}
 
@@ -78,7 +78,7 @@ func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
 			t.Errorf("after the denial: %s", got)
 		}
 	}
-	if err := g.Call(http.MethodGet, account+"/requests", nil, &all); err != nil || len(all.Items) != 3 || !all.Items[0].ByCall || all.Items[0].Call == nil || all.Items[0].Call.Model == "" {
+	if err := g.Insist(http.MethodGet, account+"/requests", nil, &all); err != nil || len(all.Items) != 3 || !all.Items[0].ByCall || all.Items[0].Call == nil || all.Items[0].Call.Model == "" {
 		t.Errorf("%+v, %v", all.Items, err)
 	}
 }
@@ -101,7 +101,7 @@ func TestACallThatAPoolsRestRefusesRequestsMoreOfThePool(t *testing.T) {
 	go func() { status <- g.send("acme", chat, body) }()
 	var all client.List[client.Request]
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
-		if err := g.Call(http.MethodGet, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/requests", nil, &all); err != nil || len(all.Items) != 1 {
+		if err := g.Insist(http.MethodGet, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/requests", nil, &all); err != nil || len(all.Items) != 1 {
 			return fmt.Errorf("want one request: %+v, %v", all.Items, err)
 		}
 		return nil

@@ -74,7 +74,7 @@ func (g *batchGateways) submit(body string, headers ...string) (status int, answ
 	for i := 0; i < len(headers); i += 2 {
 		q.Header.Set(headers[i], headers[i+1])
 	}
-	a, err := g.HTTP.Do(q)
+	a, err := e2e.Send(g.HTTP, q)
 	if err != nil {
 		return 0, err.Error()
 	}

@@ -92,7 +92,7 @@ func TestAsAgent(t *testing.T) {
 		body := `{"model":"m","max_tokens":100,"messages":[{"role":"user","content":"[[demo in=100 out=100]]"}]}`
 		q, _ := http.NewRequest(http.MethodPost, os.Getenv("OPENAI_BASE_URL")+"/chat/completions", strings.NewReader(body))
 		q.Header.Set("Authorization", "Bearer "+os.Getenv("OPENAI_API_KEY"))
-		a, err := http.DefaultClient.Do(q)
+		a, err := e2e.Send(http.DefaultClient, q)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -52,7 +52,7 @@ func (v *vendors) send(path, body, header string) string {
 	if name, value, ok := strings.Cut(header, ": "); ok {
 		r.Header.Set(name, value)
 	}
-	resp, err := v.HTTP.Do(r)
+	resp, err := e2e.Send(v.HTTP, r)
 	if err != nil {
 		v.T.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestAnAliasWithoutASpareSaysHowToGetOne(t *testing.T) {
 	v.MustBursar(0, strings.Fields("provider set mine --account globex --preset openai --alias cheap=gpt-4o --base-url "+v.url+"/mine")...)
 	var token client.Token
 	admin := map[string]string{"name": "t", "role": "admin", "account": "globex"}
-	if err := v.Call(http.MethodPost, "http://"+v.Nodes[0].Admin+"/v1/tokens", admin, &token); err != nil {
+	if err := v.Insist(http.MethodPost, "http://"+v.Nodes[0].Admin+"/v1/tokens", admin, &token); err != nil {
 		t.Fatal(err)
 	}
 	tenant := v.In(t)

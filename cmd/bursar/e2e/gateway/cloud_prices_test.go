@@ -35,7 +35,7 @@ func TestAzuresZonesAndRouterArePricedOrMarked(t *testing.T) {
 		q, _ := http.NewRequest(http.MethodPost, "http://"+g.inside+"/openai/deployments/"+c.deployment+"/chat/completions", strings.NewReader(`{"messages":[]}`))
 		q.Header.Set("Api-Key", g.keys["acme"])
 		q.Header.Set("User-Agent", c.served)
-		a, err := g.HTTP.Do(q)
+		a, err := e2e.Send(g.HTTP, q)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -230,7 +230,7 @@ func TestEveryPublicPortHasTLSAndTakesARenewedCertificate(t *testing.T) {
 	if code := cli.Wait(e2e.StopWithin); code != 0 {
 		t.Fatalf("the CLI ended with %d\n%s", code, cli.Tail())
 	}
-	if err := r.Call(http.MethodPost, url(n.Admin)+"/v1/accounts/acme/keys", client.Key{Name: "k", Entity: "acme"}, &r.key); err != nil {
+	if err := r.Insist(http.MethodPost, url(n.Admin)+"/v1/accounts/acme/keys", client.Key{Name: "k", Entity: "acme"}, &r.key); err != nil {
 		t.Fatal(err)
 	}
 	caller := *r.Cluster

@@ -98,7 +98,7 @@ func misbehaves(w http.ResponseWriter, q *http.Request) bool {
 
 func (r *envoyRig) token(account string) string {
 	var made struct{ Token string }
-	if err := r.Call(http.MethodPost, "http://"+r.Nodes[0].Admin+"/v1/tokens", map[string]any{"name": "envoy", "role": "service", "account": account}, &made); err != nil {
+	if err := r.Insist(http.MethodPost, "http://"+r.Nodes[0].Admin+"/v1/tokens", map[string]any{"name": "envoy", "role": "service", "account": account}, &made); err != nil {
 		r.T.Fatal(err)
 	}
 	return made.Token

@@ -43,7 +43,7 @@ func newGatewayRig(t *testing.T, nodes int) *gatewayRig {
 	t.Cleanup(server.Close)
 	r := &gatewayRig{Cluster: e2e.StartCluster(t, nodes, nil), company: company, addr: e2e.Loopback(e2e.FreePorts(t, 1))}
 	r.Put(0, "/v1/accounts/acme", client.Account{Name: "Acme"})
-	if err := r.Call(http.MethodPost, "http://"+r.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: "test", Entity: "acme"}, &r.key); err != nil {
+	if err := r.Insist(http.MethodPost, "http://"+r.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: "test", Entity: "acme"}, &r.key); err != nil {
 		t.Fatal(err)
 	}
 	providers := filepath.Join(r.Dir, "providers.yaml")
@@ -247,13 +247,13 @@ func TestNodeServesAGatewayOfItsOwn(t *testing.T) {
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = append(n.ExtraArgs, "--gateway-addr", addr) })
 	c.Put(0, "/v1/accounts/acme", client.Account{Name: "Acme"})
 	var key client.Key
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: "test", Entity: "acme"}, &key); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: "test", Entity: "acme"}, &key); err != nil {
 		t.Fatal(err)
 	}
 	r := &gatewayRig{Cluster: c, key: key, addr: addr}
 	q, _ := http.NewRequest(http.MethodPost, "http://"+addr+"/v1/messages", strings.NewReader(`{"model":"demo","max_tokens":5,"messages":[]}`))
 	q.Header.Set("X-Api-Key", key.Secret)
-	a, err := c.HTTP.Do(q)
+	a, err := e2e.Send(c.HTTP, q)
 	if err != nil || a.StatusCode != http.StatusOK {
 		t.Fatalf("%v %v", a, err)
 	}

@@ -37,11 +37,14 @@ func startTwoGateways(t *testing.T) *twoGateways {
 		return []string{"--master-key-file", master, "--outbound-allow", "127.0.0.0/8", "--gateway-addr", addr}
 	}
 	g := &twoGateways{gatewayRig: &gatewayRig{addr: e2e.Loopback(e2e.FreePorts(t, 1))}, inside: e2e.Loopback(e2e.FreePorts(t, 1)), keys: map[string]string{}}
-	g.Cluster = e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = flags(g.inside) })
+	g.Cluster = e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
+		n.ExtraArgs = flags(g.inside)
+	})
 	g.Put(0, "/v1/providers/company", map[string]any{"kind": "openai", "base_url": company.URL + "/v1", "credential": "sk-company"})
 	for _, account := range []string{"acme", "globex"} {
 		g.Put(0, "/v1/accounts/"+account, client.Account{Name: account})
-		if err := g.Call(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/accounts/"+account+"/keys", client.Key{Name: "k", Entity: account}, &g.key); err != nil {
+		if err := g.Insist(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/accounts/"+account+"/keys", client.Key{Name: "k", Entity: account}, &g.key); err != nil {
 			t.Fatal(err)
 		}
 		g.keys[account] = g.key.Secret
@@ -88,7 +91,7 @@ func TestAResponseGoesOnThroughAnyGatewayForItsAccountAlone(t *testing.T) {
 	}
 
 	var token struct{ Token string }
-	if err := g.Call(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/tokens", map[string]any{"name": "t", "role": "service", "account": "globex"}, &token); err != nil {
+	if err := g.Insist(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/tokens", map[string]any{"name": "t", "role": "service", "account": "globex"}, &token); err != nil {
 		t.Fatal(err)
 	}
 	other, err := client.New(client.Options{Endpoints: []string{"http://" + g.Nodes[0].HTTP}, Token: token.Token})

@@ -39,7 +39,7 @@ func TestBothGatewaysApplyAPolicysGuardrail(t *testing.T) {
 	g.post("acme", g.inside+chat, say("merger"), http.StatusOK)
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
 		var refusals json.RawMessage
-		if err := g.Call(http.MethodGet, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/refusals", nil, &refusals); err != nil || !strings.Contains(string(refusals), `"observed":true`) {
+		if err := g.Insist(http.MethodGet, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/refusals", nil, &refusals); err != nil || !strings.Contains(string(refusals), `"observed":true`) {
 			return fmt.Errorf("the finding is not listed: %s, %v", refusals, err)
 		}
 		return nil

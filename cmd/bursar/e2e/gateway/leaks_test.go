@@ -23,7 +23,7 @@ func (g *twoGateways) request(method, url, secret, body string, headers ...strin
 	for i := 0; i < len(headers); i += 2 {
 		q.Header.Set(headers[i], headers[i+1])
 	}
-	a, err := g.HTTP.Do(q)
+	a, err := e2e.Send(g.HTTP, q)
 	if err != nil {
 		g.T.Fatal(err)
 	}

@@ -51,12 +51,13 @@ func startSellers(t *testing.T) *sellers {
 	}
 	s.url = server.URL
 	s.Cluster = e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
 		n.ExtraArgs = []string{"--master-key-file", master, "--outbound-allow", "127.0.0.0/8", "--gateway-addr", s.gateway}
 	})
 	s.Put(0, "/v1/accounts/acme", client.Account{Name: "Acme", Timezone: "Asia/Tokyo", EndUserHeader: new("X-OpenWebUI-User-Id"), MemberHeader: new("X-OpenWebUI-User-Email")})
 	s.Put(0, "/v1/accounts/acme/assignments", json.RawMessage(`{"assignments":[{"entity":"acme","capability":"usd","limit":9000000000,"cadence":"never"}]}`))
 	var key client.Key
-	if err := s.Call(http.MethodPost, "http://"+s.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: "k", Entity: "acme"}, &key); err != nil {
+	if err := s.Insist(http.MethodPost, "http://"+s.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: "k", Entity: "acme"}, &key); err != nil {
 		t.Fatal(err)
 	}
 	s.key = key.Secret
@@ -75,7 +76,7 @@ func (s *sellers) post(path, body string, status int, cost string) (requestID st
 	if path == "files" {
 		r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
 	}
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := e2e.Send(http.DefaultClient, r)
 	if err != nil {
 		s.T.Fatal(err)
 	}

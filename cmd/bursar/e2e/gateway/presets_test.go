@@ -98,7 +98,7 @@ func TestPresetsServeTheirOwnModelsFromLaunchDayOn(t *testing.T) {
 
 	g.MustBursar(0, "prices", "discount", "openai", "10")
 	var token client.Token
-	if err := g.Call(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/tokens", map[string]string{"name": "t", "role": "admin", "account": "globex"}, &token); err != nil {
+	if err := g.Insist(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/tokens", map[string]string{"name": "t", "role": "admin", "account": "globex"}, &token); err != nil {
 		t.Fatal(err)
 	}
 	tenant := g.In(t)

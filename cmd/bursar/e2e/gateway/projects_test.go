@@ -51,7 +51,7 @@ func TestAProjectsObjectsAreKeptFromItsNeighbours(t *testing.T) {
 	for name, project := range map[string]string{"maker": "chatbot", "colleague": "chatbot", "neighbour": "search"} {
 		g.MustBursar(0, "entity", "set", "acme", project, "project")
 		var key client.Key
-		if err := g.Call(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: name, Entity: project}, &key); err != nil {
+		if err := g.Insist(http.MethodPost, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/keys", client.Key{Name: name, Entity: project}, &key); err != nil {
 			t.Fatal(err)
 		}
 		g.keys[name] = key.Secret

@@ -77,11 +77,11 @@ func TestAProvidersCredentialIsUsedByEveryNodeAndShownByNone(t *testing.T) {
 		})
 	}
 	for _, path := range []string{"/v1/accounts/" + e2e.Account + "/providers", "/v1/audit?limit=1000"} {
-		if _, text, err := c.Do(t.Context(), http.MethodGet, "http://"+c.Nodes[2].Admin+path, nil); err != nil || bytes.Contains(text, []byte(credential)) || !bytes.Contains(text, []byte("own")) {
+		if _, text, err := c.Ask(http.MethodGet, "http://"+c.Nodes[2].Admin+path, nil); err != nil || bytes.Contains(text, []byte(credential)) || !bytes.Contains(text, []byte("own")) {
 			t.Errorf("%s: %s, %v", path, text, err)
 		}
 	}
-	if status, text, _ := c.Do(t.Context(), http.MethodPut, "http://"+c.Nodes[0].Admin+"/v1/providers/x", map[string]any{"kind": "openai", "base_url": "nowhere"}); status != 400 || !bytes.Contains(text, []byte(`"field":"base_url"`)) {
+	if status, text, _ := c.Ask(http.MethodPut, "http://"+c.Nodes[0].Admin+"/v1/providers/x", map[string]any{"kind": "openai", "base_url": "nowhere"}); status != 400 || !bytes.Contains(text, []byte(`"field":"base_url"`)) {
 		t.Errorf("a provider without a URL: %d %s", status, text)
 	}
 	c.StopAll()

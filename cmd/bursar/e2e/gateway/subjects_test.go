@@ -20,7 +20,7 @@ func (g *twoGateways) chatFor(gateway, user, model string) (*http.Response, stri
 	q, _ := http.NewRequest(http.MethodPost, "http://"+gateway+"/v1/chat/completions", strings.NewReader(fmt.Sprintf(
 		`{"model":%q,"user":%q,"max_tokens":10,"messages":[{"role":"user","content":"[[demo out=10]]"}]}`, model, user)))
 	q.Header.Set("Authorization", "Bearer "+g.keys["acme"])
-	a, err := g.HTTP.Do(q)
+	a, err := e2e.Send(g.HTTP, q)
 	if err != nil {
 		g.T.Fatal(err)
 	}

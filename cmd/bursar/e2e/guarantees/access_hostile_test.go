@@ -23,16 +23,19 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // What hostile clients may cost.
 const (
-	hostileRSSMax   = 900 << 20        // bytes of memory of a node
-	raceShadow      = 3                // times as much with -race
-	othersWithin    = 10 * time.Second // an honest call meanwhile; the bound says "served", not "fast"
-	cutOffWithin    = 40 * time.Second // a connection that does not get on; the longest allowance is the control plane's for a body
-	idleConnections = 10_000
+	hostileRSSMax = 900 << 20        // bytes of memory of a node
+	raceShadow    = 3                // times as much with -race
+	othersWithin  = 10 * time.Second // an honest call meanwhile; the bound says "served", not "fast"
+	cutOffWithin  = 40 * time.Second // a connection that does not get on; the longest allowance is the control plane's for a body
 )
+
+// crowd returns how many connections an attack has. The small case has a twentieth.
+func crowd(full int) int { return suite.Size(full/20, full) }
 
 // hostileMemory returns what a node of this build may take.
 func hostileMemory() int64 {
@@ -76,7 +79,7 @@ func (o *others) run(ctx context.Context) {
 		if now := rss(node.Process); now > o.largest.Load() {
 			o.largest.Store(now)
 		}
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(suite.Size(200*time.Millisecond, 20*time.Millisecond))
 	}
 }
 
@@ -238,6 +241,7 @@ func TestHostileClientsCostNobodyElse(t *testing.T) {
 	var all sync.WaitGroup
 	all.Go(func() { honest.run(running) })
 
+	var attacks sync.WaitGroup
 	for _, attack := range []struct {
 		name string
 		do   func(h *hostile)
@@ -249,16 +253,24 @@ func TestHostileClientsCostNobodyElse(t *testing.T) {
 		{"garbage between nodes", (*hostile).garbageBetweenNodes},
 		{"half-open handshakes between nodes", (*hostile).halfOpen},
 	} {
-		before := honest.served.Load()
-		attack.do(&hostile{t: t, c: c})
-		e2e.Eventually(t, 2*othersWithin, func() error { // on a busy machine it may take a moment until both have had their turn
-			if honest.served.Load() < before+6 {
-				return errors.New("nobody else was served")
-			}
-			return nil
+		attacks.Go(func() {
+			t.Run(attack.name, func(t *testing.T) {
+				before := honest.served.Load()
+				attack.do(&hostile{t: t, c: c.In(t)})
+				e2e.Eventually(t, 2*othersWithin, func() error { // on a busy machine it may take a moment until both have had their turn
+					if honest.served.Load() < before+6 {
+						return errors.New("nobody else was served")
+					}
+					return nil
+				})
+				t.Logf("%d honest calls were served meanwhile, memory %d MiB", honest.served.Load()-before, rss(node.Process)>>20)
+			})
 		})
-		t.Logf("%s: %d honest calls were served meanwhile, memory %d MiB", attack.name, honest.served.Load()-before, rss(node.Process)>>20)
+		if suite.Full() { // the small attacks fit beside each other, and so wait for the node's timeouts together
+			attacks.Wait()
+		}
 	}
+	attacks.Wait()
 	stop()
 	all.Wait()
 	t.Logf("%d honest calls, the slowest in %v; memory %d MiB before, %d MiB at most", honest.served.Load(),
@@ -326,13 +338,14 @@ func trickle(conns []net.Conn, lasts time.Duration) {
 }
 
 func (h *hostile) idle() {
-	conns := append(h.dial(h.c.Nodes[0].HTTP, idleConnections/2), h.dial(h.c.Nodes[0].Admin, idleConnections/2)...)
+	each := crowd(5_000)
+	conns := append(h.dial(h.c.Nodes[0].HTTP, each), h.dial(h.c.Nodes[0].Admin, each)...)
 	time.Sleep(2 * time.Second)
 	closeAll(conns)
 }
 
 func (h *hostile) slowHeaders() {
-	const each = 500
+	each := crowd(500)
 	conns := append(h.dial(h.c.Nodes[0].HTTP, each), h.dial(h.c.Nodes[0].Admin, each)...)
 	for _, c := range conns {
 		if c != nil {
@@ -344,8 +357,8 @@ func (h *hostile) slowHeaders() {
 }
 
 func (h *hostile) slowBodies() {
-	const each = 200 // fewer than the control plane takes at once: its places are for everyone
-	strangers := h.dial(h.c.Nodes[0].HTTP, 3_000)
+	each := crowd(200) // fewer than the control plane takes at once: its places are for everyone
+	strangers := h.dial(h.c.Nodes[0].HTTP, crowd(3_000))
 	for _, c := range strangers {
 		if c != nil {
 			io.WriteString(c, "POST /v1/ingest HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n{")
@@ -391,8 +404,8 @@ func (h *hostile) mustEnd(conns []net.Conn) {
 
 // flood calls both planes from many connections at once, without a token, with bodies at the limit.
 func (h *hostile) flood() {
-	const workers = 400
-	ctx, cancel := context.WithTimeout(h.t.Context(), 3*time.Second)
+	workers := crowd(400)
+	ctx, cancel := context.WithTimeout(h.t.Context(), suite.Size(300*time.Millisecond, 3*time.Second))
 	defer cancel()
 	transport := &http.Transport{MaxConnsPerHost: workers, MaxIdleConnsPerHost: workers}
 	defer transport.CloseIdleConnections()
@@ -474,7 +487,7 @@ func (h *hostile) garbageBetweenNodes() {
 
 // halfOpen leaves a thousand connections between nodes in the middle of a handshake.
 func (h *hostile) halfOpen() {
-	const each = 500
+	each := crowd(500)
 	node := h.c.Nodes[0]
 	conns := append(h.dial(node.Peer, each), h.dial(node.Gossip, each)...)
 	for _, c := range conns {

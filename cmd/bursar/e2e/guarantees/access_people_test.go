@@ -95,6 +95,7 @@ func TestWhatIsTakenFromAMemberIsGoneEverywhereWhenTheCallReturns(t *testing.T) 
 				} else {
 					time.Sleep(time.Millisecond) // the node is down
 				}
+				pauseBetweenChecks()
 			}
 		})
 	}

@@ -156,6 +156,7 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 				if err != nil {
 					time.Sleep(time.Millisecond) // the node is down
 				}
+				pauseBetweenChecks()
 			}
 		})
 	}

@@ -57,6 +57,7 @@ func TestWhatIsTakenAwayIsGoneEverywhereWhenTheCallReturns(t *testing.T) {
 				if _, _, err := c.Do(ctx, http.MethodPost, "http://"+c.Nodes[i%3].HTTP+"/v1/check", client.CheckRequest{Account: e2e.Account, Entities: []string{"team-user"}, ReserveTTLMS: 1000}); err == nil {
 					load.Add(1)
 				}
+				pauseBetweenChecks()
 			}
 		})
 	}
@@ -157,14 +158,14 @@ func TestNoSecretIsFoundAnywhere(t *testing.T) {
 	}
 	for i, node := range c.Nodes {
 		for _, path := range []string{"/metrics", "/v1/audit", "/v1/tokens", "/v1/accounts/" + e2e.Account + "/keys", "/v1/accounts/" + e2e.Account + "/refusals", "/v1/accounts/" + e2e.Account + "/rejected", "/v1/accounts/" + e2e.Account + "/ledger"} {
-			status, answer, err := c.Do(t.Context(), http.MethodGet, "http://"+node.Admin+path, nil)
+			status, answer, err := c.Ask(http.MethodGet, "http://"+node.Admin+path, nil)
 			if err != nil || status != http.StatusOK {
 				t.Fatalf("%s: %d, %v", path, status, err)
 			}
 			look(fmt.Sprintf("node %d's %s", i+1, path), answer)
 		}
 	}
-	status, backup, err := c.Do(t.Context(), http.MethodPost, adminURLs(c)[0]+"/v1/cluster/backup", nil)
+	status, backup, err := c.Ask(http.MethodPost, adminURLs(c)[0]+"/v1/cluster/backup", nil)
 	if err == nil && status == http.StatusOK {
 		backup, err = zstd.DecodeTo(nil, backup) // compression would hide a secret from this search
 	}
@@ -193,3 +194,6 @@ func TestNoSecretIsFoundAnywhere(t *testing.T) {
 		t.Fatalf("%d files, in which a key's hint is found %d times, %v", files, hints, err)
 	}
 }
+
+// pauseBetweenChecks paces the callers that keep the nodes busy. At full length they call as fast as they can.
+func pauseBetweenChecks() { time.Sleep(suite.Size(20*time.Millisecond, 0)) }

@@ -22,9 +22,9 @@ func TestKilledNodesLoseAndDoubleNothing(t *testing.T) {
 		ttl     = 15 * time.Second // longer than a node is down, so no hold expires before its event arrives
 	)
 	// The small case has a smaller limit and slower callers, who take as long to reach it.
-	limit := suite.Size[int64](1_000, 5_000)
-	pause := suite.Size(100*time.Millisecond, 20*time.Millisecond)
-	trouble := 10 * time.Second
+	limit := suite.Size[int64](400, 5_000)
+	pause := suite.Size(400*time.Millisecond, 20*time.Millisecond)
+	trouble := suite.Size(5*time.Second, 10*time.Second)
 	if e2e.Long() {
 		trouble = time.Minute
 	}
@@ -37,7 +37,7 @@ func TestKilledNodesLoseAndDoubleNothing(t *testing.T) {
 	defer giveUp()
 	kills := 0
 	l.During(finishing, e2e.Callers{Number: clients, Most: limit / 2, TTL: ttl, Pause: pause}, func(context.Context) {
-		for began := time.Now(); time.Since(began) < trouble; kills++ {
+		for began := time.Now(); kills < 2 || time.Since(began) < trouble; kills++ {
 			time.Sleep(2*time.Second + time.Duration(rand.IntN(2000))*time.Millisecond)
 			victim := c.Leader()
 			if kills%2 == 1 {

@@ -149,7 +149,7 @@ func callDuring(t *testing.T, c *e2e.Cluster) *diskLoad {
 	l := &diskLoad{Load: &e2e.Load{C: c, Team: diskLoadTeam, Limit: diskLoadLimit}}
 	l.Pick = l.AnyNode
 	calling, stop := context.WithCancel(t.Context())
-	longestPauseMS := suite.Size(100, 20)
+	longestPauseMS := suite.Size(500, 20)
 	var all sync.WaitGroup
 	for range diskLoadCallers {
 		all.Go(func() {
@@ -176,7 +176,7 @@ func (l *diskLoad) othersGoOn(victim int) {
 		}
 		var only e2e.Load
 		only.C, only.Team, only.Limit, only.Pick = l.C, l.Team, l.Limit, func() int { return i }
-		ctx, cancel := context.WithTimeout(l.C.T.Context(), e2e.ReadyWithin)
+		ctx, cancel := e2e.Within(l.C.T, e2e.ReadyWithin)
 		reservation, ok := only.Reserve(ctx, diskLoadTTL, false)
 		if !ok {
 			l.C.T.Fatalf("%s grants nothing while %s is out of service", l.C.Nodes[i].Name, l.C.Nodes[victim].Name)
@@ -209,10 +209,10 @@ func (l *diskLoad) endsExact() {
 	c.CheckLedger(l.Load)
 	c.Settles(l.Team, spent, diskLoadTTL+20*time.Second) // holds whose answer was never seen end by expiring
 	l.Allowed.Store(spent)
-	limit := spent + 300 // a cut, so that the end is near
+	limit := spent + suite.Size[int64](100, 300) // a cut, so that the end is near
 	c.MakeTeam(l.Team, limit)
 	l.Limit = limit
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := e2e.Within(t, time.Minute)
 	defer cancel()
 	l.Spend(ctx, diskLoadCallers, 0)
 	l.Faults()

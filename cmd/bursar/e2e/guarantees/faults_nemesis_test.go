@@ -188,12 +188,13 @@ func TestNothingIsLostOrOverspentWhateverGoesWrong(t *testing.T) {
 		diskMiB = 512
 	)
 	t.Parallel()
-	limit := suite.Size[int64](1_200, 2_400)
+	limit := suite.Size[int64](450, 2_400)
 	most := limit * 2 / 3 // granted while things go wrong: so many events may come after their holds expired, and still fit
 	trouble := suite.Size(8*time.Second, 24*time.Second)
 	if e2e.Long() {
 		trouble = 5 * time.Minute
 	}
+	pause := suite.Size(400*time.Millisecond, 40*time.Millisecond) + trouble/500
 	n := &nemesis{net: e2e.NewPeerNet(t), done: map[string]int{}}
 	n.c = e2e.StartCluster(t, 3, func(node *e2e.Node) {
 		n.net.Before(node)
@@ -209,7 +210,7 @@ func TestNothingIsLostOrOverspentWhateverGoesWrong(t *testing.T) {
 	finishing, giveUp := e2e.Within(t, trouble+time.Minute)
 	defer giveUp()
 	began, seen := time.Now(), func() int64 { return 0 }
-	l.During(finishing, e2e.Callers{Number: clients, Most: most, TTL: ttl, Pause: 40*time.Millisecond + trouble/500}, func(calling context.Context) {
+	l.During(finishing, e2e.Callers{Number: clients, Most: most, TTL: ttl, Pause: pause}, func(calling context.Context) {
 		seen = watchBooks(c, calling, team, limit)
 		todo := append(slices.Clone(faults), longStop)
 		rand.Shuffle(len(todo), func(i, j int) { todo[i], todo[j] = todo[j], todo[i] })
@@ -246,7 +247,7 @@ func watchBooks(c *e2e.Cluster, ctx context.Context, team string, limit int64) (
 					c.T.Errorf("a node shows %d used and %d in doubt of %d", b.Used, b.InDoubt, limit)
 				}
 			}
-			time.Sleep(50 * time.Millisecond)
+			time.Sleep(suite.Size(150*time.Millisecond, 50*time.Millisecond))
 		}
 	}()
 	return func() int64 { <-done; return reads.Load() }

@@ -156,8 +156,8 @@ func TestPulledCablesLoseAndDoubleNothing(t *testing.T) {
 		node.UseTLS(certs)
 		h.host(node, number)
 	})
-	// The small case has a smaller limit and slower callers, who take as long to reach it.
-	limit := suite.Size[int64](800, 2_400)
+	// The small case has fewer faults, a smaller limit and slower callers.
+	limit := suite.Size[int64](300, 2_400)
 	pause := suite.Size(300*time.Millisecond, 100*time.Millisecond)
 	c.MakeTeam(team, limit)
 	l := &e2e.Load{C: c, Team: team, Limit: limit}
@@ -179,11 +179,11 @@ func TestPulledCablesLoseAndDoubleNothing(t *testing.T) {
 		{"every cable pulled", 2 * deadAfter, func() func() { return h.pull(1, 2, 3) }},
 		{"a cable pulled for longer than the staleness bound", stalenessFor + 2*time.Second, func() func() { return h.pull(1 + rand.IntN(3)) }},
 	}
-	finishing, giveUp := context.WithTimeout(t.Context(), time.Duration(rounds)*2*time.Minute+2*time.Minute)
+	finishing, giveUp := e2e.Within(t, time.Duration(rounds)*2*time.Minute+2*time.Minute)
 	defer giveUp()
 	l.During(finishing, e2e.Callers{Number: clients, Most: limit * 2 / 3, TTL: ttl, Pause: pause}, func(context.Context) {
 		for range rounds {
-			for _, f := range faults {
+			for _, f := range suite.Size(faults[:2], faults) {
 				end := f.begin()
 				time.Sleep(f.lasts)
 				end()

@@ -223,7 +223,7 @@ func TestTheDocumentedReceiverVerifiesSignatures(t *testing.T) {
 	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme"})
 	path := "http://" + c.Nodes[0].Admin + "/v1/accounts/" + e2e.Account + "/channels/hook"
 	var channel client.Channel
-	if err := c.Call(http.MethodPut, path, client.Channel{Type: "webhook", URL: "http://" + e2e.Loopback(port)}, &channel); err != nil {
+	if err := c.Insist(http.MethodPut, path, client.Channel{Type: "webhook", URL: "http://" + e2e.Loopback(port)}, &channel); err != nil {
 		t.Fatal(err)
 	}
 	out := &e2e.LockedBuffer{}
@@ -242,7 +242,7 @@ func TestTheDocumentedReceiverVerifiesSignatures(t *testing.T) {
 	})
 	test := func() (d client.Delivery) {
 		t.Helper()
-		if err := c.Call(http.MethodPost, path+"/test", nil, &d); err != nil {
+		if err := c.Insist(http.MethodPost, path+"/test", nil, &d); err != nil {
 			t.Fatal(err)
 		}
 		return d
@@ -254,7 +254,7 @@ func TestTheDocumentedReceiverVerifiesSignatures(t *testing.T) {
 		}
 		return nil
 	})
-	if err := c.Call(http.MethodPost, path+"/rotate", client.Rotation{}, &channel); err != nil {
+	if err := c.Insist(http.MethodPost, path+"/rotate", client.Rotation{}, &channel); err != nil {
 		t.Fatal(err)
 	}
 	if d := test(); d.State != "pending" || len(d.Attempts) != 1 || d.Attempts[0].Status != http.StatusUnauthorized {

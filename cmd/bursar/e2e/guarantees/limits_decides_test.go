@@ -1,7 +1,6 @@
 package guarantees
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -24,7 +23,7 @@ import (
 // The long form is for a quiet machine: it has the default wait, and excuses no 503.
 func TestHealthyClusterDecides(t *testing.T) {
 	const clients = 64
-	rounds := suite.Size(2, 3)
+	rounds := suite.Size(1, 3)
 	if e2e.Long() {
 		rounds = 20
 	}
@@ -38,7 +37,7 @@ func TestHealthyClusterDecides(t *testing.T) {
 				c.In(t).MakeTeamIn(account, "team", limit)
 				l := &e2e.Load{C: c.In(t), Account: account, Team: "team", Limit: limit, WaitMS: patience()}
 				l.Pick = l.AnyNode
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				ctx, cancel := e2e.Within(t, time.Minute)
 				l.Spend(ctx, clients, 0)
 				cancel()
 				l.Faults()

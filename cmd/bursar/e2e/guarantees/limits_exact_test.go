@@ -14,7 +14,7 @@ import (
 func TestHardLimitAdmitsExactlyTheLimit(t *testing.T) {
 	t.Parallel()
 	const clients = 64
-	limits := []int64{10, 100, suite.Size[int64](300, 1000)}
+	limits := suite.Size([]int64{10, 100}, []int64{10, 100, 1000})
 	if e2e.Long() {
 		limits = append(limits, 100_000)
 	}

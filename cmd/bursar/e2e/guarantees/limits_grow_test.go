@@ -28,7 +28,7 @@ func TestHoldsThatGrowFillABudgetExactlyWhoeverDies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer bursar.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := e2e.Within(t, 3*time.Minute)
 	defer cancel()
 
 	var used, grown, ended atomic.Int64

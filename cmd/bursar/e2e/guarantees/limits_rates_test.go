@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // putRateLimit puts a policy on an entity that it makes for it, below the account's root.
@@ -52,7 +53,7 @@ func applyDemand(c *e2e.Cluster, i int, entity string, callers int, span time.Du
 				}
 				mu.Unlock()
 				if !answer.Allowed {
-					time.Sleep(5 * time.Millisecond)
+					time.Sleep(suite.Size(25*time.Millisecond, 5*time.Millisecond))
 				}
 			}
 		})
@@ -90,11 +91,12 @@ func TestRateLimitsHoldAcrossTheCluster(t *testing.T) {
 	// Demand above the limit gets the limit, wherever it comes from.
 	applyDemand(c, 0, "busy", 2, 2*time.Second)
 	for _, i := range []int{0, 1} {
-		const span, each = 6 * time.Second, time.Minute / 1_200
+		const each, slack = time.Minute / 1_200, 300 * time.Millisecond
+		span := suite.Size(2*time.Second, 6*time.Second)
 		start := time.Now()
 		got, pressed := applyDemand(c, i, "busy", 4, span)
 		took := time.Since(start)
-		if least, most := max(1, int((pressed-span/20)/each)), int(took/each)+1+20; got < least || got > most {
+		if least, most := max(1, int((pressed-slack)/each)), int(took/each)+1+20; got < least || got > most {
 			t.Errorf("%d admitted by %s in %v, with refusals for %v; want %d to %d", got, c.Nodes[i].Name, took, pressed, least, most)
 		}
 	}
@@ -106,7 +108,7 @@ func TestRateLimitsHoldAcrossTheCluster(t *testing.T) {
 	next := (leader + 1) % 3
 	c.Nodes[leader].Cmd.Process.Signal(syscall.SIGKILL)
 	c.Nodes[leader].Wait(e2e.StopWithin)
-	after, _ := applyDemand(c, next, "idle", 4, 8*time.Second)
+	after, _ := applyDemand(c, next, "idle", 4, suite.Size(3*time.Second, 8*time.Second))
 	for end := time.Now().Add(e2e.ReadyWithin); after == 0 && time.Now().Before(end); { // an election may take several rounds
 		after, _ = applyDemand(c, next, "idle", 4, time.Second)
 	}

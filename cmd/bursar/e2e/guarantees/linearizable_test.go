@@ -130,7 +130,7 @@ func (s *settings) use(ctx context.Context, who int) {
 		} else if value, err := s.read(ctx, node, name); err == nil {
 			s.h.add(who, name, call, setting{}, value, false)
 		}
-		time.Sleep(time.Duration(rand.IntN(20)) * time.Millisecond)
+		time.Sleep(rand.N(suite.Size(100*time.Millisecond, 20*time.Millisecond)))
 	}
 }
 
@@ -237,7 +237,7 @@ func (b *budgets) use(ctx context.Context, who, group int) {
 		at := n/budgetCalls*b.groups + group
 		name := b.names[at%len(b.names)]
 		reservation, amount := b.reserve(ctx, who, name)
-		time.Sleep(time.Duration(rand.IntN(15)) * time.Millisecond)
+		time.Sleep(rand.N(suite.Size(100*time.Millisecond, 15*time.Millisecond)))
 		switch {
 		case reservation == "":
 		case rand.IntN(4) == 0:

@@ -100,7 +100,7 @@ func (r *rig) send(method, address, credential, body string, headers ...string) 
 	for i := 0; i < len(headers); i += 2 {
 		q.Header.Set(headers[i], headers[i+1])
 	}
-	a := must(r.HTTP.Do(q))(r.T)
+	a := must(e2e.Send(r.HTTP, q))(r.T)
 	defer a.Body.Close()
 	return response{a.StatusCode, string(must(io.ReadAll(a.Body))(r.T)), a.Header.Get(client.HeaderEvent)}
 }

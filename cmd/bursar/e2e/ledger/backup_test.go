@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // takeBackup takes a backup of the cluster through node i.
@@ -78,11 +78,8 @@ func readBooks(c *e2e.Cluster, i int) map[string]any {
 func TestBackupBecomesAClusterWithTheSameBooks(t *testing.T) {
 	e2e.NotShort(t)
 	t.Parallel()
-	const (
-		team  = "team"
-		limit = 600
-		spent = 250
-	)
+	const team = "team"
+	limit, spent := suite.Size[int64](150, 600), suite.Size[int64](40, 250)
 	old := e2e.StartCluster(t, 3, nil)
 	old.MakeTeam(team, limit)
 	var token client.Token
@@ -177,7 +174,7 @@ func spendRoom(l *e2e.Load, t *testing.T, room int64) {
 // spendUntilDoubt makes exactly room calls. The next one is neither let in nor refused.
 func spendUntilDoubt(l *e2e.Load, t *testing.T, room int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := e2e.Within(t, 2*time.Minute)
 	defer cancel()
 	for n := range room {
 		reservation, ok := l.Reserve(ctx, time.Minute, false)

@@ -144,6 +144,8 @@ func (c *crashedCluster) killAll() {
 	}
 }
 
+// ingest returns once its events are in the ledger. A node of a busy machine may acknowledge an event that only its
+// own disk has, and nothing is promised of such an event when that disk is damaged.
 func (c *crashedCluster) ingest(node int, prefix string, count int) []string {
 	l := &e2e.Load{C: c.Cluster, Team: damagedTeam, Pick: func() int { return node }}
 	ctx, cancel := e2e.Within(c.T, e2e.ReadyWithin)
@@ -152,6 +154,13 @@ func (c *crashedCluster) ingest(node int, prefix string, count int) []string {
 		l.Ingest(ctx, fmt.Sprint(prefix, "-", i), "")
 	}
 	l.Faults()
+	e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
+		lines := c.Ledger(node)
+		if i := slices.IndexFunc(l.Acked, func(id string) bool { return len(lines[id]) == 0 }); i >= 0 {
+			return fmt.Errorf("the acknowledged event %s is not in the ledger", l.Acked[i])
+		}
+		return nil
+	})
 	return l.Acked
 }
 

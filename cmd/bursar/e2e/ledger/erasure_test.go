@@ -29,7 +29,7 @@ func useMarkedEmail(c *e2e.Cluster) {
 		return json.RawMessage(strings.ReplaceAll(body, "EMAIL", markedEmail))
 	}
 	post := func(path, body string, answer any) error {
-		return c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+path, marked(body), answer)
+		return c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+path, marked(body), answer)
 	}
 	must := func(err error) {
 		if c.T.Helper(); err != nil {

@@ -114,13 +114,13 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	}
 	events := billedEvents(time.Now(), zones)
 	for batch := range slices.Chunk(events, 100) {
-		if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": batch}, nil); err != nil {
+		if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": batch}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	admin := "http://" + c.Nodes[0].Admin
 	bad := client.Event{ID: "evt-bad", Account: e2e.Account, Entities: []string{"team"}, Usage: client.Usage{"smiles": 1}}
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{bad}}, nil); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{bad}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if out := c.Must("ledger", "rejected", e2e.Account, "--admin", admin); !strings.Contains(out, "evt-bad") || !strings.Contains(out, "capability_unknown: 1") || !strings.Contains(out, "The counts for node "+c.Nodes[0].Name+" cover events rejected since") {
@@ -194,7 +194,7 @@ func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	}
 
 	stray := client.Event{ID: "evt-stray", Account: e2e.Account, Entities: []string{"stray"}, Usage: client.Usage{"requests": 3}}
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{stray}}, nil); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", map[string]any{"events": []client.Event{stray}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if out := c.Must("ledger", "unattributed", e2e.Account, "--admin", admin); !strings.Contains(out, "stray") || !strings.Contains(out, "requests=3") || !strings.Contains(out, "1 event: requests=3") {

@@ -71,7 +71,7 @@ func (r *recovery) start(t *testing.T, masterKey byte, restore ...string) (said 
 
 func (r *recovery) post(path string, body, answer any) {
 	r.T.Helper()
-	if err := r.Call(http.MethodPost, "http://"+r.Nodes[0].Admin+path, body, answer); err != nil {
+	if err := r.Insist(http.MethodPost, "http://"+r.Nodes[0].Admin+path, body, answer); err != nil {
 		r.T.Fatal(err)
 	}
 }

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -140,7 +139,7 @@ func screenRows(text string) (rows int) {
 
 // tourStep runs a step of dev's script, whose responses must have some texts.
 func tourStep(t *testing.T, dir, step string, wants ...string) {
-	ctx, cancel := context.WithTimeout(t.Context(), e2e.ReadyWithin)
+	ctx, cancel := e2e.Within(t, e2e.ReadyWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", filepath.Join(dir, "tour.sh"), step)
 	cmd.WaitDelay = time.Second // curl outlives its shell
@@ -198,7 +197,7 @@ func TestDevRunsAloneAndNamesThePortInUse(t *testing.T) {
 	dev := e2e.StartDev(t, dir, port, 1)
 	_, token := e2e.PastedLines(dev.Stdout.String())
 	c := &e2e.Cluster{T: t, Token: token, HTTP: &http.Client{Timeout: e2e.CallTimeout}}
-	status, body, err := c.Do(t.Context(), http.MethodGet, "http://"+e2e.Loopback(port)+"/readyz", nil)
+	status, body, err := c.Ask(http.MethodGet, "http://"+e2e.Loopback(port)+"/readyz", nil)
 	if err != nil || status != http.StatusOK {
 		t.Errorf("/readyz: %d %s %v", status, body, errors.Join(err))
 	}
@@ -259,7 +258,7 @@ func callProviderOnThisMachine(c *e2e.Cluster, port int, dir string) {
 		fmt.Fprint(w, `{"id":"c-1","model":"gpt-4o-mini","choices":[{"message":{"role":"assistant","content":"from next door"}}],"usage":{"prompt_tokens":3,"completion_tokens":2}}`)
 	}))
 	defer company.Close()
-	if err := c.Call(http.MethodPut, "http://"+e2e.Loopback(port+e2e.DevAdminOffset)+"/v1/providers/next-door", client.Provider{Kind: "openai", BaseURL: company.URL + "/v1"}, nil); err != nil {
+	if err := c.Insist(http.MethodPut, "http://"+e2e.Loopback(port+e2e.DevAdminOffset)+"/v1/providers/next-door", client.Provider{Kind: "openai", BaseURL: company.URL + "/v1"}, nil); err != nil {
 		c.T.Fatal(err)
 	}
 	key, err := os.ReadFile(filepath.Join(dir, "key"))
@@ -268,7 +267,7 @@ func callProviderOnThisMachine(c *e2e.Cluster, port int, dir string) {
 	}
 	_, secret, _ := strings.Cut(strings.TrimSpace(string(key)), " ")
 	c.Token = secret
-	status, body, err := c.Do(c.T.Context(), http.MethodPost, "http://"+e2e.Loopback(port+e2e.DevGatewayOffset)+"/v1/chat/completions", map[string]any{"model": "gpt-4o-mini", "messages": []any{}})
+	status, body, err := c.Ask(http.MethodPost, "http://"+e2e.Loopback(port+e2e.DevGatewayOffset)+"/v1/chat/completions", map[string]any{"model": "gpt-4o-mini", "messages": []any{}})
 	if err != nil || status != http.StatusOK || !strings.Contains(string(body), "from next door") {
 		c.T.Errorf("a provider on loopback: %d %s %v", status, body, err)
 	}

@@ -126,7 +126,7 @@ func TestALeaderStopsInTimeWhileItsControlPlaneIsBusy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if status, _, err := c.Do(t.Context(), http.MethodGet, "http://"+tn.Admin+"/v1/accounts/"+e2e.Account+"/ledger?limit=1", nil); err != nil || status != http.StatusOK {
+	if status, _, err := c.Ask(http.MethodGet, "http://"+tn.Admin+"/v1/accounts/"+e2e.Account+"/ledger?limit=1", nil); err != nil || status != http.StatusOK {
 		t.Fatal(status, err)
 	}
 	ask := func(head string) net.Conn {

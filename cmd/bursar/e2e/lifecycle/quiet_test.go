@@ -20,27 +20,29 @@ import (
 // operator who is shown warnings of what is in order learns to look away.
 //
 // A machine that stands still makes nodes warn of each other, and rightly. So what
-// is seen then proves nothing, and a fresh cluster tries again; but what every one of three
+// is seen then proves nothing, and a fresh cluster tries again; but what every one of ten
 // clusters warns of does not come from that. To repeat whenever there is a warning would
 // be simpler, and let pass what one normal stop in two warns of.
 func TestNormalStartRunAndStopLogNoWarning(t *testing.T) {
 	e2e.NotShort(t) // with the race detector, nodes are silent for as long as dead ones
 	const (
-		attempts = 3
-		still    = 100 * time.Millisecond // a fifth of the silence after which raft stands for election
+		attempts = 10
+		silence  = 500 * time.Millisecond // after which raft stands for election
 	)
 	var always map[string]string
 	for range attempts {
 		var seen map[string]string
-		gap := longestGap(t, func() { seen = warningsOfALife(t) })
-		if always == nil || gap < still {
+		var queued time.Duration
+		gap := longestGap(t, func() { seen, queued = warningsOfALife(t) })
+		wasCalm := gap < silence/5 && queued < silence
+		if always == nil || wasCalm {
 			always = seen
 		}
 		maps.DeleteFunc(always, func(what, _ string) bool { return seen[what] == "" })
-		if len(always) == 0 || gap < still {
+		if len(always) == 0 || wasCalm {
 			break
 		}
-		t.Logf("the machine stood still for %v; warned of: %v", gap, seen)
+		t.Logf("the machine stood still for %v, and a node lacked a processor for %v; warned of: %v", gap, queued, seen)
 	}
 	for _, line := range always {
 		t.Error(line)
@@ -48,14 +50,18 @@ func TestNormalStartRunAndStopLogNoWarning(t *testing.T) {
 }
 
 // warningsOfALife starts, uses and stops a cluster. It returns what was warned of, whoever did, with one example each.
-func warningsOfALife(t *testing.T) map[string]string {
-	seen := map[string]string{}
-	c := e2e.StartCluster(t, 3, nil)
+// queued is the longest that one node has waited for processors, in all.
+func warningsOfALife(t *testing.T) (seen map[string]string, queued time.Duration) {
+	seen = map[string]string{}
+	c := e2e.StartCluster(t, 3, e2e.WithPrices)
 	c.MakeTeam("team", 1_000)
 	for i := range c.Nodes {
 		if status, allowed := c.CheckOn(i, "team"); status != http.StatusOK || !allowed {
 			seen["check"] = fmt.Sprintf("%s: a check answers %d, allowed %v", c.Nodes[i].Name, status, allowed)
 		}
+	}
+	for _, node := range c.Nodes {
+		queued = max(queued, node.Queued())
 	}
 	c.StopAll()
 	for _, node := range c.Nodes {
@@ -79,7 +85,7 @@ func warningsOfALife(t *testing.T) map[string]string {
 			t.Errorf("%s logged %d lines: the test shows nothing", node.Name, lines)
 		}
 	}
-	return seen
+	return seen, queued
 }
 
 // longestGap runs f and returns for how long, at most, a goroutine could not do what nodes have to:

@@ -139,6 +139,7 @@ func newComparison(t *testing.T) *comparison {
 	t.Cleanup(func() { _ = oracle.Wait(); log.Close() }) // the test's end kills it
 	c.questions, c.answers = json.NewEncoder(in), json.NewDecoder(out)
 	c.Cluster = e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
 		n.ExtraArgs = append(n.ExtraArgs, "--gateway-addr", c.gateway, "--master-key-file", masterKey, "--outbound-allow", "127.0.0.0/8")
 	})
 	c.admin = adminOf(t, c.Cluster)

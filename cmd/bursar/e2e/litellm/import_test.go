@@ -52,6 +52,7 @@ func TestImportedKeysWorkWithTheirRemainingBudgets(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
 		n.ExtraArgs = append(n.ExtraArgs, "--gateway-addr", gateway, "--master-key-file", masterKey, "--outbound-allow", "127.0.0.0/8")
 	})
 	admin, files := adminOf(t, c), exported(t, p.url)

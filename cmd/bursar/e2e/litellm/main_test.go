@@ -164,7 +164,7 @@ func post(t *testing.T, url, body string, headers ...string) (*http.Response, er
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	return http.DefaultClient.Do(r)
+	return e2e.Send(http.DefaultClient, r)
 }
 
 func chat(model, prompt string, tokens int, stream bool) string {

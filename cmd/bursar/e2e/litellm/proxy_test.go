@@ -50,7 +50,7 @@ func newProxyRig(t *testing.T) *proxyRig {
 		t.Skip("set BURSAR_LITELLM to the litellm command, from pip install 'litellm[proxy]'")
 	}
 	port := e2e.FreePorts(t, 1)
-	r := &proxyRig{Cluster: e2e.StartCluster(t, 3, nil), provider: newProvider(t), url: "http://" + e2e.Loopback(port)}
+	r := &proxyRig{Cluster: e2e.StartCluster(t, 3, e2e.WithPrices), provider: newProvider(t), url: "http://" + e2e.Loopback(port)}
 	r.admin = adminOf(t, r.Cluster)
 	r.MustBursar(0, "account", "create", "acme", "Acme")
 	r.MustBursar(0, "entity-type", "set", "team")

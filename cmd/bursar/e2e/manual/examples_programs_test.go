@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // A program runs one example once, in the account that $ACCOUNT names. It adds what the example
@@ -48,6 +49,7 @@ func runGo(t *testing.T, verb string, args ...string) string {
 	cmd := exec.Command("go", append([]string{verb, "-buildvcs=false", "-ldflags=-s -w"}, args...)...)
 	cmd.Dir = docs + ".."
 	cmd.Env = append(cmd.Environ(), "BURSAR_PROGRAM="+e2e.Program(t), "TMPDIR="+e2e.DataDir(t), "GOTMPDIR="+t.TempDir())
+	cmd.Env = append(cmd.Env, suite.LessCollection)
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, output)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 	embedding  = "embedding.md" // a feature's page that is written as a guide
 )
 
-// Each guide starts from an empty install, after only the quick start's first two steps.
+// Each guide starts from an empty install, after only the quick start's first two steps. The small case has one.
 // One more reader follows them all in one shell, where what a guide leaves behind must not change the next.
 func TestTheGuidesWorkAsWritten(t *testing.T) {
 	e2e.NotShort(t)
@@ -40,7 +41,7 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			}
 		}
 	})
-	for _, guide := range guides {
+	for _, guide := range suite.Size(guides[:1], guides) {
 		t.Run(guide, func(t *testing.T) {
 			t.Parallel()
 			if lacksPython(read(t, guide)) {
@@ -201,6 +202,7 @@ func (r *reader) shell(script string) *e2e.Process {
 		"PATH=" + strings.Join(path, string(os.PathListSeparator)),
 		"PYTHONPATH=" + pythonClient,
 		"PYTHONDONTWRITEBYTECODE=1",
+		suite.LessCollection,
 		"BURSAR_CONFIG_DIR=" + filepath.Join(r.dir, "config"),
 		fmt.Sprint("BURSAR_BASE_PORT=", r.port),
 		"BURSAR_ENDPOINT=http://" + e2e.Loopback(r.port),

@@ -37,7 +37,7 @@ func TestOnlyANodeWithoutPeersOutlivesItsCertificate(t *testing.T) {
 	e2e.MakeCerts(t, dir, false, "node-1", "node-2")
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.UseTLS(dir) })
 	owner := map[string]string{"account": "ops", "account_name": "Ops", "email": "owner@example.test", "password": "seven quiet herons wade"}
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/setup", owner, nil); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/setup", owner, nil); err != nil {
 		t.Fatal(err)
 	}
 	c.StopAll()

@@ -34,7 +34,10 @@ func mustDo(t *testing.T, errs ...error) {
 }
 
 func TestANodeIsAsTheReferenceSays(t *testing.T) {
-	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = []string{"--gateway-addr", e2e.Loopback(e2e.FreePorts(t, 1))} })
+	c := e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
+		n.ExtraArgs = []string{"--gateway-addr", e2e.Loopback(e2e.FreePorts(t, 1))}
+	})
 	c.MakeTeam("team", 100)
 	t.Run("responses", func(t *testing.T) { responses(t, c.In(t)) })
 	t.Run("metrics", func(t *testing.T) { metrics(t, c.In(t)) })

@@ -60,15 +60,12 @@ type recording struct {
 }
 
 // eachRecording runs f for each directory below releasedDir with one of the endings.
+// The small case has only the last release.
 func eachRecording(t *testing.T, endings []string, f func(t *testing.T, dir string)) {
 	if found, err := os.ReadDir(releasedDir); err != nil || len(found) != len(recordings) {
 		t.Fatalf("%s has %d recordings, and the list has %d: %v", releasedDir, len(found), len(recordings), err)
 	}
-	names := recordings
-	if !suite.Full() {
-		names = []string{recordings[0], lastRelease}
-	}
-	eachOf(t, names, endings, f)
+	eachOf(t, suite.Size([]string{lastRelease}, recordings), endings, f)
 }
 
 // eachOf is eachRecording for some recordings, however long the run is.
@@ -93,7 +90,8 @@ func releasedCluster(t *testing.T) *e2e.Cluster {
 func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
-	eachRecording(t, endings, func(t *testing.T, dir string) {
+	releases := suite.Size([]string{recordings[0], lastRelease}, recordings)
+	eachOf(t, releases, suite.Size([]string{killed}, endings), func(t *testing.T, dir string) {
 		t.Parallel()
 		c := releasedCluster(t)
 		unpack(t, filepath.Join(dir, "nodes.tar.gz"), c.Dir)
@@ -105,7 +103,8 @@ func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
 		for i := range c.Nodes {
 			awaitVersion(c, i, schema.LatestVersion)
 		}
-		for _, i := range []int{0, 2, 3} { // it was behind; it was ahead; it had nothing
+		const wasBehind, wasAhead, hadNothing = 0, 2, 3
+		for _, i := range suite.Size([]int{wasBehind, hadNothing}, []int{wasBehind, wasAhead, hadNothing}) {
 			compareResponses(c, i, dir)
 		}
 		awaitOutboxEvent(c)
@@ -358,7 +357,7 @@ func useAsBefore(c *e2e.Cluster, dir string) {
 	}
 	if recorded.Key != "" {
 		checks[client.CodeModelBlocked] = client.CheckRequest{Key: recorded.Key, Model: "x-1"}
-		if err := c.Call(http.MethodPost, admin+"/v1/session", recordedPerson, nil); err != nil {
+		if err := c.Insist(http.MethodPost, admin+"/v1/session", recordedPerson, nil); err != nil {
 			t.Errorf("the old password: %v", err)
 		}
 		c.MustBursar(0, "audit", "verify", "--checkpoint", filepath.Join(dir, "checkpoint"), "--key", filepath.Join(dir, "checkpoint.key"))

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // eachReleasedProgram runs f with each binary that BURSAR_RELEASED_BIN lists. .ci/run full builds them.
@@ -82,7 +83,7 @@ func (c *caller) run(ctx context.Context, workers int) {
 		all.Go(func() {
 			for ctx.Err() == nil {
 				c.call(context.WithoutCancel(ctx))
-				time.Sleep(5 * time.Millisecond)
+				time.Sleep(suite.Size(50*time.Millisecond, 5*time.Millisecond))
 			}
 		})
 	}
