@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 var since = time.Date(2026, 10, 14, 0, 0, 0, 0, time.UTC)
@@ -101,7 +103,7 @@ func TestEventsAreTheSameHoweverTheyAreAskedFor(t *testing.T) {
 
 // The browser tests have this size.
 func TestASmallCompanyHasOverFiftySpendersOnEveryDate(t *testing.T) {
-	for day := range 14 {
+	for day := range suite.Size(3, 14) {
 		c := New("acme", since.AddDate(0, 0, day), Size{People: 48, Calls: 4_000})
 		spenders := map[string]bool{}
 		for _, x := range history(c, 14) {

@@ -18,7 +18,9 @@ func TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing(t *testing.T) {
 	programs, temporary := t.TempDir(), t.TempDir()
 	for name, source := range map[string]string{"compare": ".", "bursar": "../../cmd/bursar"} {
 		// `go run` keeps executables in the build cache, so the process tests share this link.
-		if out, err := exec.Command("go", "run", "-exec", "cp", source, filepath.Join(programs, name)).CombinedOutput(); err != nil {
+		build := exec.Command("go", "run", "-exec", "cp", source, filepath.Join(programs, name))
+		build.Env = append(build.Environ(), suite.LessCollection)
+		if out, err := build.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}

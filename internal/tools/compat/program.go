@@ -16,6 +16,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 const (
@@ -67,6 +69,7 @@ func build(ctx context.Context, dir, scratch string) (string, error) {
 	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./cmd/bursar")
 	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), suite.LessCollection)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building %s: %w\n%s", dir, err, out)
 	}

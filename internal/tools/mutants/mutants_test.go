@@ -17,6 +17,7 @@ const root = "../../.."
 // The table must not rot: each bug still has its place, and its test exists.
 func TestEveryBugCanBePlanted(t *testing.T) {
 	names := map[string]bool{}
+	tests := map[string]map[string]bool{} // by package
 	for _, b := range bugs {
 		t.Run(b.name, func(t *testing.T) {
 			if names[b.name] || b.breaks == "" {
@@ -27,10 +28,13 @@ func TestEveryBugCanBePlanted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := parser.ParseFile(token.NewFileSet(), b.file, mutated, 0); err != nil {
+			if _, err := parser.ParseFile(token.NewFileSet(), b.file, mutated, parser.SkipObjectResolution); err != nil {
 				t.Errorf("it is not Go: %v", err)
 			}
-			if !hasTest(t, filepath.Join(root, b.pkg()), b.test) {
+			if tests[b.pkg()] == nil {
+				tests[b.pkg()] = testsIn(t, filepath.Join(root, b.pkg()))
+			}
+			if !tests[b.pkg()][b.test] {
 				t.Errorf("%s has no %s", b.pkg(), b.test)
 			}
 		})
@@ -40,22 +44,26 @@ func TestEveryBugCanBePlanted(t *testing.T) {
 	}
 }
 
-func hasTest(t *testing.T, dir, name string) bool {
+// testsIn returns the names of a folder's tests.
+func testsIn(t *testing.T, dir string) map[string]bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	names := map[string]bool{}
 	for _, f := range files {
 		data, err := os.ReadFile(f)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(string(data), "func "+name+"(t *testing.T)") {
-			return true
+		for line := range strings.Lines(string(data)) {
+			if head, _, isTest := strings.Cut(line, "(t *testing.T)"); isTest {
+				names[strings.TrimPrefix(head, "func ")] = true
+			}
 		}
 	}
-	return false
+	return names
 }
 
 // TestPlantedBugsAreCaught plants the bugs whose name matches BURSAR_MUTANTS ("." for all).
