@@ -2,6 +2,7 @@ package doclinks
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -49,8 +50,12 @@ func TestUnpublishedAddressesAreFound(t *testing.T) {
 }
 
 func TestTheREADMELeadsWithCommandsThatWorkInACheckout(t *testing.T) {
-	commands := regexp.MustCompile(`(?m)^\$ (.*?)(?: +#.*)?$`).FindAllStringSubmatch(read(t, "README.md"), 2)
-	if len(commands) < 2 || commands[0][1] != "go run ./cmd/bursar dev" || commands[1][1] != "go test ./..." {
+	var commands []string
+	for _, match := range regexp.MustCompile(`(?m)^\$ (.*?)(?: +#.*)?$`).FindAllStringSubmatch(read(t, "README.md"), 3) {
+		commands = append(commands, match[1])
+	}
+	// One setting for both go commands lets them share their compiled packages.
+	if !slices.Equal(commands, []string{"export CGO_ENABLED=0", "go run ./cmd/bursar dev", "go test ./..."}) {
 		t.Errorf("the README's first commands are %q", commands)
 	}
 }
