@@ -112,7 +112,15 @@ func accountRange(prefix []byte, account string) (lower, upper []byte) {
 
 // sift shows forget the rows of a range that follow the cursor, and deletes those for which it returns true. Their keys
 // are cut at skip. A row without a value is T's zero.
+//
+//go:noinline
 func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, key string, row *T) bool) (finished bool) {
+	newRow := func() any { return new(T) }
+	return p.siftAny(skip, lower, upper, newRow, func(key string, row any) bool { return forget(p, key, row.(*T)) })
+}
+
+// siftAny is the part of sift that is compiled only once.
+func (p *Purge) siftAny(skip int, lower, upper []byte, newRow func() any, forget func(key string, row any) bool) (finished bool) {
 	if p.deletion.After != nil {
 		lower = schema.KeyAfter(p.deletion.After)
 	}
@@ -130,7 +138,7 @@ func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, 
 		if p.work <= 0 {
 			return false
 		}
-		row := new(T)
+		row := newRow()
 		if len(r.value) > 0 {
 			if err := schema.DecodeValue(r.value, row); err != nil {
 				p.t.fail(fmt.Errorf("key %q: %w", r.key, err))
@@ -138,7 +146,7 @@ func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, 
 			}
 		}
 		p.deletion.After = r.key
-		if forget(p, string(r.key[skip:]), row) {
+		if forget(string(r.key[skip:]), row) {
 			p.t.del(r.key)
 			p.work -= purgeRowWork
 		} else {

@@ -12,6 +12,9 @@ type entryKind struct {
 	apply  func(*txn, Body) *schema.Error
 }
 
+// on is compiled anew for each command. Inlining it would make two more copies.
+//
+//go:noinline
 func on[T Body](apply func(*txn, T) *schema.Error) entryKind {
 	return entryKind{decodeBody[T], func(t *txn, b Body) *schema.Error { return apply(t, b.(T)) }}
 }

@@ -94,7 +94,14 @@ type Done struct {
 
 // Handle registers f as the handler of rt; see register for what its input and output may have.
 func Handle[I, O any](a *API, rt Route, f func(context.Context, *I) (*O, error)) {
-	Register(a, &rt, a.Operation(&rt), f)
+	a.handle(rt, f)
+}
+
+// handle is the part of Handle that is compiled only once.
+//
+//go:noinline
+func (a *API) handle(rt Route, handler any) {
+	a.register(&rt, new(a.Operation(&rt)), handler)
 }
 
 // Operation begins the document's part of a route.

@@ -27,12 +27,9 @@ import (
 // The fields of an output have the tag header. The field Body is the body of the answer. An output without
 // one is a 204. An output of type stream writes the answer itself.
 //
-// This function is all that is compiled anew for each operation. huma.Register does the same and is
-// generic as a whole: it was two thirds of this package's code.
+// Register is generic only to check the handler's type, because generic code is compiled anew for each operation.
 func Register[I, O any](a *API, rt *Route, op huma.Operation, f func(context.Context, *I) (*O, error)) {
-	a.register(rt, &op, reflect.TypeFor[I](), reflect.TypeFor[O](), func(ctx context.Context, in any) (any, error) {
-		return f(ctx, in.(*I))
-	})
+	a.register(rt, &op, f)
 }
 
 // Stream is an answer that its handler writes itself, as a long one.
@@ -46,7 +43,10 @@ func NewStream(write http.HandlerFunc) *Stream { return &Stream{write} }
 // ServeHTTP writes the response.
 func (s *Stream) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.write(w, r) }
 
-func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f func(context.Context, any) (any, error)) {
+// register adds an operation whose handler is a func(context.Context, *I) (*O, error).
+func (a *API) register(rt *Route, op *huma.Operation, handler any) {
+	f := reflect.ValueOf(handler)
+	in, out := f.Type().In(1).Elem(), f.Type().Out(0).Elem()
 	input, output := a.bindInput(op, in), a.bindOutput(op, out)
 	if a.borrowed {
 		op = a.documented(op.Method, op.Path)
@@ -75,7 +75,9 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 				return nil, err
 			}
 			a.useBookedAddresses(r.PathValue("account"), given)
-			return f(ctx, given)
+			results := f.Call([]reflect.Value{reflect.ValueOf(ctx), reflect.ValueOf(given)})
+			err, _ = results[1].Interface().(error)
+			return results[0].Interface(), err
 		}
 		var made any
 		if rt.Method == http.MethodPut {

@@ -218,7 +218,7 @@ func ReadConfiguration(path string) (*yaml.Node, error) {
 // DecodeConfiguration converts a parsed file to API types. One error lists the mistakes in all the file's values.
 func DecodeConfiguration(ctx context.Context, s *cli.Conn, doc *yaml.Node) (*configuration, error) {
 	file := &configuration{marks: entryMarks{}}
-	return file, (&fileReader{Conn: s, marks: file.marks}).readFile(ctx, doc, change.Of[configuration](), file)
+	return file, (&fileReader{conn: s, marks: file.marks}).readFile(ctx, doc, change.Of[configuration](), file)
 }
 
 // PutAccount creates or updates an account. If no name is given, the account must exist, and keeps its stored name.

@@ -25,7 +25,7 @@ import (
 // fileCheck finds the errors in a configuration file before anything is written. It checks amounts, periods, IDs and
 // environment variables, and that each referenced object is in the file or the cluster. fileCheck never writes.
 type fileCheck struct {
-	*cli.Conn
+	conn     *cli.Conn
 	part     section                   // part is the section of the file that is being checked.
 	ids      map[[2]string]*references // ids holds the known IDs by account and resource type.
 	accounts map[string]bool           // accounts marks checked accounts; a file may list one twice.
@@ -35,7 +35,7 @@ type fileCheck struct {
 
 // check returns all the mistakes in the file as one cli.UsageError, or nil if the file is valid.
 func (f *configuration) check(ctx context.Context, s *cli.Conn) error {
-	c := &fileCheck{Conn: s.Quiet(), ids: map[[2]string]*references{}, accounts: map[string]bool{}, marks: f.marks}
+	c := &fileCheck{conn: s.Quiet(), ids: map[[2]string]*references{}, accounts: map[string]bool{}, marks: f.marks}
 	c.section(ctx, sectionOf(f))
 	if len(c.problems) == 0 {
 		return nil
@@ -168,7 +168,7 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 	r := &references{declared: map[string]bool{}}
 	c.ids[[2]string{account, key}] = r
 	r.stored = sync.OnceValue(func() bool {
-		all, err := storedObjects(ctx, c.Conn, kindOf(key), account, 0)
+		all, err := storedObjects(ctx, c.conn, kindOf(key), account, 0)
 		for _, x := range all {
 			r.declared[idOf(x)] = true
 		}
@@ -177,7 +177,7 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 	})
 	if key == "entities" {
 		r.declared[account] = true
-		r.get = func(id string) error { _, err := c.Entity(ctx, account, id); return err }
+		r.get = func(id string) error { _, err := c.conn.Entity(ctx, account, id); return err }
 	}
 	return r
 }
@@ -228,7 +228,7 @@ func (c *fileCheck) entityType(_ context.Context, where string, t *client.Entity
 
 func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEntry) {
 	if isFirst := !c.accounts[a.ID]; isFirst && a.Name == "" {
-		if _, err := c.Account(ctx, a.ID); errors.Is(err, client.ErrNotFound) {
+		if _, err := c.conn.Account(ctx, a.ID); errors.Is(err, client.ErrNotFound) {
 			c.add(where, message.New("This account does not exist. To create it, give it a name."))
 		}
 	}
@@ -249,7 +249,7 @@ func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) 
 
 func (c *fileCheck) defaultEntry(ctx context.Context, where string, d *defaultEntry) {
 	c.fields(where, func(f *schema.Faults) { f.Thresholds("alert_thresholds", d.AlertThresholds) })
-	_, err := d.budgets(ctx, c.Conn)
+	_, err := d.budgets(ctx, c.conn)
 	c.addUsage(where, err)
 	c.budgets(where, d.Budgets, d.Timezone)
 }

@@ -53,7 +53,7 @@ func (p place) in(name string) place {
 
 // fileReader decodes a configuration file into API types. It continues after a mistake, to report all mistakes at once.
 type fileReader struct {
-	*cli.Conn
+	conn     *cli.Conn
 	line     int        // line is the number of the NDJSON line being decoded, or 0 for a YAML or JSON file.
 	marks    entryMarks // marks receives flags such as create_only. It is nil for NDJSON, which allows none.
 	problems []string
@@ -179,7 +179,7 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 	switch x := v.Addr().Interface().(type) {
 	// Later amounts in the file are parsed with the decimal places that this entry gives the metric.
 	case *client.Capability:
-		r.KnownCapabilities()[x.ID] = *x
+		r.conn.KnownCapabilities()[x.ID] = *x
 	case *client.Assignment:
 		x.NoBackfill = given["backfill"] && !x.Backfill
 	}
@@ -228,13 +228,13 @@ func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, 
 	if n.Kind != yaml.ScalarNode {
 		return cli.UsageError{Err: message.New("This must be an amount, such as 250.00.")}
 	}
-	capability, err := r.CapabilityByID(ctx, metric)
+	capability, err := r.conn.CapabilityByID(ctx, metric)
 	isUnlimited := v.Kind() == reflect.Pointer && n.Value == cli.Unlimited
 	if err != nil || isUnlimited {
 		return err
 	}
 	value, err := cli.ParseAmount(cli.PlainAmount(n.Value, capability.Decimals), capability.Decimals)
-	r.WarnOfThousands(r.lineOf(n), n.Value, capability.Decimals)
+	r.conn.WarnOfThousands(r.lineOf(n), n.Value, capability.Decimals)
 	if v.Kind() == reflect.Pointer {
 		v.Set(reflect.ValueOf(&value))
 	} else {
@@ -251,14 +251,14 @@ func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err
 	case *client.Cadence:
 		*x = client.ParseCadence(n.Value)
 	case *client.Budget:
-		*x, err = r.ParseBudget(ctx, n.Value, r.lineOf(n))
+		*x, err = r.conn.ParseBudget(ctx, n.Value, r.lineOf(n))
 	case *client.PlanAllowance:
 		var read *client.PlanAllowance
-		if read, err = r.ParseAllowance(ctx, n.Value, r.lineOf(n)); err == nil {
+		if read, err = r.conn.ParseAllowance(ctx, n.Value, r.lineOf(n)); err == nil {
 			*x = *read
 		}
 	case *client.RateLimit:
-		*x, err = r.ParseRate(ctx, n.Value)
+		*x, err = r.conn.ParseRate(ctx, n.Value)
 	default:
 		err = cli.UsageError{Err: message.New("This must be an object with fields, not a single value.")}
 	}

@@ -146,6 +146,8 @@ type source struct {
 var errLongList = message.New("The cluster's configuration is very large, so only part of it was compared with the file. To compare everything, use --dry-run --prune.")
 
 // collect reads a list into a slice. If the list has over s.MaxListed items, it returns that many with errLongList.
+//
+//go:noinline
 func collect[T any](s *cli.Conn, list iter.Seq2[T, error]) (all []T, _ error) {
 	for item, err := range list {
 		if err != nil {
@@ -160,8 +162,10 @@ func collect[T any](s *cli.Conn, list iter.Seq2[T, error]) (all []T, _ error) {
 }
 
 // The functions below adapt typed functions, mostly the API client's methods, to the function fields of the struct
-// kind, which take objects of any type.
+// kind, which take objects of any type. They are compiled anew for each type, and the directive go:noinline keeps the
+// compiler from making more copies.
 
+//go:noinline
 func listOf[T any](list func(*cli.Conn, context.Context, string) iter.Seq2[T, error]) source {
 	return sliceOf(func(s *cli.Conn, ctx context.Context, account string) ([]T, error) {
 		return collect(s, list(s, ctx, account))
@@ -169,6 +173,8 @@ func listOf[T any](list func(*cli.Conn, context.Context, string) iter.Seq2[T, er
 }
 
 // listByEntity adapts an API list that can be filtered by entity. The entity "" means all entities.
+//
+//go:noinline
 func listByEntity[T any](list func(*cli.Conn, context.Context, string, string) iter.Seq2[T, error]) source {
 	at := func(entity string) source {
 		return listOf(func(s *cli.Conn, ctx context.Context, account string) iter.Seq2[T, error] {
@@ -180,6 +186,7 @@ func listByEntity[T any](list func(*cli.Conn, context.Context, string, string) i
 	return all
 }
 
+//go:noinline
 func sliceOf[T any](list func(*cli.Conn, context.Context, string) ([]T, error)) source {
 	return source{Declare: change.Of[T], List: func(s *cli.Conn, ctx context.Context, account string) ([]any, error) {
 		all, err := list(s, ctx, account)
@@ -191,6 +198,7 @@ func listOfCluster[T any](list func(*cli.Conn, context.Context) iter.Seq2[T, err
 	return listOf(func(s *cli.Conn, ctx context.Context, _ string) iter.Seq2[T, error] { return list(s, ctx) })
 }
 
+//go:noinline
 func oneOf[T any](get func(*cli.Conn, context.Context, string) (T, error)) source {
 	return source{Declare: change.Of[T], isSingle: true,
 		List: func(s *cli.Conn, ctx context.Context, account string) ([]any, error) {
@@ -205,6 +213,7 @@ func oneOf[T any](get func(*cli.Conn, context.Context, string) (T, error)) sourc
 		}}
 }
 
+//go:noinline
 func typed[Receiver, T, Result any](f func(Receiver, context.Context, *T) Result) func(Receiver, context.Context, any) Result {
 	return func(r Receiver, ctx context.Context, x any) Result { return f(r, ctx, x.(*T)) }
 }
@@ -213,10 +222,12 @@ func valuesOf[T any](all []any) []T { return cli.Mapped(all, func(x any) T { ret
 
 func omitIf[T any](f func(*T) bool) func(any) bool { return func(x any) bool { return f(x.(*T)) } }
 
+//go:noinline
 func checkBy[T any](f func(*fileCheck, context.Context, string, *T)) func(*fileCheck, context.Context, string, any) {
 	return func(c *fileCheck, ctx context.Context, where string, x any) { f(c, ctx, where, x.(*T)) }
 }
 
+//go:noinline
 func putBy[T any](
 	put func(*cli.Conn, context.Context, string, T) (T, error),
 ) func(*fileWriter, context.Context, any) error {
@@ -233,6 +244,8 @@ func putBy[T any](
 type listWriter func(w *fileWriter, ctx context.Context, k *kind) error
 
 // batchesOf returns a function that writes a list in bulk requests of up to MaxBulk items. Each request is atomic.
+//
+//go:noinline
 func batchesOf[T any](put func(*cli.Conn, context.Context, string, []T) ([]T, error)) listWriter {
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
 		entries, err := w.entriesToWrite(ctx, k)

@@ -214,7 +214,7 @@ func (r *lineReader) decode(ctx context.Context, text []byte, declared *change.S
 		return nil, err
 	}
 	l := new(configurationLine)
-	return l, (&fileReader{Conn: r.s, line: r.line}).readFile(ctx, doc, declared, l)
+	return l, (&fileReader{conn: r.s, line: r.line}).readFile(ctx, doc, declared, l)
 }
 
 // errWriting stops the decoding of an NDJSON file after a write has failed.

@@ -130,9 +130,9 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 	if len(a.rows()) == 0 {
 		return
 	}
-	ready, waiting := a.splitMembers(ctx, c.Conn)
+	ready, waiting := a.splitMembers(ctx, c.conn)
 	if len(ready) > 0 {
-		_, err := c.ImportMembers(ctx, a.ID, client.MemberImport{Members: ready, DryRun: true})
+		_, err := c.conn.ImportMembers(ctx, a.ID, client.MemberImport{Members: ready, DryRun: true})
 		if problem, ok := errors.AsType[*client.Problem](err); ok && len(problem.Errors) > 0 {
 			for _, row := range problem.Errors {
 				c.add(in+": members", errors.New(row.Message))

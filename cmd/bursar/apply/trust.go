@@ -60,7 +60,7 @@ func (c *fileCheck) trust(ctx context.Context, where string, t *trustEntry) {
 	_, err := t.wire()
 	c.add(where, err)
 	if !slices.ContainsFunc(a.Keys, func(k client.Key) bool { return k.Entity+"/"+k.Name == t.Key }) {
-		_, err = keyNamed(ctx, c.Conn, a.ID, t.Key)
+		_, err = keyNamed(ctx, c.conn, a.ID, t.Key)
 		c.addUsage(where, err)
 	}
 }

@@ -45,7 +45,7 @@ func TestAFileMayNotHaveAnUnsafeTrust(t *testing.T) {
 		{"new", "ref", "refs/heads/main", true},
 		{"new", "repository_owner_id", "123", false},
 	} {
-		check := &fileCheck{Conn: s}
+		check := &fileCheck{conn: s}
 		check.part = sectionOf(&accountEntry{ID: "acme"})
 		check.trust(t.Context(), "trust", &trustEntry{ID: c.id, Issuer: gitHubIssuer, Audience: "a", Key: "key_1", Claims: map[string]string{c.claim: c.pattern}})
 		if got := fmt.Sprint(check.problems); strings.Contains(got, "whose tokens to accept") != c.refused {

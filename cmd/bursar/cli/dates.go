@@ -189,24 +189,24 @@ var timeColumns = []string{"PERIOD STARTED", "PERIOD STARTS", "PERIOD ENDED", "P
 	"DELETED", "FINISHED", "IMPORTED", "LAST HEARD", "REFRESHED", "SINCE",
 	"AT", "FROM", "UNTIL", "EXPIRES", "RESETS", "RENEWS", "CREATED", "FINALIZED", "LAST CALL", "LAST USED", "LAST RUN", "NEXT", "FIRST", "PURGE AT"}
 
-// InZone returns the table columns, changed to show times in the time zone of the command's account.
-func InZone[R any](s *Conn, columns []Column[R]) []Column[R] {
-	if s.NamedAccount == "" || !slices.ContainsFunc(columns,
-		func(c Column[R]) bool { return slices.Contains(timeColumns, c.Title) }) {
+// inZone returns the table columns, changed to show times in the time zone of the command's account.
+func inZone(s *Conn, columns []filledColumn) []filledColumn {
+	holdsTimes := func(c filledColumn) bool { return slices.Contains(timeColumns, c.title) }
+	if s.NamedAccount == "" || !slices.ContainsFunc(columns, holdsTimes) {
 		return columns
 	}
 	// On an error the zone is UTC, which is still correct, because each time is printed with its offset.
 	zone, _ := s.ZoneOf(context.Background(), s.NamedAccount)
-	return Mapped(columns, func(c Column[R]) Column[R] {
-		if inUTC := c.Cell; slices.Contains(timeColumns, c.Title) {
-			c.Cell = func(row R) string {
-				// A time at or after period.MaxTime stays in UTC, because RFC 3339 cannot show a local year of 10000.
-				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil && t.UnixMilli() < period.MaxTime {
-					return t.In(zone.Location()).Format(time.RFC3339)
-				}
-				return inUTC(row)
+	for _, c := range columns {
+		if !holdsTimes(c) {
+			continue
+		}
+		for i, inUTC := range c.cells {
+			// A time at or after period.MaxTime stays in UTC, because RFC 3339 cannot show a local year of 10000.
+			if t, err := time.Parse(time.RFC3339, inUTC); err == nil && t.UnixMilli() < period.MaxTime {
+				c.cells[i] = t.In(zone.Location()).Format(time.RFC3339)
 			}
 		}
-		return c
-	})
+	}
+	return columns
 }

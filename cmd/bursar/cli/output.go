@@ -13,7 +13,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
@@ -35,25 +34,60 @@ type Column[T any] struct {
 	AtTerminal func(T) string // AtTerminal, if not nil, replaces Cell at a terminal. Scripts still get Cell.
 }
 
+// The generic functions of this file are compiled anew for each type of row, so they leave the work to functions that
+// are not generic. The directive go:noinline keeps the compiler from making more copies.
+
 // WriteTable writes rows as an aligned table. It escapes control characters, so that data cannot control the terminal.
 func WriteTable[T any](w io.Writer, columns []Column[T], rows []T) error {
-	columns = slices.DeleteFunc(slices.Clone(columns), func(c Column[T]) bool {
-		return c.Optional && !slices.ContainsFunc(rows, func(row T) bool { return c.Cell(row) != "" })
-	})
-	if node.IsTerminal(w) { // Piped output keeps its columns and titles, because scripts parse it.
-		columns = forPeople(columns, rows)
-	}
-	cells := make([][]string, len(rows)+1)
-	for _, c := range columns {
-		cells[0] = append(cells[0], c.Title)
-	}
-	for i, row := range rows {
-		for _, c := range columns {
-			cells[i+1] = append(cells[i+1], Visible(c.Cell(row)))
+	return writeColumns(w, fillColumns(w, columns, rows), len(rows))
+}
+
+// WriteTableInZone is like WriteTable, but shows times in the time zone of the command's account.
+func WriteTableInZone[T any](s *Conn, columns []Column[T], rows []T) error {
+	return writeColumns(s.Out, inZone(s, fillColumns(s.Out, columns, rows)), len(rows))
+}
+
+// filledColumn is a Column together with the text of its cells.
+type filledColumn struct {
+	title            string
+	number, optional bool
+	cells            []string
+	terminalCells    []string // terminalCells is nil unless Column.AtTerminal applies.
+}
+
+// fillColumns computes the cells of a table that will be written to w.
+//
+//go:noinline
+func fillColumns[T any](w io.Writer, columns []Column[T], rows []T) []filledColumn {
+	atTerminal := node.IsTerminal(w)
+	filled := make([]filledColumn, len(columns))
+	for i, c := range columns {
+		filled[i] = filledColumn{title: c.Title, number: c.Number, optional: c.Optional}
+		for _, row := range rows {
+			filled[i].cells = append(filled[i].cells, c.Cell(row))
+			if atTerminal && c.AtTerminal != nil {
+				filled[i].terminalCells = append(filled[i].terminalCells, c.AtTerminal(row))
+			}
 		}
 	}
+	return filled
+}
+
+// writeColumns writes a table with the given number of rows.
+func writeColumns(w io.Writer, columns []filledColumn, rows int) error {
+	columns = slices.DeleteFunc(columns, func(c filledColumn) bool {
+		return c.optional && !slices.ContainsFunc(c.cells, func(cell string) bool { return cell != "" })
+	})
+	if node.IsTerminal(w) { // Piped output keeps its columns and titles, because scripts parse it.
+		columns = forPeople(columns)
+	}
+	cells := make([][]string, rows+1)
 	for j, c := range columns {
-		if c.Number {
+		cells[0] = append(cells[0], c.title)
+		for i, cell := range c.cells {
+			cells[i+1] = append(cells[i+1], Visible(cell))
+		}
+		if c.number {
 			alignRight(cells, j)
 		}
 	}
@@ -82,67 +116,90 @@ func WriteJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// Printer prints API responses of type T in the format that --output selects: JSON, or a table with rows of type R. The
-// methods take an error too, so that the results of an API call can be passed directly.
-type Printer[T, R any] struct {
-	s       *Conn
-	columns []Column[R]
-	row     func(T) R
+// Printer prints API responses of type T in the format that --output selects: JSON, or a table. Its functions take an
+// error too, so that the results of an API call can be passed directly. They return that error if it is not nil.
+//
+// The functions are fields, because the compiler makes four copies of each method for each type.
+type Printer[T any] struct {
+	// One prints a single API response.
+	One func(answer T, err error) error
+	// List prints a list of API responses.
+	List func(answers []T, err error) error
+	// Part is like List, but marks JSON output as truncated if the items are only the start of a longer list.
+	Part func(answers []T, truncated bool, err error) error
+	// All fetches every page of a list and prints the items.
+	All func(pages iter.Seq2[T, error]) error
+	// UpTo prints at most limit items, or all items if limit is 0. It tells the user if the list was truncated.
+	UpTo func(pages iter.Seq2[T, error], limit int) error
 }
 
 // Table returns a Printer that uses each API response directly as a table row.
-func Table[T any](s *Conn, columns []Column[T]) Printer[T, T] {
-	return TableOf(s, columns, func(t T) T { return t })
+//
+//go:noinline
+func Table[T any](s *Conn, columns []Column[T]) Printer[T] {
+	return newPrinter(s, func(answers []T) error { return WriteTableInZone(s, columns, answers) })
 }
 
 // TableOf returns a Printer that converts each API response to a table row with the row function.
-func TableOf[T, R any](s *Conn, columns []Column[R], row func(T) R) Printer[T, R] {
-	return Printer[T, R]{s, columns, row}
+//
+//go:noinline
+func TableOf[T, R any](s *Conn, columns []Column[R], row func(T) R) Printer[T] {
+	return newPrinter(s, func(answers []T) error { return WriteTableInZone(s, columns, Mapped(answers, row)) })
 }
 
-// One prints a single API response, or returns err if the call failed.
-func (p Printer[T, R]) One(answer T, err error) error {
-	if err != nil {
-		return err
+//go:noinline
+func newPrinter[T any](s *Conn, writeTable func([]T) error) Printer[T] {
+	p := new(Printer[T])
+	p.One = func(answer T, err error) error {
+		if err == nil && s.Format == OutputJSON {
+			return WriteJSON(s.Out, answer)
+		}
+		return p.List([]T{answer}, err)
 	}
-	if p.s.Format == OutputJSON {
-		return WriteJSON(p.s.Out, answer)
-	}
-	return WriteTable(p.s.Out, InZone(p.s, p.columns), []R{p.row(answer)})
-}
-
-// List prints a list of API responses, or returns err if the call failed.
-func (p Printer[T, R]) List(answers []T, err error) error {
-	if err != nil {
-		return err
-	}
-	if p.s.Format == OutputJSON {
-		if answers == nil {
+	p.Part = func(answers []T, truncated bool, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case s.Format != OutputJSON:
+			return writeTable(answers)
+		case answers == nil:
 			answers = []T{}
 		}
-		return WriteJSON(p.s.Out, client.List[T]{Items: answers})
+		return WriteJSON(s.Out, printedList{Items: answers, Truncated: truncated})
 	}
-	return WriteTable(p.s.Out, InZone(p.s, p.columns), Mapped(answers, p.row))
+	p.List = func(answers []T, err error) error { return p.Part(answers, false, err) }
+	p.UpTo = func(pages iter.Seq2[T, error], limit int) error { return p.Part(FirstOf(s, pages, limit)) }
+	p.All = func(pages iter.Seq2[T, error]) error { return p.UpTo(pages, 0) }
+	return *p
 }
 
-// All fetches every page of a list and prints the items.
-func (p Printer[T, R]) All(pages iter.Seq2[T, error]) error { return p.List(client.Collect(pages)) }
-
-// UpTo prints at most limit items, or all items if limit is 0. It tells the user if the list was truncated.
-func (p Printer[T, R]) UpTo(pages iter.Seq2[T, error], limit int) error {
-	answers, cut, err := FirstOf(p.s, pages, limit)
-	return p.Part(answers, cut, err)
+// printedList is the JSON output of a list. It has the fields of client.List, and Next is always null.
+type printedList struct {
+	Items     any     `json:"items"`
+	Next      *string `json:"next"`
+	Truncated bool    `json:"truncated,omitempty"`
 }
 
-// Part is like List, but marks JSON output as truncated if the items are only the start of a longer list.
-func (p Printer[T, R]) Part(answers []T, truncated bool, err error) error {
-	if !truncated || p.s.Format != OutputJSON {
-		return p.List(answers, err)
+// FirstOf collects up to limit items, or all if limit is 0. If more items exist, it prints a note and sets truncated.
+//
+//go:noinline
+func FirstOf[T any](s *Conn, pages iter.Seq2[T, error], limit int) (items []T, truncated bool, err error) {
+	for item, err := range pages {
+		if err != nil {
+			return nil, false, err
+		}
+		if limit > 0 && len(items) == limit {
+			noteMoreRows(s, limit)
+			return items, true, nil
+		}
+		items = append(items, item)
 	}
-	return WriteJSON(p.s.Out, struct {
-		client.List[T]
-		Truncated bool `json:"truncated"`
-	}{client.List[T]{Items: answers}, true})
+	return items, false, nil
+}
+
+//go:noinline
+func noteMoreRows(s *Conn, shown int) {
+	fmt.Fprintf(s.Warnings, "note: there are more rows than the %d shown; --limit 0 shows all\n", shown)
 }
 
 // First collects up to limit items from a sequence, or all items if limit is 0.
@@ -157,19 +214,6 @@ func First[T any](seq iter.Seq2[T, error], limit int) ([]T, error) {
 		}
 	}
 	return items, nil
-}
-
-// FirstOf collects up to limit items, or all if limit is 0. If more items exist, it prints a note and sets truncated.
-func FirstOf[T any](s *Conn, pages iter.Seq2[T, error], limit int) (items []T, truncated bool, err error) {
-	if limit <= 0 {
-		items, err = client.Collect(pages)
-		return items, false, err
-	}
-	if items, err = First(pages, limit+1); len(items) <= limit {
-		return items, false, err
-	}
-	fmt.Fprintf(s.Warnings, "note: there are more rows than the %d shown; --limit 0 shows all\n", limit)
-	return items[:limit], true, nil
 }
 
 // These constants are the default and maximum row counts for lists of recent items, which the API does not paginate.
@@ -199,6 +243,8 @@ func RecentOf[T any](s *Conn, limit int, read func(limit int) ([]T, error)) (ite
 }
 
 // Mapped returns the results of applying a function to each element of a slice.
+//
+//go:noinline
 func Mapped[S, T any](from []S, f func(S) T) []T {
 	out := make([]T, len(from))
 	for i, v := range from {

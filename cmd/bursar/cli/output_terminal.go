@@ -12,24 +12,23 @@ var manualsWords = map[string]string{
 }
 
 // forPeople adapts a table for a terminal: it drops empty columns, and gives older titles the documentation's terms.
-func forPeople[T any](columns []Column[T], rows []T) (shown []Column[T]) {
+func forPeople(columns []filledColumn) (shown []filledColumn) {
 	for _, c := range columns {
-		if c.AtTerminal != nil {
-			c.Cell = c.AtTerminal
+		if c.terminalCells != nil {
+			c.cells = c.terminalCells
 		}
-		isFilled := func(row T) bool { return Visible(c.Cell(row)) != Visible("") }
-		if len(rows) > 0 && !slices.ContainsFunc(rows, isFilled) {
+		isFilled := func(cell string) bool { return Visible(cell) != Visible("") }
+		if len(c.cells) > 0 && !slices.ContainsFunc(c.cells, isFilled) {
 			continue
 		}
 		// Reword a period such as "month from DATE": the date only aligns the resets, and does not delay the limit.
-		if c.Title == "EVERY" {
-			cadence := c.Cell
-			c.Cell = func(row T) string { return strings.Replace(cadence(row), " from ", ", aligned to ", 1) }
+		if c.title == "EVERY" {
+			c.cells = Mapped(c.cells, func(cell string) string { return strings.Replace(cell, " from ", ", aligned to ", 1) })
 		}
-		word := manualsWords[c.Title]
-		isTaken := slices.ContainsFunc(columns, func(other Column[T]) bool { return other.Title == word })
+		word := manualsWords[c.title]
+		isTaken := slices.ContainsFunc(columns, func(other filledColumn) bool { return other.title == word })
 		if !isTaken {
-			c.Title = cmp.Or(word, c.Title)
+			c.title = cmp.Or(word, c.title)
 		}
 		shown = append(shown, c)
 	}

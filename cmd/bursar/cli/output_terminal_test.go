@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +13,7 @@ func TestOnlyATerminalsTableIsTrimmed(t *testing.T) {
 		{Title: "SCOPE", Cell: func(string) string { return "" }},
 	}
 	rows := []string{"", "usd"}
-	titles := Mapped(forPeople(columns, rows), func(c Column[string]) string { return c.Title })
+	titles := Mapped(forPeople(fillColumns(io.Discard, columns, rows)), func(c filledColumn) string { return c.title })
 	if !slices.Equal(titles, []string{"METRIC"}) {
 		t.Errorf("a terminal shows %v", titles)
 	}

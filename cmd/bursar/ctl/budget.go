@@ -95,7 +95,7 @@ func describeThresholds(percent []int) string {
 	return strings.Join(parts, ",")
 }
 
-func assignmentTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Assignment, assignmentRow] {
+func assignmentTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Assignment] {
 	return cli.TableOf(s, assignmentColumns, func(a client.Assignment) assignmentRow {
 		return assignmentRow{Assignment: a, capability: s.Decimals(ctx, a.Capability)}
 	})

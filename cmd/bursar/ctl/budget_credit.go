@@ -52,7 +52,7 @@ var creditColumns = []cli.Column[creditRow]{
 	{Title: "REASON", Cell: func(r creditRow) string { return r.Reason }},
 }
 
-func creditTable(s *cli.Conn, c client.Capability) cli.Printer[client.CreditGrant, creditRow] {
+func creditTable(s *cli.Conn, c client.Capability) cli.Printer[client.CreditGrant] {
 	return cli.TableOf(s, creditColumns, func(g client.CreditGrant) creditRow { return creditRow{g, c} })
 }
 
@@ -182,7 +182,7 @@ func (c *creditEndCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-func debitTable(s *cli.Conn, c client.Capability) cli.Printer[client.CreditDebit, client.CreditDebit] {
+func debitTable(s *cli.Conn, c client.Capability) cli.Printer[client.CreditDebit] {
 	return cli.Table(s, []cli.Column[client.CreditDebit]{
 		{Title: "DEBIT", Cell: func(d client.CreditDebit) string { return d.ID }},
 		{Title: "AMOUNT", Number: true, Cell: func(d client.CreditDebit) string { return cli.FormatAmount(d.Amount, c.Decimals) }},

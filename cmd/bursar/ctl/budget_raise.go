@@ -36,7 +36,7 @@ var raiseColumns = []cli.Column[raiseRow]{
 }
 
 // raiseTable prints raises of an assignment of a capability.
-func raiseTable(s *cli.Conn, c client.Capability) cli.Printer[client.Raise, raiseRow] {
+func raiseTable(s *cli.Conn, c client.Capability) cli.Printer[client.Raise] {
 	return cli.TableOf(s, raiseColumns, func(r client.Raise) raiseRow { return raiseRow{r, c} })
 }
 

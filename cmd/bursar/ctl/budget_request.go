@@ -78,7 +78,7 @@ var requestColumns = []cli.Column[requestRow]{
 	{Title: "CALL", Cell: requestRow.call},
 }
 
-func requestTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Request, requestRow] {
+func requestTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Request] {
 	return cli.TableOf(s, requestColumns, func(r client.Request) requestRow { return requestRow{r, s.Decimals(ctx, r.Capability)} })
 }
 

@@ -80,7 +80,7 @@ func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 			plan = export.Plan(options)
 		}
-		m := &migration{Conn: s, account: c.Account, plan: plan, live: cli.NewProgress(k.Stderr)}
+		m := &migration{conn: s, account: c.Account, plan: plan, live: cli.NewProgress(k.Stderr)}
 		if err := m.compare(ctx); err != nil {
 			return err
 		}
@@ -138,8 +138,8 @@ var consequenceTitles = map[litellm.Consequence]string{
 // report begins with what follows for calls, the worst first.
 func (m *migration) report(dryRun bool) error {
 	notes := append([]litellm.Remark{}, m.plan.Notes...)
-	if litellm.SortNotes(notes); m.Format == cli.OutputJSON {
-		return cli.WriteJSON(m.Out, map[string]any{"dry_run": dryRun, "items": m.counts, "notes": notes})
+	if litellm.SortNotes(notes); m.conn.Format == cli.OutputJSON {
+		return cli.WriteJSON(m.conn.Out, map[string]any{"dry_run": dryRun, "items": m.counts, "notes": notes})
 	}
 	var text strings.Builder
 	for _, c := range litellm.Consequences {
@@ -160,6 +160,6 @@ func (m *migration) report(dryRun bool) error {
 	if dryRun {
 		end = "Dry run: nothing was written."
 	}
-	_, err := fmt.Fprintf(m.Out, "%s\n%s\n", &text, end)
+	_, err := fmt.Fprintf(m.conn.Out, "%s\n%s\n", &text, end)
 	return err
 }

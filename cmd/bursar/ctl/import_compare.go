@@ -30,7 +30,7 @@ import (
 // Invariant: a key is created disabled, and is enabled only when all budgets, spend and policies are in place.
 // A key that is disabled and was never changed is one that a run has not finished.
 type migration struct {
-	*cli.Conn
+	conn    *cli.Conn
 	account string
 	plan    *litellm.Plan
 	live    *cli.Progress
@@ -83,7 +83,7 @@ func missing[T any](m *migration, what string, planned []T, list iter.Seq2[T, er
 }
 
 func (m *migration) compare(ctx context.Context) error {
-	account, err := m.Account(ctx, m.account)
+	account, err := m.conn.Account(ctx, m.account)
 	if m.newAccount = errors.Is(err, client.ErrNotFound); err != nil && !m.newAccount {
 		return err
 	}
@@ -105,7 +105,7 @@ func (m *migration) comparePrices(ctx context.Context) error {
 		return nil
 	}
 	m.prices = slices.Clone(m.plan.Prices)
-	for have, err := range m.ModelPrices(ctx, client.ModelPriceFilter{Search: "litellm/", Source: client.SourceOverride}) {
+	for have, err := range m.conn.ModelPrices(ctx, client.ModelPriceFilter{Search: "litellm/", Source: client.SourceOverride}) {
 		if err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func (m *migration) comparePrices(ctx context.Context) error {
 func (m *migration) compareKeys(ctx context.Context) error {
 	found := map[string]client.KeyMatch{}
 	for batch := range slices.Chunk(m.plan.Keys, apply.MaxBulk) {
-		matches, err := m.LookUpKeys(ctx, cli.Mapped(batch, func(k litellm.Key) string { return k.SHA256 }))
+		matches, err := m.conn.LookUpKeys(ctx, cli.Mapped(batch, func(k litellm.Key) string { return k.SHA256 }))
 		if err != nil {
 			return message.New("Importing keys needs an admin token for all accounts: %w", err)
 		}
@@ -126,7 +126,7 @@ func (m *migration) compareKeys(ctx context.Context) error {
 			found[match.SHA256] = match
 		}
 	}
-	have, err := stored(m, m.Keys(ctx, m.account, ""), func(k client.Key) string { return k.ID })
+	have, err := stored(m, m.conn.Keys(ctx, m.account, ""), func(k client.Key) string { return k.ID })
 	m.keys = map[string]client.Key{}
 	for i := range m.plan.Keys {
 		k := &m.plan.Keys[i]
@@ -146,7 +146,7 @@ func (m *migration) compareKeys(ctx context.Context) error {
 }
 
 func (m *migration) compareEntities(ctx context.Context) error {
-	lacks, have, err := missing(m, "entities", m.plan.Entities, m.Entities(ctx, m.account), func(e client.Entity) string { return e.ID })
+	lacks, have, err := missing(m, "entities", m.plan.Entities, m.conn.Entities(ctx, m.account), func(e client.Entity) string { return e.ID })
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (m *migration) compareEntities(ctx context.Context) error {
 			m.problem("entity "+e.ID, "is archived in Bursar. Restore it with `bursar entity unarchive`, or remove it from the files that you are importing")
 		}
 	}
-	types, err := client.Collect(m.EntityTypes(ctx))
+	types, err := client.Collect(m.conn.EntityTypes(ctx))
 	for _, usual := range litellm.EntityTypes {
 		m.chooseType(usual, types, have)
 	}
@@ -202,7 +202,7 @@ func (m *migration) chooseType(usual string, types []client.EntityType, have map
 
 // ownBalances returns the account's budgets in usd that an import could have made, by litellm.Identity.
 func (m *migration) ownBalances(ctx context.Context) (map[string]client.Balance, error) {
-	return stored(m, m.Balances(ctx, m.account, client.AssignmentFilter{Capability: schema.CapUSD}), func(b client.Balance) string {
+	return stored(m, m.conn.Balances(ctx, m.account, client.AssignmentFilter{Capability: schema.CapUSD}), func(b client.Balance) string {
 		if b.Policy != "" || b.Default != "" || len(b.Scope) > 0 {
 			return ""
 		}
@@ -230,7 +230,7 @@ func (m *migration) compareBudgets(ctx context.Context) error {
 		}
 	}
 	if d := m.plan.EndUsers; d != nil {
-		if _, err = m.Default(ctx, m.account, d.ID); errors.Is(err, client.ErrNotFound) {
+		if _, err = m.conn.Default(ctx, m.account, d.ID); errors.Is(err, client.ErrNotFound) {
 			m.endUsers, err = d, nil
 			count.New += len(d.Budgets)
 		} else {
@@ -259,7 +259,7 @@ func (m *migration) allBudgets() []litellm.Budget {
 }
 
 func (m *migration) comparePolicies(ctx context.Context) error {
-	lacks, have, err := missing(m, "policies", m.plan.Policies, m.Policies(ctx, m.account), func(p client.Policy) string { return p.ID })
+	lacks, have, err := missing(m, "policies", m.plan.Policies, m.conn.Policies(ctx, m.account), func(p client.Policy) string { return p.ID })
 	if m.policies = lacks; len(have)+len(lacks) > access.MaxPolicies {
 		m.problem("account "+m.account, "would have %d policies, but the limit is %d", len(have)+len(lacks), access.MaxPolicies)
 	}
@@ -268,12 +268,12 @@ func (m *migration) comparePolicies(ctx context.Context) error {
 
 func (m *migration) compareProviders(ctx context.Context) error {
 	id := func(p client.Provider) string { return p.ID }
-	have, err := stored(m, m.Providers(ctx, m.account), id)
+	have, err := stored(m, m.conn.Providers(ctx, m.account), id)
 	if err != nil || len(m.plan.Providers) == 0 {
 		m.counts = append(m.counts, importCount{What: "providers"})
 		return err
 	}
-	shared, err := client.Collect(m.Providers(ctx, ""))
+	shared, err := client.Collect(m.conn.Providers(ctx, ""))
 	var others []string
 	for _, p := range shared {
 		if slices.ContainsFunc(m.plan.Providers, func(x client.Provider) bool { return x.ID == p.ID && litellm.IsShared(x) }) {
@@ -310,7 +310,7 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 	if len(m.plan.Guardrails) == 0 {
 		return nil
 	}
-	lacks, have, err := missing(m, "guardrails", m.plan.Guardrails, m.Guardrails(ctx, m.account), func(g client.Guardrail) string { return g.ID })
+	lacks, have, err := missing(m, "guardrails", m.plan.Guardrails, m.conn.Guardrails(ctx, m.account), func(g client.Guardrail) string { return g.ID })
 	if m.guardrails = lacks; len(have)+len(lacks) > gateway.MaxGuardrails {
 		m.problem("account "+m.account, "would have %d guardrails, but the limit is %d", len(have)+len(lacks), gateway.MaxGuardrails)
 	}
@@ -341,7 +341,7 @@ func (m *migration) compareMCPServers(ctx context.Context) error {
 	if len(m.plan.MCPServers) == 0 {
 		return nil
 	}
-	lacks, have, err := missing(m, "MCP servers", m.plan.MCPServers, m.MCPServers(ctx, m.account), func(s client.MCPServer) string { return s.ID })
+	lacks, have, err := missing(m, "MCP servers", m.plan.MCPServers, m.conn.MCPServers(ctx, m.account), func(s client.MCPServer) string { return s.ID })
 	if m.mcpServers = lacks; len(have)+len(lacks) > gateway.MaxMCPServers {
 		m.problem("account "+m.account, "would have %d MCP servers, but the limit is %d", len(have)+len(lacks), gateway.MaxMCPServers)
 	}

@@ -29,7 +29,7 @@ const (
 
 func (m *migration) write(ctx context.Context) error {
 	if m.newAccount {
-		if _, err := m.PutAccount(ctx, client.Account{ID: m.account, Name: m.account}); err != nil {
+		if _, err := m.conn.PutAccount(ctx, client.Account{ID: m.account, Name: m.account}); err != nil {
 			return err
 		}
 		m.newAccount = false
@@ -70,12 +70,12 @@ func (m *migration) writeUserHeader(ctx context.Context) error {
 	if m.userHeader == "" {
 		return nil
 	}
-	return about("the end user's header", apply.PutAccount(ctx, m.Conn, client.Account{ID: m.account, EndUserHeader: &m.userHeader}))
+	return about("the end user's header", apply.PutAccount(ctx, m.conn, client.Account{ID: m.account, EndUserHeader: &m.userHeader}))
 }
 
 func (m *migration) writePrices(ctx context.Context) error {
 	return writeEach(ctx, m, "prices", m.prices, func(ctx context.Context, e price.Entry) error {
-		_, err := m.PutPriceOverride(ctx, e.Name, e.AppendJSON(nil), time.Time{})
+		_, err := m.conn.PutPriceOverride(ctx, e.Name, e.AppendJSON(nil), time.Time{})
 		return about("the prices of "+e.Name, err)
 	})
 }
@@ -86,7 +86,7 @@ func (m *migration) writeProviders(ctx context.Context) error {
 		if litellm.IsShared(p) {
 			account = ""
 		}
-		if _, err := m.PutProvider(ctx, account, p); err != nil {
+		if _, err := m.conn.PutProvider(ctx, account, p); err != nil {
 			return about("provider "+p.ID, err)
 		}
 	}
@@ -95,7 +95,7 @@ func (m *migration) writeProviders(ctx context.Context) error {
 
 func (m *migration) writeGuardrails(ctx context.Context) error {
 	for _, g := range m.guardrails {
-		if _, err := m.PutGuardrail(ctx, m.account, g); err != nil {
+		if _, err := m.conn.PutGuardrail(ctx, m.account, g); err != nil {
 			return about("guardrail "+g.ID, err)
 		}
 	}
@@ -104,7 +104,7 @@ func (m *migration) writeGuardrails(ctx context.Context) error {
 
 func (m *migration) writeMCPServers(ctx context.Context) error {
 	for _, s := range m.mcpServers {
-		if _, err := m.PutMCPServer(ctx, m.account, s); err != nil {
+		if _, err := m.conn.PutMCPServer(ctx, m.account, s); err != nil {
 			return about("MCP server "+s.ID, err)
 		}
 	}
@@ -113,22 +113,22 @@ func (m *migration) writeMCPServers(ctx context.Context) error {
 
 func (m *migration) writeTree(ctx context.Context) error {
 	if len(m.types) > 0 {
-		if _, err := m.PutEntityTypes(ctx, m.types); err != nil {
+		if _, err := m.conn.PutEntityTypes(ctx, m.types); err != nil {
 			return about("entity types", err)
 		}
 	}
 	for batch := range slices.Chunk(m.entities, apply.MaxBulk) {
-		if _, err := apply.PutEntities(ctx, m.Conn, m.account, batch); err != nil {
+		if _, err := apply.PutEntities(ctx, m.conn, m.account, batch); err != nil {
 			return about("entities", err)
 		}
 	}
 	if m.endUsers != nil {
-		if _, err := m.PutDefault(ctx, m.account, *m.endUsers); err != nil {
+		if _, err := m.conn.PutDefault(ctx, m.account, *m.endUsers); err != nil {
 			return about("the default budget of end users", err)
 		}
 	}
 	for batch := range slices.Chunk(m.budgets, apply.MaxBulk) {
-		if _, err := m.PutAssignments(ctx, m.account, cli.Mapped(batch, func(b litellm.Budget) client.Assignment { return b.Assignment })); err != nil {
+		if _, err := m.conn.PutAssignments(ctx, m.account, cli.Mapped(batch, func(b litellm.Budget) client.Assignment { return b.Assignment })); err != nil {
 			return about("budgets", err)
 		}
 	}
@@ -139,15 +139,15 @@ func (m *migration) writeTree(ctx context.Context) error {
 // bound beside an earlier one, which may lack some.
 func (m *migration) writePolicies(ctx context.Context) error {
 	if err := writeEach(ctx, m, "policies", m.policies, func(ctx context.Context, p client.Policy) error {
-		_, err := m.PutPolicy(ctx, m.account, p)
+		_, err := m.conn.PutPolicy(ctx, m.account, p)
 		return about("policy "+p.Name, err)
 	}); err != nil {
 		return err
 	}
 	unbound, bindings := maps.Clone(m.plan.Bound), map[string]client.Bindings{}
-	for p, err := range m.Policies(ctx, m.account) {
+	for p, err := range m.conn.Policies(ctx, m.account) {
 		if err == nil && strings.HasPrefix(p.ID, litellm.PolicyPrefix) {
-			bindings[p.ID], err = m.Bindings(ctx, m.account, p.ID)
+			bindings[p.ID], err = m.conn.Bindings(ctx, m.account, p.ID)
 		}
 		if err != nil {
 			return about("policies", err)
@@ -164,7 +164,7 @@ func (m *migration) writePolicies(ctx context.Context) error {
 		bindings[policy] = b
 	}
 	return writeEach(ctx, m, "bindings", slices.Compact(slices.Sorted(maps.Values(unbound))), func(ctx context.Context, policy string) error {
-		_, err := m.BindPolicy(ctx, m.account, policy, bindings[policy])
+		_, err := m.conn.BindPolicy(ctx, m.account, policy, bindings[policy])
 		return about("policy "+policy, err)
 	})
 }
@@ -174,7 +174,7 @@ func (m *migration) writeKeys(ctx context.Context) error {
 	return writeEach(ctx, m, "keys", m.newKeys, func(ctx context.Context, k *litellm.Key) error {
 		x := k.KeyImport
 		x.Disabled = true
-		made, err := m.ImportKey(ctx, x)
+		made, err := m.conn.ImportKey(ctx, x)
 		mu.Lock()
 		defer mu.Unlock()
 		m.keys[k.SHA256] = made
@@ -193,7 +193,7 @@ func (m *migration) writeSpend(ctx context.Context) error {
 		if b.Spent == 0 || balance.Limit == nil || inUse(balance) {
 			return nil
 		}
-		for r, err := range m.Raises(ctx, m.account, balance.Assignment) {
+		for r, err := range m.conn.Raises(ctx, m.account, balance.Assignment) {
 			if err != nil {
 				return about(b.Where, err)
 			}
@@ -205,7 +205,7 @@ func (m *migration) writeSpend(ctx context.Context) error {
 		if amount <= 0 || !b.Until.After(time.Now()) {
 			return nil
 		}
-		_, err := m.Raise(ctx, m.account, balance.Assignment, client.Raise{Amount: -amount, Until: &b.Until, Reason: spentReason})
+		_, err := m.conn.Raise(ctx, m.account, balance.Assignment, client.Raise{Amount: -amount, Until: &b.Until, Reason: spentReason})
 		return about(b.Where, err)
 	})
 }
@@ -216,7 +216,7 @@ func (m *migration) enableKeys(ctx context.Context) error {
 		if k.Disabled || key.Status != string(access.Disabled) || !key.UpdatedAt.Equal(*key.CreatedAt) {
 			return nil
 		}
-		_, err := m.EnableKey(ctx, m.account, key.ID)
+		_, err := m.conn.EnableKey(ctx, m.account, key.ID)
 		return about(k.Where, err)
 	})
 }

@@ -131,7 +131,7 @@ var allowanceColumns = []cli.Column[allowanceRow]{
 	{Title: "ID", Cell: func(r allowanceRow) string { return r.Assignment }},
 }
 
-func allowanceTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Allowance, allowanceRow] {
+func allowanceTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Allowance] {
 	return cli.TableOf(s, allowanceColumns, func(x client.Allowance) allowanceRow {
 		if x.Decimals > 0 { // a key cannot read capabilities
 			return allowanceRow{x, client.Capability{ID: x.Capability, Decimals: x.Decimals}}

@@ -197,7 +197,7 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 		if all.Items, all.Truncated = items, cut; s.Format == cli.OutputJSON {
 			return cli.WriteJSON(s.Out, all)
 		}
-		if err := cli.WriteTable(s.Out, cli.InZone(s, rejectedColumns), all.Items); err != nil {
+		if err := cli.WriteTableInZone(s, rejectedColumns, all.Items); err != nil {
 			return err
 		}
 		fmt.Fprintln(s.Out)

@@ -33,7 +33,7 @@ type policyCmd struct {
 }
 
 // policyTable prints policies. A rare setting has a column only where a policy has it.
-func policyTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Policy, client.Policy] {
+func policyTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Policy] {
 	allowance := cli.Column[client.Policy]{Title: "ALLOWANCE", Optional: true, Cell: func(p client.Policy) string {
 		a := p.Allowance
 		if a == nil {

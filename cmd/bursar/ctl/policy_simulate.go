@@ -53,7 +53,7 @@ func (c *policySimulateCmd) Run(ctx context.Context, k *kong.Context) error {
 		if len(out.Items) == 0 {
 			return nil
 		}
-		return cli.WriteTable(s.Out, cli.InZone(s, simulatedColumns), out.Items)
+		return cli.WriteTableInZone(s, simulatedColumns, out.Items)
 	})
 }
 

@@ -66,7 +66,7 @@ func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
 		return cli.UsageError{Err: err}
 	}
 	return cli.WithAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *cli.Conn) error {
-		rc.Conn, rc.progress = s, cli.NewProgress(k.Stderr)
+		rc.conn, rc.progress = s, cli.NewProgress(k.Stderr)
 		defer rc.progress.Done()
 		for _, name := range c.ProviderCSV {
 			if err := rc.bill(ctx, name); err != nil {
@@ -94,8 +94,8 @@ func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // comparison is one run of the command.
 type comparison struct {
-	*cli.Conn
-	cmd *reconcileCmd
+	conn *cli.Conn
+	cmd  *reconcileCmd
 	*bill.Comparison
 	bills    []readBill
 	guessed  map[string]map[string]int // events by basis and capability
@@ -170,7 +170,7 @@ func (rc *comparison) bill(ctx context.Context, name string) error {
 
 // ours adds the ledger's amounts.
 func (rc *comparison) ours(ctx context.Context) error {
-	account, err := rc.Account(ctx, rc.cmd.Account)
+	account, err := rc.conn.Account(ctx, rc.cmd.Account)
 	if err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (rc *comparison) ours(ctx context.Context) error {
 	}
 	rc.progress.Done()
 	for _, note := range rc.Sheet.ProviderNotes() {
-		fmt.Fprintf(rc.Warnings, "warning: %s\n", note)
+		fmt.Fprintf(rc.conn.Warnings, "warning: %s\n", note)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (rc *comparison) guesses(ctx context.Context) error {
 	for _, basis := range []string{client.BasisCounted, client.BasisHeld} {
 		rc.progress.Step("Reading the estimated usage")
 		f := client.LedgerFilter{Entity: rc.cmd.Entity, From: time.UnixMilli(from), To: time.UnixMilli(to), Basis: basis}
-		for l, err := range rc.StreamLedger(ctx, rc.cmd.Account, f) {
+		for l, err := range rc.conn.StreamLedger(ctx, rc.cmd.Account, f) {
 			if err != nil {
 				return err
 			}
@@ -49,7 +49,7 @@ func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
 		if !rc.Sheet.Compares(capability) {
 			continue
 		}
-		known, err := rc.CapabilityByID(ctx, capability)
+		known, err := rc.conn.CapabilityByID(ctx, capability)
 		if err != nil {
 			return err
 		}
@@ -87,9 +87,9 @@ func (rc *comparison) guessedOf(t *bill.Total) *guessedDoc {
 func (rc *comparison) writeGuesses(all []guessedDoc) {
 	for i, g := range all {
 		if i == 0 {
-			fmt.Fprintln(rc.Out, "\nEstimated, because the provider reported no usage:")
+			fmt.Fprintln(rc.conn.Out, "\nEstimated, because the provider reported no usage:")
 		}
-		fmt.Fprintf(rc.Out, "  %s: %s of the ledger's total is an estimate. Usage was estimated for %s, and the reserved amount was charged for %s. For the days and models that include estimates, the ledger differs from the bill by %s.\n",
+		fmt.Fprintf(rc.conn.Out, "  %s: %s of the ledger's total is an estimate. Usage was estimated for %s, and the reserved amount was charged for %s. For the days and models that include estimates, the ledger differs from the bill by %s.\n",
 			g.Capability, g.Amount, cli.Count(g.Counted, "call"), cli.Count(g.Held, "other call"), g.Difference)
 	}
 }

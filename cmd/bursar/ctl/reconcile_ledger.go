@@ -20,7 +20,7 @@ func (l remoteLedger) Hours(ctx context.Context, from, to int64, byProvider bool
 		f.GroupBy = append(f.GroupBy, "provider")
 	}
 	l.progress.Step("Adding up the ledger")
-	for sum, err := range l.Usage(ctx, l.cmd.Account, f) {
+	for sum, err := range l.conn.Usage(ctx, l.cmd.Account, f) {
 		if err != nil {
 			return err
 		}
@@ -36,7 +36,7 @@ func (l remoteLedger) Hours(ctx context.Context, from, to int64, byProvider bool
 func (l remoteLedger) Lines(ctx context.Context, from, to int64, visit func(bill.Usage) error) error {
 	f := client.LedgerFilter{Entity: l.cmd.Entity, From: time.UnixMilli(from), To: time.UnixMilli(to)}
 	l.progress.Step("Reading the ledger from %s", f.From.UTC().Format(time.RFC3339))
-	for line, err := range l.StreamLedger(ctx, l.cmd.Account, f) {
+	for line, err := range l.conn.StreamLedger(ctx, l.cmd.Account, f) {
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func (l remoteLedger) Lines(ctx context.Context, from, to int64, visit func(bill
 }
 
 func (l remoteLedger) DroppedUntil(ctx context.Context) (int64, error) {
-	kept, err := l.Retention(ctx, l.cmd.Account)
+	kept, err := l.conn.Retention(ctx, l.cmd.Account)
 	if err != nil || kept.DroppedUntil == nil {
 		return 0, err
 	}
@@ -59,7 +59,7 @@ func (l remoteLedger) DroppedUntil(ctx context.Context) (int64, error) {
 }
 
 func (l remoteLedger) Decimals(ctx context.Context, capability string) (int, error) {
-	known, err := l.CapabilityByID(ctx, capability)
+	known, err := l.conn.CapabilityByID(ctx, capability)
 	return known.Decimals, err
 }
 

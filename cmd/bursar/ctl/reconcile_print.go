@@ -112,20 +112,20 @@ func (rc *comparison) print(ctx context.Context) error {
 }
 
 func (rc *comparison) write(ctx context.Context, doc *ComparedDoc) error {
-	switch rc.Format {
+	switch rc.conn.Format {
 	case cli.OutputJSON:
 		for i := range doc.Totals {
 			doc.Totals[i].Day = ""
 		}
-		return cli.WriteJSON(rc.Out, doc)
+		return cli.WriteJSON(rc.conn.Out, doc)
 	case cli.OutputCSV:
-		return writeComparedCSV(rc.Out, slices.Concat(doc.Items, doc.Totals))
+		return writeComparedCSV(rc.conn.Out, slices.Concat(doc.Items, doc.Totals))
 	}
-	if err := cli.WriteTable(rc.Out, comparedColumns, slices.Concat(doc.Items, doc.Totals)); err != nil {
+	if err := cli.WriteTable(rc.conn.Out, comparedColumns, slices.Concat(doc.Items, doc.Totals)); err != nil {
 		return err
 	}
 	if doc.LeftOut.Rows > 0 {
-		fmt.Fprintf(rc.Out, "\n--only, --from or --to excluded %s of the bill (%s USD) from the comparison.\n", cli.Count(doc.LeftOut.Rows, "row"),
+		fmt.Fprintf(rc.conn.Out, "\n--only, --from or --to excluded %s of the bill (%s USD) from the comparison.\n", cli.Count(doc.LeftOut.Rows, "row"),
 			doc.LeftOut.USD)
 	}
 	rc.writeGuesses(doc.Guessed)
@@ -142,14 +142,14 @@ func (rc *comparison) writeBehind(ctx context.Context, items []comparedLine) err
 			continue
 		}
 		shown = heading
-		fmt.Fprintf(rc.Out, "\n%s:\n  %s\n", heading, strings.Join(l.Ledger, "\n  "))
+		fmt.Fprintf(rc.conn.Out, "\n%s:\n  %s\n", heading, strings.Join(l.Ledger, "\n  "))
 		if len(l.Lines) == 0 {
 			continue
 		}
 		rows := cli.Mapped(l.Lines, func(l client.LedgerLine) ledgerRow {
-			return ledgerRow{LedgerLine: l, usage: usageText(ctx, rc.Conn, l.Usage)}
+			return ledgerRow{LedgerLine: l, usage: usageText(ctx, rc.conn, l.Usage)}
 		})
-		if err := cli.WriteTable(rc.Out, ledgerColumns, rows); err != nil {
+		if err := cli.WriteTable(rc.conn.Out, ledgerColumns, rows); err != nil {
 			return err
 		}
 	}
@@ -217,7 +217,7 @@ func (rc *comparison) behind(ctx context.Context, l *bill.Line) (lines []client.
 		f := client.LedgerFilter{
 			Model: name, Entity: rc.cmd.Entity, From: time.UnixMilli(l.Day), To: time.UnixMilli(l.End), OldestFirst: true,
 		}
-		for line, err := range rc.Ledger(ctx, rc.cmd.Account, f) {
+		for line, err := range rc.conn.Ledger(ctx, rc.cmd.Account, f) {
 			if err != nil {
 				return nil, err
 			}
