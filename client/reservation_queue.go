@@ -24,7 +24,27 @@ type commitQueue struct {
 
 	sending map[chan struct{}]struct{} // one for each Commit under way, closed at its end
 
-	waiting sync.Map // the *Reservation of each event in the recorder, by the event's id
+	waitingMu sync.Mutex              // not mu, which is held during calls of the recorder
+	waiting   map[string]*Reservation // of each event in the recorder, by the event's id
+}
+
+// await notes the reservation of an event that goes to the recorder.
+func (q *commitQueue) await(eventID string, r *Reservation) {
+	q.waitingMu.Lock()
+	defer q.waitingMu.Unlock()
+	if q.waiting == nil {
+		q.waiting = map[string]*Reservation{}
+	}
+	q.waiting[eventID] = r
+}
+
+// forget removes the reservation of an event, and returns it. It returns nil if there is none.
+func (q *commitQueue) forget(eventID string) *Reservation {
+	q.waitingMu.Lock()
+	defer q.waitingMu.Unlock()
+	r := q.waiting[eventID]
+	delete(q.waiting, eventID)
+	return r
 }
 
 // begin notes a Commit for which Close has to wait, and returns what ends it.
@@ -54,11 +74,11 @@ func (r *Reservation) queue(e *Event, failure error) error {
 	case q.closed:
 		err = fmt.Errorf("the client is %w", ErrClosed)
 	case !r.queued:
-		q.waiting.Store(e.ID, r)
+		q.await(e.ID, r)
 		err = r.client.commitRecorder().Record(context.Background(), *e)
 	}
 	if err != nil {
-		q.waiting.Delete(e.ID)
+		q.forget(e.ID)
 		r.client.logDropped(*e, err)
 		return fmt.Errorf("%w; the usage is not queued: %w", failure, err)
 	}
@@ -77,7 +97,7 @@ func (c *Client) commitRecorder() *Recorder {
 			MaxEvents:  events,
 			MaxBytes:   max(maxIngestBytes, events*queuedCommitBytes),
 			WhenFull:   Refuse,
-			OnRecorded: func(id string) { c.commits.waiting.Delete(id) },
+			OnRecorded: func(id string) { c.commits.forget(id) },
 			OnRejected: c.commitRejected,
 		})
 	}
@@ -87,8 +107,8 @@ func (c *Client) commitRecorder() *Recorder {
 // commitRejected ends a queued commit as Commit ends one that is rejected at once.
 func (c *Client) commitRejected(e Event, why Rejection) {
 	c.logRejected(e, why)
-	if r, ok := c.commits.waiting.LoadAndDelete(e.ID); ok {
-		r.(*Reservation).releaseRejected()
+	if r := c.commits.forget(e.ID); r != nil {
+		r.releaseRejected()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 )
 
@@ -31,7 +32,7 @@ type knownFacts struct {
 func (t *Transport) FactsAt(ctx context.Context, account string, to Route, said string) (ModelFacts, error) {
 	names := to.PriceNames(said)
 	key := strings.Join(names, "\x00")
-	known, ok := t.facts.Get(account, key)
+	known, ok := fair.Recall(&t.facts, account, key)
 	if ok && time.Since(known.at) < factsFresh {
 		return known.ModelFacts, nil
 	}
@@ -45,7 +46,7 @@ func (t *Transport) FactsAt(ctx context.Context, account string, to Route, said 
 	default:
 		return facts, err
 	}
-	t.facts.Put(account, key, knownFacts{facts, time.Now()}, factsKept)
+	fair.Remember(&t.facts, account, key, knownFacts{facts, time.Now()}, factsKept)
 	return facts, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -42,14 +43,14 @@ func (g *Governed) reserveAhead(ctx context.Context, event string) (r *Reservati
 	if !helps || g.event.ID != "" {
 		return nil, false, nil
 	}
-	if _, wasAmple := g.t.ample.Get(g.tenant(), g.ampleKey()); !wasAmple {
+	if _, wasAmple := fair.Recall(&g.t.ample, g.tenant(), g.ampleKey()); !wasAmple {
 		return nil, false, nil
 	}
 	g.meter.Reserved, g.meter.Ahead = ahead, true
 	if r, err = g.t.Client.reserveUntil(ctx, g.t.Client.waitUntil(), g.checkToReserve(event), aiHoldTTL); err == nil {
 		return r, true, nil
 	}
-	g.t.ample.Forget(g.tenant(), g.ampleKey())
+	fair.Forget(&g.t.ample, g.tenant(), g.ampleKey())
 	g.meter.Ahead = false
 	denied, refused := errors.AsType[*DeniedError](err)
 	overLimit := refused && (kindOf(denied.Decision.Code) == provider.NoBudget || denied.Decision.Code == CodeRateLimited)
@@ -63,10 +64,10 @@ func (g *Governed) noteAmple() (keeps bool) {
 		return true
 	}
 	if g.decision.Ample && modeOf(g.decision) == meter.Probable {
-		g.t.ample.Put(g.tenant(), g.ampleKey(), struct{}{}, ampleFor)
+		fair.Remember(&g.t.ample, g.tenant(), g.ampleKey(), struct{}{}, ampleFor)
 		return true
 	}
-	g.t.ample.Forget(g.tenant(), g.ampleKey())
+	fair.Forget(&g.t.ample, g.tenant(), g.ampleKey())
 	return !g.meter.Ahead || !g.meter.Budgeted
 }
 

@@ -49,7 +49,7 @@ type servedModel struct {
 func (s *servedModels) of(account string, key servedKey) []servedModel {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known, _ := s.routes.Get(account, key)
+	known, _ := fair.Get(&s.routes, account, key)
 	return known
 }
 
@@ -57,14 +57,14 @@ func (s *servedModels) of(account string, key servedKey) []servedModel {
 func (s *servedModels) add(account string, key servedKey, m servedModel) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known, _ := s.routes.Get(account, key)
+	known, _ := fair.Get(&s.routes, account, key)
 	latest := []servedModel{m}
 	for _, old := range known {
 		if (old.name != m.name || old.tier != m.tier || old.flex != m.flex) && m.seen.Sub(old.seen) < servedForgetTime && len(latest) < maxServedModels {
 			latest = append(latest, old)
 		}
 	}
-	s.routes.Put(account, key, latest, maxServedRoutes)
+	fair.Put(&s.routes, account, key, latest, maxServedRoutes)
 }
 
 func (g *Governed) servedKey() servedKey {

@@ -107,7 +107,7 @@ func (l *late) close() {
 // await has Transport.Watch look out for a response.
 func (g *Governed) await(id string) *awaited {
 	w := &awaited{g: g, shown: make(chan *provider.Answer, 1)}
-	g.t.late.awaited.Put(g.event.Account, id, w, laterKept)
+	fair.Remember(&g.t.late.awaited, g.event.Account, id, w, laterKept)
 	return w
 }
 
@@ -189,7 +189,7 @@ func (w *awaited) settle(id string, estimate func() *Event) {
 	} else {
 		g.book(a)
 	}
-	g.t.late.awaited.Forget(g.event.Account, id)
+	fair.Forget(&g.t.late.awaited, g.event.Account, id)
 }
 
 // ResumeAt records a call that an earlier process has begun, at a provider that keeps its answers. It

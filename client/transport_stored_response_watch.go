@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
@@ -28,7 +29,7 @@ func (w *awaited) show(a *provider.Answer) {
 	}
 	g := w.g
 	if rest, err := g.t.rest(g.bill(a), w.booked); err == nil { // otherwise the next reader tries again
-		g.t.late.awaited.Forget(g.event.Account, a.ID)
+		fair.Forget(&g.t.late.awaited, g.event.Account, a.ID)
 		w.booked = nil
 		if j := g.t.journal(); len(rest.Usage) > 0 && j.Begin(rest) == nil {
 			j.Settle(rest)
@@ -65,7 +66,7 @@ func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
 // is settled with it; if the call was recorded by an estimate, what that lacks is recorded.
 // It is for the gateway alone.
 func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser {
-	w, ok := t.late.awaited.Get(account, id)
+	w, ok := fair.Recall(&t.late.awaited, account, id)
 	if !ok {
 		return from
 	}

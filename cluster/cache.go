@@ -51,10 +51,10 @@ func (n *Node) reserveCache(ctx context.Context, f *segment.File) (done func(fet
 // whether it has run out of time.
 func (r *repairer) trimCache(listed []schema.Segment) (left bool) {
 	// A long reader takes one row group after the other, so a round spares the latest fetches.
-	spare, began := r.cfg.Sealing.poll(), time.Now()
+	spare, began := r.node.cfg.Sealing.poll(), time.Now()
 	order, keptBytes := r.evictionOrder(listed)
-	r.segments.cache.recount(order, r.trimIndexes(listed), keptBytes, began.Add(-spare))
-	left, _ = r.shrinkCache(r.ctx, r.stepEnd(), spare)
+	r.node.segments.cache.recount(order, r.trimIndexes(listed), keptBytes, began.Add(-spare))
+	left, _ = r.node.shrinkCache(r.node.ctx, r.stepEnd(), spare)
 	return left
 }
 
@@ -98,7 +98,7 @@ func (n *Node) shrinkCache(ctx context.Context, end time.Time, spare time.Durati
 // evictionOrder returns the files that this node may try to evict, and the size of its others. Marked files come
 // first. The archive may have the unmarked ones too, as after a restore.
 func (r *repairer) evictionOrder(listed []schema.Segment) (order []*segment.File, keptBytes int64) {
-	files, mark := r.machine.SegmentFiles(), r.archiveMark()
+	files, mark := r.node.machine.SegmentFiles(), r.node.archiveMark()
 	var marked, unmarked []*segment.File
 	lastUse := map[*segment.File]uint64{}
 	for i := range slices.Backward(listed) {
@@ -108,7 +108,7 @@ func (r *repairer) evictionOrder(listed []schema.Segment) (order []*segment.File
 		}
 		lastUse[f] = files.LastUse(f)
 		switch {
-		case r.segments.holdings.isRefuted(f):
+		case r.node.segments.holdings.isRefuted(f):
 			keptBytes += f.Bytes
 		case listed[i].Archive == mark:
 			marked = append(marked, f)
@@ -144,12 +144,12 @@ func (n *Node) evict(ctx context.Context, f *segment.File) (evicted bool, err er
 // trimIndexes keeps the newest indexes in up to half of the cache, and returns them, the oldest first. Reports read indexes
 // far more often than lines. An index is no copy that counts: its segment contains it.
 func (r *repairer) trimIndexes(listed []schema.Segment) (kept []*segment.File) {
-	files, bytes := r.machine.SegmentFiles(), int64(0)
+	files, bytes := r.node.machine.SegmentFiles(), int64(0)
 	for i := range listed {
 		switch index := listed[i].File.Index(); {
 		case index == nil || !files.Has(index):
 		case listed[i].Archive == "" && files.Has(&listed[i].File): // not part of the cache yet
-		case bytes+index.Bytes <= r.cfg.Sealing.CacheBytes/2:
+		case bytes+index.Bytes <= r.node.cfg.Sealing.CacheBytes/2:
 			kept, bytes = append(kept, index), bytes+index.Bytes
 		default:
 			_ = files.Evict(index) // the next round tries again

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // The hazard: the log's time is the highest that any leader has stamped, and a node finds the present
@@ -68,10 +69,10 @@ func (r reading) offset(now time.Time, wall int64) (offset time.Duration, far bo
 }
 
 // clocks has the latest reading of each other node, by name.
-type clocks struct{ m sync.Map }
+type clocks struct{ m syncmap.Map }
 
 func (c *clocks) of(name string) (reading, bool) {
-	known, _ := c.m.Load(name)
+	known, _ := syncmap.Of(&c.m).Load(name)
 	r, ok := known.(reading)
 	return r, ok
 }
@@ -83,7 +84,7 @@ func (c *clocks) heard(i *introduction, sent time.Time) {
 	if before, ok := c.of(i.Name); ok {
 		copy(r.trips[1:], before.trips[:])
 	}
-	c.m.Store(i.Name, r)
+	syncmap.Of(&c.m).Store(i.Name, r)
 }
 
 // judge returns why the own clock, which shows wall at now, cannot be trusted among the other nodes, or

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 const twoDays = 48 * time.Hour
@@ -58,9 +59,9 @@ func TestWhoseClockIsTrusted(t *testing.T) {
 			name := string(rune('a' + i))
 			names = append(names, name)
 			if ahead == old {
-				known.m.Store(name, reading{at: now})
+				syncmap.Of(&known.m).Store(name, reading{at: now})
 			} else if ahead != silent {
-				known.m.Store(name, reading{at: now, wall: now.Add(ahead).UnixMilli()})
+				syncmap.Of(&known.m).Store(name, reading{at: now, wall: now.Add(ahead).UnixMilli()})
 			}
 		}
 		if err := known.judge(names, (len(names)+1)/2+1, now, now.UnixMilli()); !errors.Is(err, c.want) {

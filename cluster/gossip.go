@@ -32,10 +32,20 @@ const (
 	gossipLeave = time.Second
 )
 
+// gossipMembers is a *memberlist.Memberlist. If gossip named that type, every importer would compile its B-tree again.
+type gossipMembers interface {
+	Join(addresses []string) (reached int, err error)
+	Members() []*memberlist.Node
+	NumMembers() int
+	UpdateNode(timeout time.Duration) error
+	Leave(timeout time.Duration) error
+	Shutdown() error
+}
+
 // gossip finds addresses and does nothing else. It proves no identity and changes no membership. A
 // node that is found this way is asked to introduce itself over the peer port.
 type gossip struct {
-	list *memberlist.Memberlist
+	list gossipMembers
 	self string // this node's name
 	log  *slog.Logger
 	join []string

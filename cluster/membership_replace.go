@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // With Config.ReplaceAfter, a new node takes the place of one that has been dead for that long.
@@ -30,8 +30,8 @@ const (
 
 // replacing is a leader's state of replacements.
 type replacing struct {
-	namesakes sync.Map  // a member's number → time.Time: when a node without state last asked to join under its name
-	restUntil time.Time // only watchMembership uses it
+	namesakes syncmap.Map // a member's number → time.Time: when a node without state last asked to join under its name
+	restUntil time.Time   // only watchMembership uses it
 	said      repeated
 }
 
@@ -54,13 +54,13 @@ func (l *leadership) isLost(m *schema.Node) bool {
 
 // awaitPlace answers a node that has a member's name and no state. It asks again until that member is replaced.
 func (l *leadership) awaitPlace(m *schema.Node) error {
-	l.replacing.namesakes.Store(m.Num, time.Now())
+	syncmap.Of(&l.replacing.namesakes).Store(m.Num, time.Now())
 	return fmt.Errorf("node %q is in this cluster, and its data directory is empty: it takes the old node's place once the old node has been down for %v", m.Name, l.n.cfg.ReplaceAfter)
 }
 
 // hasNamesake reports whether a new node waits for the place of a member, under its name.
 func (l *leadership) hasNamesake(m *schema.Node) bool {
-	asked, _ := l.replacing.namesakes.Load(m.Num)
+	asked, _ := syncmap.Of(&l.replacing.namesakes).Load(m.Num)
 	at, ok := asked.(time.Time)
 	return ok && time.Since(at) < namesakeWaits
 }

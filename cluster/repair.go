@@ -50,7 +50,7 @@ func (n *Node) wakeSegments() {
 
 // repairer is the state of watchSegments.
 type repairer struct {
-	*Node
+	node      *Node
 	confirmed time.Time // when it last found the archive to be this cluster's
 	fetchFrom int       // the place in the list at which fetching goes on
 	lacking   repeated
@@ -61,7 +61,7 @@ func (n *Node) watchSegments() {
 	if _, err := n.Admitted(n.ctx); err != nil { // before that, an empty list means nothing
 		return
 	}
-	r := &repairer{Node: n}
+	r := &repairer{node: n}
 	for wait := time.Duration(0); ; {
 		nodesChanged := n.onNodes()
 		listing, busy := r.round()
@@ -88,39 +88,41 @@ func (n *Node) watchSegments() {
 // round returns how long it took to read the list, and whether work is left that can go on at once.
 func (r *repairer) round() (listing time.Duration, busy bool) {
 	began := time.Now()
-	index, _ := r.machine.Applied()
-	listed, err := r.listSegments()
+	index, _ := r.node.machine.Applied()
+	listed, err := r.node.listSegments()
 	listing = time.Since(began)
 	if err != nil {
-		r.log.Warn("the ledger's segments were not checked", "error", err)
-		r.segments.survey.Store(nil)
+		r.node.log.Warn("the ledger's segments were not checked", "error", err)
+		r.node.segments.survey.Store(nil)
 		return listing, false
 	}
-	marked, mark := make(map[copies.ID]bool, len(listed)), r.archiveMark()
+	marked, mark := make(map[copies.ID]bool, len(listed)), r.node.archiveMark()
 	for i := range listed {
 		marked[idOf(&listed[i].File)] = mark != "" && listed[i].Archive == mark
 	}
-	r.segments.holdings.keepOnly(marked, began.Add(-replicateWait))
+	r.node.segments.holdings.keepOnly(marked, began.Add(-replicateWait))
 
 	busy = r.hashFiles(listed)
 	if mark != "" && len(listed) > 0 {
 		r.recheckArchive(listed)
 		busy = r.trimCache(listed) || busy
 	}
-	r.publishOwn(listed, index)
-	s := r.takeSurvey(r.ctx, listed, false)
-	r.segments.survey.Store(s)
+	r.node.publishOwn(listed, index)
+	s := r.node.takeSurvey(r.node.ctx, listed, false)
+	r.node.segments.survey.Store(s)
 	return listing, r.fetchShort(s) || busy
 }
 
 // stepEnd returns when a step that begins now should stop.
-func (r *repairer) stepEnd() time.Time { return time.Now().Add(r.cfg.Sealing.poll()) }
+func (r *repairer) stepEnd() time.Time { return time.Now().Add(r.node.cfg.Sealing.poll()) }
 
-func (r *repairer) inTime(end time.Time) bool { return r.ctx.Err() == nil && time.Now().Before(end) }
+func (r *repairer) inTime(end time.Time) bool {
+	return r.node.ctx.Err() == nil && time.Now().Before(end)
+}
 
 // hashFiles hashes the files that were not hashed yet, or not for long. It reports whether some are left.
 func (r *repairer) hashFiles(listed []schema.Segment) (left bool) {
-	files, holdings, every := r.machine.SegmentFiles(), r.segments.holdings, r.cfg.Sealing.checkEvery()
+	files, holdings, every := r.node.machine.SegmentFiles(), r.node.segments.holdings, r.node.cfg.Sealing.checkEvery()
 	var due []*schema.Segment
 	for i := range listed {
 		f := &listed[i].File
@@ -130,14 +132,14 @@ func (r *repairer) hashFiles(listed []schema.Segment) (left bool) {
 		switch {
 		case !files.Has(f):
 			holdings.forget(f)
-		case faulty && r.archiveCopy(&listed[i], r.archiveMark()) == copies.Verified:
+		case faulty && r.node.archiveCopy(&listed[i], r.node.archiveMark()) == copies.Verified:
 			// The next reader replaces it, or it is evicted.
 		case hashed.IsZero(), time.Since(hashed) > interval:
 			due = append(due, &listed[i]) // also a faulty one: an operator may have put a sound file in its place
 		}
 	}
 	for end := r.stepEnd(); len(due) > 0 && r.inTime(end); due = due[1:] {
-		_ = r.hashLocalCopy(&due[0].File) // the holdings have the result
+		_ = r.node.hashLocalCopy(&due[0].File) // the holdings have the result
 	}
 	if len(due) == 0 {
 		holdings.setComplete()
@@ -147,16 +149,16 @@ func (r *repairer) hashFiles(listed []schema.Segment) (left bool) {
 
 // recheckArchive reads the marker now and then, and the files that were missing or damaged, which the leader repairs.
 func (r *repairer) recheckArchive(listed []schema.Segment) {
-	if r.segments.foreignArchive.Load() || time.Since(r.confirmed) >= r.cfg.Sealing.probeEvery() {
-		if !r.confirmArchive(r.ctx) {
+	if r.node.segments.foreignArchive.Load() || time.Since(r.confirmed) >= r.node.cfg.Sealing.probeEvery() {
+		if !r.node.confirmArchive(r.node.ctx) {
 			return
 		}
 		r.confirmed = time.Now()
 	}
 	end := r.stepEnd()
 	for i := range listed {
-		if f := &listed[i].File; r.segments.holdings.isRefuted(f) && r.inTime(end) {
-			_ = r.hashArchiveCopy(r.ctx, f) // the holdings have the result
+		if f := &listed[i].File; r.node.segments.holdings.isRefuted(f) && r.inTime(end) {
+			_ = r.node.hashArchiveCopy(r.node.ctx, f) // the holdings have the result
 		}
 	}
 }
@@ -164,20 +166,20 @@ func (r *repairer) recheckArchive(listed []schema.Segment) {
 // fetchShort fetches the segments that this node should have, and reports whether it got any. It goes on where it has
 // stopped, so that files which cannot be had do not hold up the others.
 func (r *repairer) fetchShort(s *survey) (fetched bool) {
-	cacheFree := r.cfg.Sealing.CacheBytes - r.segments.cache.size()
+	cacheFree := r.node.cfg.Sealing.CacheBytes - r.node.segments.cache.size()
 	var failure error
 	end := r.stepEnd()
 	for ; r.fetchFrom < len(s.segments) && r.inTime(end); r.fetchFrom++ {
 		x, f := s.segments[r.fetchFrom], &s.listed[r.fetchFrom].File
-		if !s.census.Fetches(r.cfg.Name, x, cacheFree) {
+		if !s.census.Fetches(r.node.cfg.Name, x, cacheFree) {
 			continue
 		}
-		if err := r.fetchSegment(r.ctx, f); err != nil {
+		if err := r.node.fetchSegment(r.node.ctx, f); err != nil {
 			failure = err
 			continue
 		}
 		cacheFree, fetched = cacheFree-f.Bytes, true
-		r.log.Info("a ledger segment was fetched", "segment", f.Name())
+		r.node.log.Info("a ledger segment was fetched", "segment", f.Name())
 	}
 	if r.fetchFrom >= len(s.segments) {
 		r.fetchFrom = 0
@@ -187,11 +189,11 @@ func (r *repairer) fetchShort(s *survey) (fetched bool) {
 }
 
 func (r *repairer) reportLack(s *survey, fetchFailure error) {
-	if (fetchFailure == nil && s.status.Unavailable == 0) || r.ctx.Err() != nil || !r.lacking.say() {
+	if (fetchFailure == nil && s.status.Unavailable == 0) || r.node.ctx.Err() != nil || !r.lacking.say() {
 		return
 	}
 	if fetchFailure != nil {
-		r.log.Error("this node lacks ledger segments", "error", fetchFailure)
+		r.node.log.Error("this node lacks ledger segments", "error", fetchFailure)
 	}
 	var unavailable []*schema.Segment
 	for i := range s.segments {
@@ -200,6 +202,6 @@ func (r *repairer) reportLack(s *survey, fetchFailure error) {
 		}
 	}
 	if len(unavailable) > 0 {
-		r.log.Error("neither the archive nor a running node has a sound copy of some ledger segments", "segments", len(unavailable), "with", describeSegments(unavailable))
+		r.node.log.Error("neither the archive nor a running node has a sound copy of some ledger segments", "segments", len(unavailable), "with", describeSegments(unavailable))
 	}
 }

@@ -46,7 +46,7 @@ type ScrubStep struct {
 
 // scrub is one pass over the node's files.
 type scrub struct {
-	*Node
+	node    *Node
 	num     lease.NodeNum
 	through uint64        // the request that it answers
 	work    time.Duration // that its steps have taken
@@ -69,7 +69,7 @@ func (n *Node) watchScrubs() {
 			n.notePendingScrub(scrubs, num)
 			continue
 		}
-		s := &scrub{Node: n, num: num, through: scrubs.Requested}
+		s := &scrub{node: n, num: num, through: scrubs.Requested}
 		if s.run() {
 			n.scrubs.pendingSince.Store(0)
 		}
@@ -111,13 +111,13 @@ func (s *scrub) run() (finished bool) {
 		{"snapshots in transit", s.awaitSnapshots},
 		{"ledger segments", s.deleteSegments},
 	}
-	steps = append(steps, s.cfg.ScrubSteps...)
+	steps = append(steps, s.node.cfg.ScrubSteps...)
 	for _, step := range append(steps, ScrubStep{"the report to the cluster", s.report}) {
 		if !s.complete(step) {
 			return false
 		}
 	}
-	s.log.Info("deleted data was scrubbed from this node's disk", "through_index", s.through)
+	s.node.log.Info("deleted data was scrubbed from this node's disk", "through_index", s.through)
 	return true
 }
 
@@ -125,16 +125,16 @@ func (s *scrub) run() (finished bool) {
 func (s *scrub) complete(step ScrubStep) (finished bool) {
 	began := time.Now()
 	for wait := scrubPoll / 4; ; wait = min(2*wait, maxScrubRetry) {
-		err := step.Run(s.ctx)
-		if err == nil || s.ctx.Err() != nil {
+		err := step.Run(s.node.ctx)
+		if err == nil || s.node.ctx.Err() != nil {
 			return err == nil
 		}
-		overtaken := func() bool { return time.Since(began) >= scrubPatience && s.readScrubs().Requested > s.through }
+		overtaken := func() bool { return time.Since(began) >= scrubPatience && s.node.readScrubs().Requested > s.through }
 		if time.Since(began) >= maxScrubRetry || overtaken() {
-			s.log.Warn("deleted data is still on this node's disk", "in", step.Files, "error", err)
+			s.node.log.Warn("deleted data is still on this node's disk", "in", step.Files, "error", err)
 		}
 		for left := wait; left > 0; left -= scrubPoll {
-			if overtaken() || !pause.For(s.ctx, min(left, scrubPoll)) {
+			if overtaken() || !pause.For(s.node.ctx, min(left, scrubPoll)) {
 				return false
 			}
 		}
@@ -160,14 +160,14 @@ func (s *scrub) rewriteInTurn(ctx context.Context) (err error) {
 	}
 	defer s.endTurn()
 	if !s.storeDone {
-		err = s.machine.RewriteStore(s.pacer(ctx))
+		err = s.node.machine.RewriteStore(s.pacer(ctx))
 		s.storeDone = err == nil
 	}
 	return errors.Join(err, s.rewriteLog(ctx))
 }
 
 func (s *scrub) awaitOldStore(context.Context) error {
-	old, err := s.machine.HasOldStore()
+	old, err := s.node.machine.HasOldStore()
 	if old {
 		return errors.New("a backup or a long query still reads it")
 	}
@@ -179,7 +179,7 @@ func (s *scrub) rewriteLog(ctx context.Context) error {
 	if err := s.truncateLog(); err != nil {
 		return err
 	}
-	tail, isOnDisk := innermost(s.raft.stores).(*logtail.Store)
+	tail, isOnDisk := innermost(s.node.raft.stores).(*logtail.Store)
 	if !isOnDisk {
 		return nil
 	}
@@ -194,15 +194,15 @@ func (s *scrub) truncateLog() error {
 	if gone, err := s.logBeginsAfterRequest(); gone || err != nil {
 		return err
 	}
-	s.trimming.Lock()
-	defer s.trimming.Unlock()
-	usual := s.raft.ReloadableConfig()
+	s.node.trimming.Lock()
+	defer s.node.trimming.Unlock()
+	usual := s.node.raft.ReloadableConfig()
 	short := usual
-	short.TrailingLogs = min(usual.TrailingLogs, max(s.raft.LastIndex(), s.through)-s.through)
-	if err := s.raft.ReloadConfig(short); err != nil {
+	short.TrailingLogs = min(usual.TrailingLogs, max(s.node.raft.LastIndex(), s.through)-s.through)
+	if err := s.node.raft.ReloadConfig(short); err != nil {
 		return err
 	}
-	if err := errors.Join(s.raft.Snapshot().Error(), s.raft.ReloadConfig(usual)); err != nil {
+	if err := errors.Join(s.node.raft.Snapshot().Error(), s.node.raft.ReloadConfig(usual)); err != nil {
 		return err
 	}
 	gone, err := s.logBeginsAfterRequest()
@@ -213,7 +213,7 @@ func (s *scrub) truncateLog() error {
 }
 
 func (s *scrub) logBeginsAfterRequest() (bool, error) {
-	first, err := s.raft.stores.FirstIndex()
+	first, err := s.node.raft.stores.FirstIndex()
 	return first == 0 || first > s.through, err
 }
 
@@ -233,7 +233,7 @@ func innermost(stores raft.LogStore) raft.LogStore {
 // awaitSnapshots waits for the copies of the state that were being sent or received at its first call. Later ones are of
 // the rewritten state.
 func (s *scrub) awaitSnapshots(context.Context) error {
-	names, err := s.cfg.FS.List(s.raft.snapshots.dir)
+	names, err := s.node.cfg.FS.List(s.node.raft.snapshots.dir)
 	if err != nil {
 		return err
 	}
@@ -248,10 +248,10 @@ func (s *scrub) awaitSnapshots(context.Context) error {
 }
 
 func (s *scrub) deleteSegments(context.Context) error {
-	if _, err := s.listSegments(); err != nil {
+	if _, err := s.node.listSegments(); err != nil {
 		return err
 	}
-	if s.machine.SegmentFiles().Held() {
+	if s.node.machine.SegmentFiles().Held() {
 		return errors.New("a backup or a verification keeps them")
 	}
 	return nil
@@ -260,6 +260,6 @@ func (s *scrub) deleteSegments(context.Context) error {
 func (s *scrub) report(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, scrubReportWait)
 	defer cancel()
-	_, err := s.ProposeQuick(ctx, s.actor(), fsm.NodeScrub{Node: s.num, Through: s.through})
+	_, err := s.node.ProposeQuick(ctx, s.node.actor(), fsm.NodeScrub{Node: s.num, Through: s.through})
 	return err
 }

@@ -49,11 +49,11 @@ func (n *Node) scrubTurn(request uint64) scrubTurn {
 func (s *scrub) takeTurn(ctx context.Context) error {
 	for {
 		if s.isNext(ctx) {
-			s.scrubs.copying.Store(true)
+			s.node.scrubs.copying.Store(true)
 			if s.isNext(ctx) {
 				return nil
 			}
-			s.scrubs.copying.Store(false)
+			s.node.scrubs.copying.Store(false)
 		}
 		if !pause.For(ctx, scrubTurnPoll+rand.N(scrubTurnPoll)) { // at random, so that two do not meet again
 			return ctx.Err()
@@ -62,23 +62,23 @@ func (s *scrub) takeTurn(ctx context.Context) error {
 }
 
 func (s *scrub) endTurn() {
-	s.scrubs.hadTurn.Store(s.through)
-	s.scrubs.copying.Store(false)
+	s.node.scrubs.hadTurn.Store(s.through)
+	s.node.scrubs.copying.Store(false)
 }
 
 // isNext reports whether no other node copies, or waits ahead of this one.
 func (s *scrub) isNext(ctx context.Context) bool {
-	for _, name := range s.members() {
-		if name == s.cfg.Name || s.isDown(name) {
+	for _, name := range s.node.members() {
+		if name == s.node.cfg.Name || s.node.isDown(name) {
 			continue
 		}
 		var other scrubTurn
 		asking, cancel := context.WithTimeout(ctx, scrubTurnWait)
-		err := s.rpc.Call(asking, s.target(name), methodScrubTurn, indexRequest{s.through}, &other)
+		err := s.node.rpc.Call(asking, s.node.target(name), methodScrubTurn, indexRequest{s.through}, &other)
 		if cancel(); err != nil {
 			continue
 		}
-		if other.Copying || other.Waiting && s.comesAfter(name, s.nodes.Load().num(name)) {
+		if other.Copying || other.Waiting && s.comesAfter(name, s.node.nodes.Load().num(name)) {
 			return false
 		}
 	}
@@ -86,8 +86,8 @@ func (s *scrub) isNext(ctx context.Context) bool {
 }
 
 func (s *scrub) comesAfter(name string, num lease.NodeNum) bool {
-	switch s.leader() {
-	case s.cfg.Name:
+	switch s.node.leader() {
+	case s.node.cfg.Name:
 		return true
 	case name:
 		return false

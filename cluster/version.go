@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // Invariant: every node in the cluster runs a program that has the cluster version.
@@ -31,13 +32,13 @@ const (
 
 // versions has the latest cluster version that each other node's program has, as far as it has said.
 // Nodes introduce themselves to each other at every start.
-type versions struct{ m sync.Map }
+type versions struct{ m syncmap.Map }
 
-func (v *versions) record(i *introduction) { v.m.Store(i.Name, i.Version) }
+func (v *versions) record(i *introduction) { syncmap.Of(&v.m).Store(i.Name, i.Version) }
 
 // of returns the version of a node, or 0 if it is unknown.
 func (v *versions) of(name string) schema.Version {
-	known, _ := v.m.Load(name)
+	known, _ := syncmap.Of(&v.m).Load(name)
 	version, _ := known.(schema.Version)
 	return version
 }

@@ -53,14 +53,14 @@ func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 			left = t.leftAfter(sc.logged)
 		}
 		if u := &sc.usage[t.use]; !u.unstated { // a proxy hands these amounts on, so they are only those that it asked about
-			d.remain(t, u, max(0, left))
+			lowerRemaining(d, t, u, max(0, left))
 		}
 		if kind == room.Soft && t.exceeds(c, sc, left) {
 			d.Warnings = append(d.Warnings, t.row(e))
 		}
 	}
 	if c.Explain {
-		d.explain(e, sc, nil, Row{})
+		e.explain(d, sc, nil, Row{})
 	}
 	if len(sc.observed) > 0 && c.growth == nil {
 		e.judgeObserved(c, d, sc)
@@ -89,8 +89,8 @@ func (t *target) exceeds(c *Call, sc *scratch, left int64) bool {
 	return left < t.amount
 }
 
-// remain lowers the capability's remaining amount to that of a target.
-func (d *Decision) remain(t *target, u *unitAmount, amount int64) {
+// lowerRemaining lowers the capability's remaining amount to that of a target.
+func lowerRemaining(d *Decision, t *target, u *unitAmount, amount int64) {
 	if u.shown == 0 {
 		d.Remaining = append(d.Remaining, Remaining{Capability: t.item.terms.Capability, Amount: amount})
 		u.shown = len(d.Remaining)
@@ -127,7 +127,7 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	}
 	d.Denied, d.Requested = row, t.amount
 	if c.growth != nil {
-		d.Own = min(row.Reserved, c.growth.holdsOf(e, t.item))
+		d.Own = min(row.Reserved, e.heldBefore(c.growth, t.item))
 	}
 	onlyReserved := t.amount <= saturate.Sub(p.limit, p.used)
 	if c.stands && c.growth == nil && onlyReserved {
@@ -140,12 +140,12 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 		d.Policy, d.BoundTo = p, row.Assignment.Entity
 	}
 	if c.Explain {
-		d.explain(e, sc, t, row)
+		e.explain(d, sc, t, row)
 	}
 }
 
 // explain lists the whole chain. The decisive target, if there is one, is shown as row.
-func (d *Decision) explain(e *Enforcer, sc *scratch, decisive *target, row Row) {
+func (e *Enforcer) explain(d *Decision, sc *scratch, decisive *target, row Row) {
 	for i := range sc.targets {
 		t := &sc.targets[i]
 		r := t.row(e)

@@ -40,7 +40,7 @@ func (e *Enforcer) identify(cat *catalog, c *Call) bool {
 
 // keyOf returns the key that a secret belongs to, or belonged to, or nil.
 func (e *Enforcer) keyOf(cat *catalog, digest *[32]byte) *keyRef {
-	if ref := cat.keys.get(digest[:]); ref != nil {
+	if ref := lookUp(cat.keys, digest[:]); ref != nil {
 		return ref
 	}
 	var id schema.EntityID
@@ -56,7 +56,7 @@ func (e *Enforcer) keyOf(cat *catalog, digest *[32]byte) *keyRef {
 	if k != nil && k.Login != "" && cat.loginTokens.Add(1) > maxLoginTokens {
 		e.catalog.Store(newCatalog())
 	}
-	return cat.keys.put(string(digest[:]), func(ref *keyRef) { ref.account, ref.id = []byte(id.Account), []byte(id.ID) })
+	return lookUpOrAdd(cat.keys, string(digest[:]), func(ref *keyRef) { ref.account, ref.id = []byte(id.Account), []byte(id.ID) })
 }
 
 // hasKey reports whether an account has a key of that id, or had such a child key.

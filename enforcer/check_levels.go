@@ -181,14 +181,14 @@ func newCatalog() *catalog {
 // forget drops an account's plans. The apply goroutine calls it after the state has changed, so
 // plans that are compiled later show the new state.
 func (c *catalog) forget(account string) {
-	if ref := c.accounts.get([]byte(account)); ref != nil {
+	if ref := lookUp(c.accounts, []byte(account)); ref != nil {
 		ref.now.Store(nil)
 	}
 }
 
 // plansOf returns the plans that an account has now, or nil.
 func (c *catalog) plansOf(account string) *accountPlans {
-	if ref := c.accounts.get([]byte(account)); ref != nil {
+	if ref := lookUp(c.accounts, []byte(account)); ref != nil {
 		return ref.now.Load()
 	}
 	return nil
@@ -201,18 +201,18 @@ func (c *catalog) forgetEntity(id schema.EntityID) {
 		return
 	}
 	for _, known := range []*lookup[level]{ap.levels, ap.unprovisioned} {
-		if l := known.get([]byte(id.ID)); l != nil {
+		if l := lookUp(known, []byte(id.ID)); l != nil {
 			l.forget()
 		}
 	}
-	if spelling := ap.spellings.get([]byte(modelname.Fold(id.ID))); spelling != nil {
+	if spelling := lookUp(ap.spellings, []byte(modelname.Fold(id.ID))); spelling != nil {
 		spelling.Store(nil)
 	}
 }
 
 // account returns an account's plans, or nil if it does not exist.
 func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
-	ref := c.accounts.get(id)
+	ref := lookUp(c.accounts, id)
 	if ref != nil {
 		if p := ref.now.Load(); p != nil {
 			return p
@@ -240,7 +240,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 		// The plans are stored while the view keeps the state from changing. Otherwise the forget that follows
 		// a change could run first, and these outdated plans would stay.
 		if ref == nil {
-			ref = c.accounts.put(a.ID, nil)
+			ref = lookUpOrAdd(c.accounts, a.ID, nil)
 		}
 		ref.now.Store(p)
 	})
@@ -249,10 +249,10 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 
 // level returns the compiled level of an entity.
 func (e *Enforcer) level(c *catalog, ap *accountPlans, entity []byte) *compiled {
-	if l := ap.levels.get(entity); l != nil {
+	if l := lookUp(ap.levels, entity); l != nil {
 		return e.compiled(ap, l, entity)
 	}
-	if l := ap.unprovisioned.get(entity); l != nil {
+	if l := lookUp(ap.unprovisioned, entity); l != nil {
 		if at := l.now.Load(); at != nil {
 			return at
 		}
@@ -262,11 +262,11 @@ func (e *Enforcer) level(c *catalog, ap *accountPlans, entity []byte) *compiled 
 		id := string(entity)
 		en := v.Entity(ap.id, id)
 		if en != nil {
-			at = e.compile(v, ap, ap.levels.put(en.ID, nil), en)
+			at = e.compile(v, ap, lookUpOrAdd(ap.levels, en.ID, nil), en)
 			return
 		}
 		// A name without an entity stands directly under the root.
-		at = ap.unprovisioned.put(id, nil).set(&compiled{id: id, up: ap.levels.put(ap.id, nil)})
+		at = lookUpOrAdd(ap.unprovisioned, id, nil).set(&compiled{id: id, up: lookUpOrAdd(ap.levels, ap.id, nil)})
 	})
 	if !at.provisioned {
 		cached := c.unprovisioned.Add(1)
@@ -319,7 +319,7 @@ func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *schema.E
 	at.parent = en.Parent
 	at.guard = e.guardOf(v, e.catalog.Load(), en)
 	if en.Parent != "" {
-		at.up = ap.levels.put(en.Parent, nil)
+		at.up = lookUpOrAdd(ap.levels, en.Parent, nil)
 	}
 	if v.Behind(ap.id, schema.Spender{Entity: en.ID}) {
 		at.ready = behind
@@ -396,7 +396,7 @@ const (
 
 // number returns the number of a capability that exists.
 func (u *units) number(id string) uint32 {
-	return *u.numbers.put(id, func(n *uint32) { *n = u.next.Add(1) - 1 })
+	return *lookUpOrAdd(u.numbers, id, func(n *uint32) { *n = u.next.Add(1) - 1 })
 }
 
 // unit returns the number of a capability that a caller names. ok is false if there is no such
@@ -415,7 +415,7 @@ func (e *Enforcer) unit(id []byte) (n uint32, ok bool) {
 	case schema.CapUSD:
 		return unitUSD, true
 	}
-	if n := e.units.numbers.get(id); n != nil {
+	if n := lookUp(e.units.numbers, id); n != nil {
 		return *n, true
 	}
 	e.m.View(func(v *fsm.View) { ok = v.Capability(string(id)) != nil })

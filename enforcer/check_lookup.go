@@ -2,13 +2,16 @@ package enforcer
 
 import (
 	"hash/maphash"
+	"iter"
 	"sync"
 	"sync/atomic"
 )
 
-// lookup is a map from byte strings to values that never move, so the pointers that get and put
-// return stay valid for ever. Readers need no lock and allocate nothing. Writers take a mutex. The
-// map grows and never shrinks. The zero value is not usable; see newLookup.
+// lookup is a map from byte strings to values that never move, so a pointer to a value stays valid
+// for ever. Readers need no lock and allocate nothing. Writers take a mutex. The map grows and never
+// shrinks. The zero value is not usable; see newLookup.
+//
+// It has functions in place of methods, because every user of an Enforcer would compile the methods again.
 type lookup[V any] struct {
 	seed  maphash.Seed
 	table atomic.Pointer[[]lookupPlace[V]]
@@ -45,8 +48,8 @@ func newLookupEntry[V any](key string) *lookupEntry[V] {
 	return en
 }
 
-// has reports whether the entry is for the key.
-func (en *lookupEntry[V]) has(key []byte) bool {
+// hasKey reports whether the entry is for the key.
+func hasKey[V any](en *lookupEntry[V], key []byte) bool {
 	if en.long != "" {
 		return en.long == string(key)
 	}
@@ -62,8 +65,8 @@ func newLookup[V any]() *lookup[V] {
 	return l
 }
 
-// get returns the place of a key's value, or nil.
-func (l *lookup[V]) get(key []byte) *V {
+// lookUp returns the place of a key's value, or nil.
+func lookUp[V any](l *lookup[V], key []byte) *V {
 	places := *l.table.Load()
 	hash := maphash.Bytes(l.seed, key)
 	for i := hash; ; i++ {
@@ -72,23 +75,23 @@ func (l *lookup[V]) get(key []byte) *V {
 		if en == nil {
 			return nil
 		}
-		if p.hash == hash && en.has(key) {
+		if p.hash == hash && hasKey(en, key) {
 			return &en.value
 		}
 	}
 }
 
-// put returns the place of a key's value. If there was none, put makes it, and calls set first
-// unless set is nil.
-func (l *lookup[V]) put(key string, set func(*V)) *V {
+// lookUpOrAdd returns the place of a key's value. If there was none, it makes the place, and calls set
+// first unless set is nil.
+func lookUpOrAdd[V any](l *lookup[V], key string, set func(*V)) *V {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if at := l.get([]byte(key)); at != nil {
+	if at := lookUp(l, []byte(key)); at != nil {
 		return at
 	}
 	places := *l.table.Load()
 	if l.count++; l.count > len(places)/4*3 {
-		places = l.grow(places)
+		places = growLookup(l, places)
 	}
 	en := newLookupEntry[V](key)
 	if set != nil {
@@ -98,18 +101,20 @@ func (l *lookup[V]) put(key string, set func(*V)) *V {
 	return &en.value
 }
 
-// all yields the values that are there now, in no order.
-func (l *lookup[V]) all(yield func(*V) bool) {
-	places := *l.table.Load()
-	for i := range places {
-		if en := places[i].entry.Load(); en != nil && !yield(&en.value) {
-			return
+// valuesOf yields the values that are there now, in no order.
+func valuesOf[V any](l *lookup[V]) iter.Seq[*V] {
+	return func(yield func(*V) bool) {
+		places := *l.table.Load()
+		for i := range places {
+			if en := places[i].entry.Load(); en != nil && !yield(&en.value) {
+				return
+			}
 		}
 	}
 }
 
-// grow doubles the table. Readers of the old table still find everything that was in it.
-func (l *lookup[V]) grow(old []lookupPlace[V]) []lookupPlace[V] {
+// growLookup doubles the table. Readers of the old table still find everything that was in it.
+func growLookup[V any](l *lookup[V], old []lookupPlace[V]) []lookupPlace[V] {
 	places := make([]lookupPlace[V], 2*len(old))
 	for i := range old {
 		if en := old[i].entry.Load(); en != nil {

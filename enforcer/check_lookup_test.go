@@ -13,10 +13,10 @@ import (
 func TestLookupHasKeysOfEveryLength(t *testing.T) {
 	l := newLookup[int]()
 	for n := range 3 * lookupShort {
-		l.put(strings.Repeat("k", n), func(v *int) { *v = n })
+		lookUpOrAdd(l, strings.Repeat("k", n), func(v *int) { *v = n })
 	}
 	for n := range 3 * lookupShort {
-		if at := l.get(bytes.Repeat([]byte("k"), n)); at == nil || *at != n {
+		if at := lookUp(l, bytes.Repeat([]byte("k"), n)); at == nil || *at != n {
 			t.Errorf("the key of %d bytes leads to %v", n, at)
 		}
 	}
@@ -42,7 +42,7 @@ func TestLookupIsReadWhileItGrows(t *testing.T) {
 					i = n
 				}
 				i %= n + 1
-				at := l.get([]byte(strconv.FormatInt(i, 10)))
+				at := lookUp(l, []byte(strconv.FormatInt(i, 10)))
 				if at == nil && i == n {
 					continue
 				}
@@ -51,7 +51,7 @@ func TestLookupIsReadWhileItGrows(t *testing.T) {
 					return
 				}
 				places[i] = at
-				if at := l.get([]byte(strconv.FormatInt(keys+i, 10))); at != nil {
+				if at := lookUp(l, []byte(strconv.FormatInt(keys+i, 10))); at != nil {
 					t.Errorf("key %d was never added: %v", keys+i, at)
 					return
 				}
@@ -59,8 +59,8 @@ func TestLookupIsReadWhileItGrows(t *testing.T) {
 		})
 	}
 	for i := range keys {
-		at := l.put(strconv.Itoa(i), func(v *[2]int) { v[0], v[1] = i+1, i+1 })
-		if again := l.put(strconv.Itoa(i), func(*[2]int) { t.Error("an existing key is set again") }); again != at {
+		at := lookUpOrAdd(l, strconv.Itoa(i), func(v *[2]int) { v[0], v[1] = i+1, i+1 })
+		if again := lookUpOrAdd(l, strconv.Itoa(i), func(*[2]int) { t.Error("an existing key is set again") }); again != at {
 			t.Errorf("key %d at %p and at %p", i, at, again)
 		}
 		added.Add(1)
@@ -73,13 +73,13 @@ func TestLookupIsReadWhileItGrows(t *testing.T) {
 
 func TestAnEntryIsFoundOnlyOnceItHasItsValue(t *testing.T) {
 	l := newLookup[int]()
-	l.put("a", func(v *int) {
-		if l.get([]byte("a")) != nil {
+	lookUpOrAdd(l, "a", func(v *int) {
+		if lookUp(l, []byte("a")) != nil {
 			t.Error("found before its value is set")
 		}
 		*v = 1
 	})
-	if v := l.get([]byte("a")); v == nil || *v != 1 {
+	if v := lookUp(l, []byte("a")); v == nil || *v != 1 {
 		t.Errorf("found %v, want 1", v)
 	}
 }

@@ -344,7 +344,7 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 					sc.usage = append(sc.usage, unitAmount{unit: it.unit, unstated: !stated})
 				}
 				if sc.growth != nil {
-					amount = max(0, amount-sc.growth.holdsOf(e, it))
+					amount = max(0, amount-e.heldBefore(sc.growth, it))
 				}
 
 				if len(sc.targets) == schema.MaxCallAssignments {

@@ -95,7 +95,7 @@ func goneLevel(ap *accountPlans, id string) *compiled {
 	if id == ap.id { // the account is being purged
 		return &compiled{id: id, guard: &guard{archived: true}}
 	}
-	return &compiled{id: id, up: ap.levels.put(ap.id, nil), guard: &guard{archived: true}}
+	return &compiled{id: id, up: lookUpOrAdd(ap.levels, ap.id, nil), guard: &guard{archived: true}}
 }
 
 // maxGone bounds the removed entities of which a catalog still has a trace. Beyond it, a new one begins.

@@ -92,7 +92,7 @@ func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *schema.Entity) *guard {
 // bind returns a policy as it is bound to an entity. per is who shares a bucket of its rate limits,
 // unless the policy says so itself.
 func (e *Enforcer) bind(c *catalog, p *access.Policy, to string, per access.Per) *bound {
-	ref := c.policies.put(p.Account+"\x00"+p.ID, nil)
+	ref := lookUpOrAdd(c.policies, p.Account+"\x00"+p.ID, nil)
 	r := ref.now.Load()
 	if r == nil || r.Policy != p {
 		r = &rules{Policy: p}

@@ -53,7 +53,7 @@ func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools 
 
 // pool returns the pool of a subject at an entity, which it makes if need be.
 func (e *Enforcer) pool(ap *accountPlans, entity, name string) *pool {
-	return ap.pools.put(poolKey(entity, name), func(p *pool) {
+	return lookUpOrAdd(ap.pools, poolKey(entity, name), func(p *pool) {
 		p.name = name
 		p.reset(e.now())
 	})
@@ -65,8 +65,8 @@ func (c *catalog) forgetValue(id fsm.SpenderID) {
 	if ap == nil {
 		return
 	}
-	if p := ap.pools.get([]byte(poolKey(id.Entity, id.SubjectName()))); p != nil {
-		if l := p.values.Load().get([]byte(id.Subject)); l != nil {
+	if p := lookUp(ap.pools, []byte(poolKey(id.Entity, id.SubjectName()))); p != nil {
+		if l := lookUp(p.values.Load(), []byte(id.Subject)); l != nil {
 			l.forget()
 		}
 	}
@@ -75,7 +75,7 @@ func (c *catalog) forgetValue(id fsm.SpenderID) {
 // forgetSubject is forgetValue for all values of a subject at an entity.
 func (c *catalog) forgetSubject(id fsm.SpenderID, now int64) {
 	if ap := c.plansOf(id.Account); ap != nil {
-		if p := ap.pools.get([]byte(poolKey(id.Entity, id.Subject))); p != nil {
+		if p := lookUp(ap.pools, []byte(poolKey(id.Entity, id.Subject))); p != nil {
 			p.reset(now)
 		}
 	}
@@ -83,9 +83,9 @@ func (c *catalog) forgetSubject(id fsm.SpenderID, now int64) {
 
 // agePools empties large pools from time to time.
 func (c *catalog) agePools(now int64) {
-	for ref := range c.accounts.all {
+	for ref := range valuesOf(c.accounts) {
 		if ap := ref.now.Load(); ap != nil {
-			for p := range ap.pools.all {
+			for p := range valuesOf(ap.pools) {
 				if p.count.Load() > smallPool && now-p.begun.Load() > poolLife {
 					p.reset(now)
 				}
@@ -182,7 +182,7 @@ func (sc *scratch) meetsOperatorsCap() bool {
 
 func (sc *scratch) addValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, subject []byte, now int64) {
 	var at *compiled
-	if l := p.values.Load().get(subject); l != nil {
+	if l := lookUp(p.values.Load(), subject); l != nil {
 		at = l.now.Load()
 	}
 	if at == nil || at.idleFrom <= now {
@@ -231,7 +231,7 @@ func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, 
 			p.reset(now)
 		}
 		// Stored under the view, so the forgetValue that follows a later change cannot come first.
-		l := p.values.Load().put(sp.Subject, nil)
+		l := lookUpOrAdd(p.values.Load(), sp.Subject, nil)
 		l.forget()
 		at = l.set(at)
 	})

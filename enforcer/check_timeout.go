@@ -207,7 +207,7 @@ var errOutdated = fmt.Errorf("%w: the configuration changed meanwhile", ErrUnava
 // was read. A key may have been revoked. Once that was answered, no call may be let in with the
 // key.
 func (sc *scratch) outdated(e *Enforcer, ap *accountPlans) bool {
-	ref := e.catalog.Load().accounts.get([]byte(ap.id))
+	ref := lookUp(e.catalog.Load().accounts, []byte(ap.id))
 	return ref == nil || ref.now.Load() != ap || slices.ContainsFunc(sc.path, isStale) || slices.ContainsFunc(sc.values, isStale)
 }
 

@@ -90,7 +90,7 @@ func (sc *scratch) misspeltDetail(e *Enforcer, cat *catalog, ap *accountPlans, u
 // spelling returns the id that a name has in another case, or "".
 func (sc *scratch) spelling(e *Enforcer, ap *accountPlans, name string) (id string) {
 	sc.name = policy.FoldInto(sc.name[:0], readOnlyBytes(name))
-	if cached := ap.spellings.get(sc.name); cached != nil {
+	if cached := lookUp(ap.spellings, sc.name); cached != nil {
 		if known := cached.Load(); known != nil {
 			return *known
 		}
@@ -98,7 +98,7 @@ func (sc *scratch) spelling(e *Enforcer, ap *accountPlans, name string) (id stri
 	lower := string(sc.name)
 	e.m.View(func(v *fsm.View) {
 		id = v.Spelling(ap.id, lower)
-		ap.spellings.put(lower, nil).Store(new(id)) // under the view, so that a later forgetEntity cannot come first
+		lookUpOrAdd(ap.spellings, lower, nil).Store(new(id)) // under the view, so that a later forgetEntity cannot come first
 	})
 	return id
 }
@@ -165,7 +165,7 @@ func hasDefaultFor(subject string, place []*compiled) bool {
 // addUnknownValues adds each unknown or foreign name as a value of a subject at a level.
 func (sc *scratch) addUnknownValues(e *Enforcer, ap *accountPlans, under *compiled, subject string, now int64) {
 	sc.name = append(append(append(sc.name[:0], under.id...), 0), subject...) // poolKey, without an allocation
-	p := ap.pools.get(sc.name)
+	p := lookUp(ap.pools, sc.name)
 	if p == nil {
 		p = e.pool(ap, under.id, subject)
 	}

@@ -134,7 +134,7 @@ func (e *Enforcer) quantity(q *price.Quantities, capability []byte, amount int64
 // decimals returns the number of decimals of a capability that has a price. Once it is defined, that
 // never changes. Until then it has those with which it will be built in.
 func (e *Enforcer) decimals(capability []byte) (n uint8) {
-	if known := e.units.decimals.get(capability); known != nil {
+	if known := lookUp(e.units.decimals, capability); known != nil {
 		return *known
 	}
 	defined := false
@@ -146,7 +146,7 @@ func (e *Enforcer) decimals(capability []byte) (n uint8) {
 	if !defined {
 		return price.UsageOf(capability).Decimals()
 	}
-	return *e.units.decimals.put(string(capability), func(known *uint8) { *known = n })
+	return *lookUpOrAdd(e.units.decimals, string(capability), func(known *uint8) { *known = n })
 }
 
 func errCost() error {

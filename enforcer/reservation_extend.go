@@ -37,8 +37,8 @@ type growth struct {
 	needs     map[uint64]int64    // of a change that shrinks: what the smaller call needs, by assignment
 }
 
-// holdsOf returns what the reservation holds of an assignment before it grows.
-func (g *growth) holdsOf(e *Enforcer, it *planItem) (sum int64) {
+// heldBefore returns what a reservation holds of an assignment before it grows.
+func (e *Enforcer) heldBefore(g *growth, it *planItem) (sum int64) {
 	replaced := e.predecessors(it)
 	for _, h := range g.was.Holds {
 		if h.Budget.Assignment == it.meter.num || slices.Contains(replaced, h.Budget) {

@@ -109,7 +109,7 @@ func (r *lineRecorder) Line(seq uint64, into *schema.Line) (bool, error) {
 // entryLines is the lineSource of an entry: the store, and what its command carries. Its errors are a *Error,
 // which rejects the command, or the failure of the store.
 type entryLines struct {
-	*txn
+	schema.RowReader
 	tn       *accountState
 	carried  map[uint64]*schema.Line
 	events   map[string]uint64 // the carried lines of events, by ID
@@ -117,7 +117,7 @@ type entryLines struct {
 }
 
 func (t *txn) linesOf(tn *accountState, h *schema.SealedLines) *entryLines {
-	e := &entryLines{txn: t, tn: tn, carried: map[uint64]*schema.Line{}, events: map[string]uint64{}}
+	e := &entryLines{RowReader: t, tn: tn, carried: map[uint64]*schema.Line{}, events: map[string]uint64{}}
 	if h == nil {
 		return e
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 const (
@@ -130,7 +131,7 @@ func (c *Cache) step(ctx context.Context, x fsm.LedgerExtent) (more bool, err er
 	if isPruned {
 		f.dropped = x.Dropped
 	}
-	c.reached.Store(x.Account, f)
+	syncmap.Of(&c.reached).Store(x.Account, f)
 	return f.Through < x.Last || !isPruned, pause.Step(ctx)
 }
 

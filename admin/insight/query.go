@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // ByCause groups misses by their cause.
@@ -262,7 +263,7 @@ func wireMiss(key []byte, c *storedCell, a amounts) client.CacheMiss {
 
 // Accounts yields the accounts that may have judged calls.
 func (c *Cache) Accounts(yield func(string) bool) {
-	for account, f := range c.reached.Range {
+	for account, f := range syncmap.Of(&c.reached).Range {
 		if f.(followed).saved > 0 && !yield(account.(string)) {
 			return
 		}

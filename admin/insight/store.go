@@ -16,6 +16,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // fileName takes another number when rows or rules change.
@@ -37,7 +38,7 @@ type Cache struct {
 	db   *bbolt.DB    // nil until there is something to store
 
 	// reached has a followed by account. It is ahead of the file's progress only by lines without a thread.
-	reached sync.Map
+	reached syncmap.Map
 }
 
 // followed is an account's progress in memory.
@@ -53,7 +54,7 @@ func NewCache(m *fsm.Machine, dir string) *Cache {
 }
 
 func (c *Cache) followed(account string) followed {
-	stored, _ := c.reached.Load(account)
+	stored, _ := syncmap.Of(&c.reached).Load(account)
 	f, _ := stored.(followed)
 	return f
 }
@@ -100,7 +101,7 @@ func (c *Cache) load() error {
 		return tx.ForEach(func(account []byte, rows *bbolt.Bucket) error {
 			var p progress
 			err := decode(rows.Get([]byte(keyProgress)), &p)
-			c.reached.Store(string(account), followed{progress: p, saved: p.Through})
+			syncmap.Of(&c.reached).Store(string(account), followed{progress: p, saved: p.Through})
 			return err
 		})
 	}
@@ -113,7 +114,7 @@ func (c *Cache) load() error {
 // discard deletes the file, so that all accounts are judged again.
 func (c *Cache) discard() error {
 	c.damaged.Store(true) // until it is gone
-	c.reached.Clear()
+	syncmap.Of(&c.reached).Clear()
 	_ = c.Close() // nothing in it is needed
 	if err := os.RemoveAll(c.path); err != nil {
 		return err
@@ -141,7 +142,7 @@ func (c *Cache) Scrub(context.Context) error {
 		return err
 	}
 	hasPurged := false
-	for id := range c.reached.Range {
+	for id := range syncmap.Of(&c.reached).Range {
 		if account := id.(string); c.followed(account).saved > 0 {
 			c.m.View(func(v *fsm.View) { hasPurged = hasPurged || v.Tombstone(account) != nil })
 		}

@@ -18,10 +18,17 @@ const (
 
 // Writer writes lines to one file. It is for one goroutine.
 type Writer struct {
-	to    *parquet.GenericWriter[Row]
+	to    rowWriter
 	row   [1]Row
 	rows  int // of the group under way
 	bytes int
+}
+
+// rowWriter is a *parquet.GenericWriter[Row]. If Writer named that type, every importer would compile it again.
+type rowWriter interface {
+	Write(rows []Row) (int, error)
+	Flush() error
+	Close() error
 }
 
 // NewWriter writes a file to w, compressed with Zstandard. Close ends it; w is not closed.

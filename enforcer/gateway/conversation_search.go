@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
 	"github.com/bursar-dev/bursar/internal/modelcall/failover"
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/modelcall/vendorerror"
 	"github.com/bursar-dev/bursar/internal/modelname"
@@ -66,7 +67,7 @@ func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerS
 		return s.begun() || a.mayFailOver || nextMayAccept
 	}
 	if a.Result == attempt.Served {
-		g.searches.Put(c.who.Account, s.digest, searchResult{to.target(), to.lacksReasoning, s.Incomplete()}, searchesKept)
+		fair.Remember(&g.searches, c.who.Account, s.digest, searchResult{to.target(), to.lacksReasoning, s.Incomplete()}, searchesKept)
 	}
 	// A limit or a parameter of this provider alone must not keep the call from the one that has refused it.
 	unfit := a.reading != nil && a.reading.Cause == vendorerror.RequestFault && !to.lacksReasoning && !s.Essential
@@ -130,7 +131,7 @@ type searchResult struct {
 func (g *Gateway) recallSearch(c *call, s *issuerSearch, routes []route, digests []uint64) {
 	s.digest = digests[len(digests)-1]
 	for _, digest := range slices.Backward(digests) {
-		known, found := g.searches.Get(c.who.Account, digest)
+		known, found := fair.Recall(&g.searches, c.who.Account, digest)
 		if !found {
 			continue
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // headerSubjects has the subjects of a call: end_user=u-17,task=42, with percent-encoded values.
@@ -222,7 +223,7 @@ const (
 //
 // Invariant: once something is known about an account, at most one call asks again at a time, and no other
 // waits for it. So a cluster that is away delays one call a second.
-type settings struct{ accounts sync.Map } // of *accountSettings
+type settings struct{ accounts syncmap.Map } // of *accountSettings
 
 type accountSettings struct {
 	asking sync.Mutex
@@ -238,9 +239,9 @@ type knownSettings struct {
 }
 
 func (s *settings) entry(account string) *accountSettings {
-	found, ok := s.accounts.Load(account)
+	found, ok := syncmap.Of(&s.accounts).Load(account)
 	if !ok {
-		found, _ = s.accounts.LoadOrStore(account, new(accountSettings))
+		found, _ = syncmap.Of(&s.accounts).LoadOrStore(account, new(accountSettings))
 	}
 	return found.(*accountSettings)
 }

@@ -120,7 +120,7 @@ func (p *EventPacker) callPart(b []byte, x *CallPart) []byte {
 }
 
 func (x *eventUnpacker) billing() *Billing {
-	b := &x.mem.billings.Take(1)[0]
+	b := &Take(&x.mem.billings, 1)[0]
 	*b = Billing{}
 	flags := x.byte()
 	if flags&billingNames != 0 {
@@ -130,7 +130,7 @@ func (x *eventUnpacker) billing() *Billing {
 		x.conditions(&b.Conditions)
 	}
 	if flags&billingParts != 0 {
-		b.Parts = x.mem.callParts.Take(x.Count(minCallPartBytes))
+		b.Parts = Take(&x.mem.callParts, x.Count(minCallPartBytes))
 		for i := range b.Parts {
 			x.callPart(&b.Parts[i])
 		}
@@ -140,7 +140,7 @@ func (x *eventUnpacker) billing() *Billing {
 		b.Uncertain = x.list()
 	}
 	if flags&billingReported != 0 {
-		b.Reported = x.mem.reported.Take(x.Count(minReportedBytes))
+		b.Reported = Take(&x.mem.reported, x.Count(minReportedBytes))
 		for i := range b.Reported {
 			b.Reported[i] = ReportedNumber{Name: x.repeated(), Value: x.String()}
 		}

@@ -24,7 +24,7 @@ func unpackBlock(u *Unpacker, m *UnpackMemory) []Event {
 	x.readTables()
 	n := u.Count(minEventBytes)
 	u.Require(n > 0)
-	events := m.events.Take(n)
+	events := Take(&m.events, n)
 	for i := range events {
 		x.event(&events[i])
 	}
@@ -103,7 +103,7 @@ func (x *eventUnpacker) present(announced bool) string {
 }
 
 func (x *eventUnpacker) list() []string {
-	list := x.mem.texts.Take(x.Count(1))
+	list := Take(&x.mem.texts, x.Count(1))
 	for i := range list {
 		list[i] = x.repeated()
 	}
@@ -158,7 +158,7 @@ func (x *eventUnpacker) event(e *Event) {
 }
 
 func (x *eventUnpacker) usage() []Quantity {
-	usage := x.mem.quantities.Take(x.Count(minQuantityBytes))
+	usage := Take(&x.mem.quantities, x.Count(minQuantityBytes))
 	for i := range usage {
 		usage[i] = Quantity{Capability: x.repeated(), Amount: x.Varint()}
 	}
@@ -166,7 +166,7 @@ func (x *eventUnpacker) usage() []Quantity {
 }
 
 func (x *eventUnpacker) pricing() *Pricing {
-	p := &x.mem.pricings.Take(1)[0]
+	p := &Take(&x.mem.pricings, 1)[0]
 	flags := x.byte()
 	*p = Pricing{Unpriced: flags&pricingUnpriced != 0, Served: flags&pricingServed != 0, Layer: price.Layer(flags >> layerShift), Version: x.uvarint()}
 	if flags&pricingRevision != 0 {
@@ -182,7 +182,7 @@ func (x *eventUnpacker) pricing() *Pricing {
 		p.Doubts = x.list()
 		x.Require(len(p.Doubts) > 0)
 	}
-	p.Terms = x.mem.terms.Take(x.Count(minTermBytes))
+	p.Terms = Take(&x.mem.terms, x.Count(minTermBytes))
 	for i := range p.Terms {
 		p.Terms[i] = price.Term{
 			Usage: price.Usage(x.byte()), Field: price.Field(x.Number(32)), Quantity: x.Varint(), Decimals: x.byte(),
@@ -229,7 +229,7 @@ func (x *eventUnpacker) lines(e *Event) {
 		x.fail()
 		return
 	}
-	e.Charges = x.mem.lines.Take(int(head >> 2))
+	e.Charges = Take(&x.mem.lines, int(head>>2))
 	for i := range e.Charges {
 		l := &e.Charges[i]
 		l.Budget = x.budget()
@@ -290,30 +290,32 @@ type UnpackMemory struct {
 
 // Reset makes all the memory available again, which invalidates every value that was unpacked into it.
 func (m *UnpackMemory) Reset() {
-	m.Parts.reset()
-	m.events.reset()
-	m.texts.reset()
-	m.quantities.reset()
-	m.lines.reset()
-	m.pricings.reset()
-	m.terms.reset()
-	m.billings.reset()
-	m.callParts.reset()
-	m.reported.reset()
-	m.releases.reset()
-	m.asks.reset()
-	m.exits.reset()
+	resetSlab(&m.Parts)
+	resetSlab(&m.events)
+	resetSlab(&m.texts)
+	resetSlab(&m.quantities)
+	resetSlab(&m.lines)
+	resetSlab(&m.pricings)
+	resetSlab(&m.terms)
+	resetSlab(&m.billings)
+	resetSlab(&m.callParts)
+	resetSlab(&m.reported)
+	resetSlab(&m.releases)
+	resetSlab(&m.asks)
+	resetSlab(&m.exits)
 	clear(m.text)
 }
 
 // Slab is an allocator that hands out slices of one reusable array. Callers must not rely on zeroed elements.
+//
+// Slab has functions in place of methods, because every importer would compile the methods again.
 type Slab[T any] struct{ free, all []T }
 
 // maxSlab is the most elements that a slab keeps for reuse.
 const maxSlab = 1 << 15
 
 // Take returns a slice of n elements from the slab, or nil if n is 0.
-func (s *Slab[T]) Take(n int) []T {
+func Take[T any](s *Slab[T], n int) []T {
 	if n == 0 {
 		return nil
 	}
@@ -326,7 +328,8 @@ func (s *Slab[T]) Take(n int) []T {
 	return t
 }
 
-func (s *Slab[T]) reset() {
+// resetSlab makes the slab's whole array available again.
+func resetSlab[T any](s *Slab[T]) {
 	if len(s.all) > maxSlab {
 		s.all = nil
 	}

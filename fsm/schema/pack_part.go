@@ -178,19 +178,19 @@ func UnpackPart(u *Unpacker, m *UnpackMemory, p *Part) {
 		if p.Events == nil {
 			p.Events = events
 		} else {
-			// This append cannot overwrite other unpacked events, because Slab.Take leaves no spare capacity.
+			// This append cannot overwrite other unpacked events, because Take leaves no spare capacity.
 			p.Events = append(p.Events, events...)
 		}
 	}
-	p.Releases = m.releases.Take(u.Count(minReleaseBytes))
+	p.Releases = Take(&m.releases, u.Count(minReleaseBytes))
 	for i := range p.Releases {
 		p.Releases[i] = u.release()
 	}
-	p.Asks = m.asks.Take(u.Count(minAskBytes))
+	p.Asks = Take(&m.asks, u.Count(minAskBytes))
 	for i := range p.Asks {
 		p.Asks[i] = Ask{Budget: u.budgetKey(), NeedMin: u.Varint(), NeedSum: u.Varint(), Want: u.Varint()}
 	}
-	p.Exits = m.exits.Take(u.Count(minExitBytes))
+	p.Exits = Take(&m.exits, u.Count(minExitBytes))
 	for i := range p.Exits {
 		p.Exits[i] = Exit{Budget: u.budgetKey(), Gen: uint32(u.Number(32))}
 	}

@@ -197,7 +197,7 @@ func (d *Dir) install(temp *tempFile, f *File) error {
 	if err := errors.Join(durable.SyncDir(d.fs, d.folder(f.Account)), d.hash(f)); err != nil || f.Index() == nil {
 		return err
 	}
-	return d.open(f, func(p *parquet.File) error {
+	return openFile(d, f, func(p *parquet.File) error {
 		index, err := indexOf(p)
 		if err == nil {
 			d.saveIndex(f, index)

@@ -109,7 +109,7 @@ func (d *Dir) section(ctx context.Context, f *File, section int) ([]byte, error)
 
 // Index returns the index that a segment has in its footer: the content of f.Index().
 func (d *Dir) Index(ctx context.Context, f *File) (index []byte, err error) {
-	err = d.read(ctx, f, func(p *parquet.File) (err error) {
+	err = readFile(ctx, d, f, func(p *parquet.File) (err error) {
 		index, err = indexOf(p)
 		return err
 	})
@@ -137,8 +137,12 @@ func indexOf(p *parquet.File) ([]byte, error) {
 func (d *Dir) Lines(ctx context.Context, f *File, group int) (*Lines, error) {
 	return cached(&d.cache, cacheKey{f.Hash, cachedLines, group}, func() (*Lines, int, error) {
 		var ids, lines, hashes column
-		err := d.read(ctx, f, func(p *parquet.File) error {
-			return errors.Join(ids.read(p, group, "event_id"), lines.read(p, group, "line"), hashes.read(p, group, "hash"))
+		err := readFile(ctx, d, f, func(p *parquet.File) error {
+			return errors.Join(
+				readColumn(&ids, p, group, "event_id"),
+				readColumn(&lines, p, group, "line"),
+				readColumn(&hashes, p, group, "hash"),
+			)
 		})
 		return &Lines{ids, lines, hashes.data}, cap(ids.data) + cap(lines.data) + cap(hashes.data) + 8*len(ids.ends), err
 	})
@@ -146,11 +150,11 @@ func (d *Dir) Lines(ctx context.Context, f *File, group int) (*Lines, error) {
 
 // Hashes returns the hashes of all lines, end to end.
 func (d *Dir) Hashes(ctx context.Context, f *File) (all []byte, err error) {
-	err = d.read(ctx, f, func(p *parquet.File) error {
+	err = readFile(ctx, d, f, func(p *parquet.File) error {
 		var hashes column
 		all = make([]byte, 0, hashBytes*p.NumRows())
 		for group := range p.RowGroups() {
-			if err := hashes.read(p, group, "hash"); err != nil {
+			if err := readColumn(&hashes, p, group, "hash"); err != nil {
 				return err
 			}
 			all = append(all, hashes.data...)
@@ -160,7 +164,7 @@ func (d *Dir) Hashes(ctx context.Context, f *File) (all []byte, err error) {
 	return all, err
 }
 
-func (c *column) read(p *parquet.File, group int, name string) error {
+func readColumn(c *column, p *parquet.File, group int, name string) error {
 	leaf, ok := p.Schema().Lookup(name)
 	if !ok {
 		return fmt.Errorf("it has no column %s", name)
@@ -188,21 +192,22 @@ func (c *column) read(p *parquet.File, group int, name string) error {
 	return nil
 }
 
-// read calls use with the file's footer. After an error it checks and repairs the file, and calls use once more.
-func (d *Dir) read(ctx context.Context, f *File, use func(*parquet.File) error) (err error) {
+// readFile calls use with the file's footer. After an error it checks and repairs the file, and calls use once more.
+// As a method it would lead every user of a Dir to Parquet's generic code.
+func readFile(ctx context.Context, d *Dir, f *File, use func(*parquet.File) error) (err error) {
 	defer d.use(f)()
 	for _, distrust := range []bool{false, true} {
 		if err := d.ensure(ctx, f, distrust); err != nil {
 			return err
 		}
-		if err = d.open(f, use); err == nil {
+		if err = openFile(d, f, use); err == nil {
 			return nil
 		}
 	}
 	return &UnavailableError{*f, err}
 }
 
-func (d *Dir) open(f *File, use func(*parquet.File) error) (err error) {
+func openFile(d *Dir, f *File, use func(*parquet.File) error) (err error) {
 	defer func() {
 		if p := recover(); p != nil { // the library trusts its input, and the file may have changed since it was hashed
 			err = fmt.Errorf("%w: %v", ErrDamaged, p)

@@ -53,13 +53,21 @@ type Writer struct {
 	dir   *Dir
 	temp  *tempFile
 	hash  hash.Hash
-	to    *parquet.GenericWriter[Row]
+	to    rowWriter
 	file  File
 	index [sections][]byte
 
 	group         Group
 	bytes         int
 	terms, events []uint64
+}
+
+// rowWriter is a *parquet.GenericWriter[Row]. If Writer named that type, every importer would compile it again.
+type rowWriter interface {
+	Write(rows []Row) (int, error)
+	SetKeyValueMetadata(key, value string)
+	Flush() error
+	Close() error
 }
 
 // Create begins the segment of an account's lines from one on. Call Finish, or Discard.

@@ -34,7 +34,8 @@ const ActionBackupStore = "backup.store"
 
 // BackupWriter writes a backup. Call WriteState, WriteSegments and Close, in that order.
 type BackupWriter struct {
-	compressor *zstd.Encoder
+	// compressor is a *zstd.Encoder. Naming that type would make every importer compile its generic code again.
+	compressor io.WriteCloser
 	files      segmentList
 }
 
@@ -124,8 +125,8 @@ type BackupInfo struct {
 type BackupReader struct {
 	BackupInfo
 	r *bufio.Reader
-	// decoder is nil if the backup is not compressed.
-	decoder *zstd.Decoder
+	// decoder is a *zstd.Decoder, or nil if the backup is not compressed.
+	decoder interface{ Close() }
 }
 
 // OpenBackup returns a reader for a compressed or uncompressed backup. The caller must close the reader.
@@ -134,10 +135,12 @@ func OpenBackup(stored io.Reader) (b *BackupReader, err error) {
 	source := &readFailure{r: io.TeeReader(stored, (*byteCount)(&b.Bytes))}
 	b.r = bufio.NewReader(source)
 	if begins, _ := b.r.Peek(len(zstdMagic)); bytes.Equal(begins, zstdMagic) {
-		if b.decoder, err = zstd.NewReader(b.r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxBackupWindow)); err != nil {
+		decoder, err := zstd.NewReader(b.r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxBackupWindow))
+		if err != nil {
 			return nil, err
 		}
-		b.r = bufio.NewReader(&readFailure{r: decompressed{b.decoder, source}})
+		b.decoder = decoder
+		b.r = bufio.NewReader(&readFailure{r: decompressed{decoder, source}})
 	}
 	return b, nil
 }

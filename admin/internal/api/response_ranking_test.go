@@ -34,7 +34,7 @@ func (n *numbers) page(token, after string, limit int) (rows []int, next string)
 		return rows, n.ranksAllAtOnce || len(rows) <= size, nil
 	}
 	ranking := Ranking[int]{After: after, Limit: limit, Rank: rank, CursorAfter: func(last *int) string { return strconv.Itoa(*last) }}
-	rows, next, _ = ranking.Page(context.WithValue(context.Background(), identityKey{}, Identity{sent: r}), &n.api)
+	rows, next, _ = RankedPage(context.WithValue(context.Background(), identityKey{}, Identity{sent: r}), &n.api, ranking)
 	return rows, next
 }
 

@@ -47,7 +47,7 @@ type sandboxCluster struct{ box *fsm.Sandbox }
 var errNotInSandbox = InvalidField("path", "You cannot preview changes to nodes or sign-in methods. Make this change without a preview.")
 
 func (c *sandboxCluster) Propose(ctx context.Context, actor schema.Actor, body fsm.Body) (uint64, error) {
-	body, err := c.box.WithHistory(ctx, body)
+	body, err := c.box.Machine.WithHistory(ctx, body)
 	if err != nil {
 		return 0, err
 	}

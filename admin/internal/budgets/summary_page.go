@@ -197,7 +197,7 @@ func (p *summaryPage) take(ctx context.Context, a *api.API, offer func()) (rows 
 		})
 		return p.first.Sorted(), !p.first.Full(), err
 	}
-	if rows, next, err = p.ranking.Page(ctx, a); err != nil {
+	if rows, next, err = api.RankedPage(ctx, a, p.ranking); err != nil {
 		return nil, "", err
 	}
 	if p.SortBy == sortBySpend {

@@ -87,7 +87,7 @@ func (h *Handlers) winners(ctx context.Context, in *getTreeInput, page *treePage
 		return page.first.Sorted(), !page.first.Full(), err
 	}
 	ranking := api.Ranking[treeEntry]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: page.cursorAfter}
-	entries, next, err := ranking.Page(ctx, h.API)
+	entries, next, err := api.RankedPage(ctx, h.API, ranking)
 	h.Machine().View(func(v *fsm.View) {
 		hasLeft := func(e treeEntry) bool { return !isListedBelow(v, in.Account, e.at.Entity, in.Subtree) }
 		entries = slices.DeleteFunc(entries, hasLeft)

@@ -27,18 +27,18 @@ type importBillInput struct {
 
 // billImport is the work of one request. Package costreport has its invariant.
 type billImport struct {
-	*Handlers
-	in      *client.BillImport
-	account string
-	zone    period.Zone
-	days    schema.Days // that it replaces
-	known   schema.Days // those of them that the file has
-	today   string
-	bill    costreport.Bill   // as it was before its lines were read
-	logins  map[string]string // that the request changes, with their members' ids
-	persons map[string]person // by their names in the file and in the ledger
-	digest  uint64
-	out     client.ImportedBill
+	handlers *Handlers
+	in       *client.BillImport
+	account  string
+	zone     period.Zone
+	days     schema.Days // that it replaces
+	known    schema.Days // those of them that the file has
+	today    string
+	bill     costreport.Bill   // as it was before its lines were read
+	logins   map[string]string // that the request changes, with their members' ids
+	persons  map[string]person // by their names in the file and in the ledger
+	digest   uint64
+	out      client.ImportedBill
 
 	isPartial bool // the file has no dates, and is named for fewer days than it replaces
 }
@@ -49,7 +49,7 @@ func (h *Handlers) importBill(ctx context.Context, in *importBillInput) (*api.Re
 		return nil, err
 	}
 	defer release()
-	x := &billImport{Handlers: h, in: &in.Body, account: in.Account, logins: map[string]string{}, persons: map[string]person{}}
+	x := &billImport{handlers: h, in: &in.Body, account: in.Account, logins: map[string]string{}, persons: map[string]person{}}
 	if err := x.findVendor(); err != nil {
 		return nil, err
 	}
@@ -155,14 +155,14 @@ func (x *billImport) say(format string, args ...any) {
 
 // warn adds what to check about an import that changes the ledger.
 func (x *billImport) warn(ctx context.Context) error {
-	x.Machine().View(func(v *fsm.View) {
+	x.handlers.Machine().View(func(v *fsm.View) {
 		for _, b := range costreport.Of(v).Bills(x.account) {
 			if x.digest != 0 && b.Digest == x.digest && x.out.Before == 0 {
 				x.say("The last file imported into the report %q had the same rows. If this is the same bill, it counts twice.", b.Name.ID)
 			}
 		}
 	})
-	closed, err := x.closedWarnings(ctx, x.account, x.days)
+	closed, err := x.handlers.closedWarnings(ctx, x.account, x.days)
 	x.out.Warnings = append(x.out.Warnings, closed...)
 	return err
 }
@@ -186,7 +186,7 @@ func (x *billImport) write(ctx context.Context, lines []schema.Booking) error {
 			step.Bill = done
 		}
 		step.Bill.Step = ulid.Make().String()
-		if err := x.Propose(ctx, costreport.Command{Import: step}.Body()); err != nil || len(lines) == 0 {
+		if err := x.handlers.Propose(ctx, costreport.Command{Import: step}.Body()); err != nil || len(lines) == 0 {
 			return err
 		}
 		step = &costreport.ImportStep{After: step.Bill.Step}

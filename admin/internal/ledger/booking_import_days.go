@@ -95,7 +95,7 @@ func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
 	if err := x.checkRange(); err != nil {
 		return err
 	}
-	_, err := x.View(func(v *fsm.View) error {
+	_, err := x.handlers.View(func(v *fsm.View) error {
 		if err := v.CheckBookable(x.account, x.days); err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ func (x *billImport) personOf(name string) person {
 	if known {
 		return p
 	}
-	x.Machine().View(func(v *fsm.View) {
+	x.handlers.Machine().View(func(v *fsm.View) {
 		members := people.Of(v)
 		id, isGiven := x.logins[name]
 		if !isGiven {

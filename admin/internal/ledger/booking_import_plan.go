@@ -29,7 +29,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 	const margin = 2 * api.DayMS                         // the account's zone may have changed
 	filter := ledger.Filter{Capability: schema.CapBookedUSD, From: month - margin, To: last + margin}
 	open := map[uint64]*bookedRow{}
-	err := eachLine(ctx, x.Machine(), x.account, filter, func(l *schema.Line) error {
+	err := eachLine(ctx, x.handlers.Machine(), x.account, filter, func(l *schema.Line) error {
 		b := l.Booking()
 		if b.Kind != schema.KindBill || b.Provider != x.bill.Name.ID || !b.Days.Overlaps(x.days) {
 			return nil
@@ -47,7 +47,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 	if err != nil {
 		return nil, err
 	}
-	names, booked := x.Machine().Names(x.account), map[billRow][]*bookedRow{}
+	names, booked := x.handlers.Machine().Names(x.account), map[billRow][]*bookedRow{}
 	for _, seq := range slices.Sorted(maps.Keys(open)) {
 		b := open[seq].lines[0].Booking()
 		if !x.days.Contains(b.Days) {
@@ -76,7 +76,7 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 		members[p.email] = p.member
 	}
 	for some := range slices.Chunk(rows, fsm.MaxBookings) { // a view holds up the log
-		x.Machine().View(func(v *fsm.View) {
+		x.handlers.Machine().View(func(v *fsm.View) {
 			for _, row := range some {
 				chain := chains[billRow{member: row.member, days: schema.Days{First: row.days.First}}]
 				if chain == nil {

@@ -149,7 +149,7 @@ func (h *Handlers) getRevenue(ctx context.Context, in *revenuePageInput) (*api.R
 	}
 	cursorAfter := func(last *placeInReport) string { return api.SeqCursor(uint64(last.row + 1)) }
 	ranking := api.Ranking[placeInReport]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}
-	rows, next, err := ranking.Page(ctx, h.API)
+	rows, next, err := api.RankedPage(ctx, h.API, ranking)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ const typeCustomer = "customer"
 
 // revenueBooks reads what a report of revenue is made of.
 type revenueBooks struct {
-	*Handlers
+	handlers *Handlers
 	*RevenueInput
 	month    string
 	from, to int64
@@ -50,7 +50,7 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 		return nil, 0, err
 	}
 	present, _, _ := period.MonthAt(zone, api.Now())
-	b := &revenueBooks{Handlers: h, RevenueInput: in, month: cmp.Or(in.Month, present), customers: map[schema.Spender]*creditHolder{}}
+	b := &revenueBooks{handlers: h, RevenueInput: in, month: cmp.Or(in.Month, present), customers: map[schema.Spender]*creditHolder{}}
 	if b.from, b.to, err = schema.MonthOf(zone, b.month); err != nil || b.month > present {
 		return nil, 0, api.InvalidField("month", "There is no revenue report for %q. Choose this month or an earlier one, such as %s.", api.Shown(b.month), present)
 	}
@@ -113,7 +113,7 @@ func (b *revenueBooks) readGrants(ctx context.Context) error {
 	if b.Entity != "" {
 		filter.Part = fsm.PartAt(b.Entity)
 	}
-	return b.Machine().EachGrantStatement(b.Account, b.month, filter, api.Now(), func(s *ledger.CreditStatement, grants []ledger.GrantStatement) error {
+	return b.handlers.Machine().EachGrantStatement(b.Account, b.month, filter, api.Now(), func(s *ledger.CreditStatement, grants []ledger.GrantStatement) error {
 		c := b.holderOf(s)
 		if c == nil {
 			return ctx.Err()
@@ -133,7 +133,7 @@ func (b *revenueBooks) holderOf(s *ledger.CreditStatement) *creditHolder {
 	top := cmp.Or(b.Entity, b.Account)
 	var own, customer *schema.Entity
 	isInside := top == b.Account
-	b.Machine().View(func(v *fsm.View) {
+	b.handlers.Machine().View(func(v *fsm.View) {
 		own = v.Entity(b.Account, s.Entity)
 		for e := own; e != nil; e = v.Entity(b.Account, e.Parent) {
 			if customer == nil && e.Type == typeCustomer {
@@ -168,7 +168,7 @@ func (b *revenueBooks) holderOf(s *ledger.CreditStatement) *creditHolder {
 
 // around returns the nearest customer above another, or nil.
 func (b *revenueBooks) around(c *creditHolder) (outer *creditHolder) {
-	b.Machine().View(func(v *fsm.View) {
+	b.handlers.Machine().View(func(v *fsm.View) {
 		for e := v.Entity(b.Account, c.above); e != nil && outer == nil; e = v.Entity(b.Account, e.Parent) {
 			outer = b.customers[schema.Spender{Entity: e.ID}]
 		}
@@ -184,7 +184,7 @@ func (b *revenueBooks) readEntityCosts(context.Context) error {
 		}
 	}
 	slices.SortFunc(entities, func(x, y schema.EntityID) int { return cmp.Compare(x.ID, y.ID) })
-	spend, err := b.Machine().MonthlySpend(entities, schema.CapUSD, b.from)
+	spend, err := b.handlers.Machine().MonthlySpend(entities, schema.CapUSD, b.from)
 	for i, usd := range spend {
 		b.customers[schema.Spender{Entity: entities[i].ID}].nanoUSD = usd
 	}
@@ -198,7 +198,7 @@ func (b *revenueBooks) readSubjectCosts(ctx context.Context) error {
 		if name == schema.SubjectMember {
 			q.GroupBy[0] = ledger.ByMember
 		}
-		err := b.reports.InPasses(ctx, b.Account, func(pass *report.Pass) error {
+		err := b.handlers.reports.InPasses(ctx, b.Account, func(pass *report.Pass) error {
 			tallies, err := pass.Tally(ctx, nil, month, q)
 			if err != nil {
 				return err
@@ -222,8 +222,8 @@ func (b *revenueBooks) readFeatures(ctx context.Context) error {
 	if b.feature == nil || len(b.customers) == 0 {
 		return nil
 	}
-	names := b.Machine().Names(b.Account)
-	return b.Machine().ReadLedger(ctx, b.Account, func(l *ledger.Reader) error {
+	names := b.handlers.Machine().Names(b.Account)
+	return b.handlers.Machine().ReadLedger(ctx, b.Account, func(l *ledger.Reader) error {
 		if until, dropped := l.DroppedUntil(); dropped && until >= b.from {
 			return api.Conflict("Revenue for %s can no longer be grouped this way, because some of that month's call records are past their retention period and were deleted. Group by customer, plan or grant instead.", message.Month(b.month))
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // An import has no command of its own. Each row becomes the commands of its single requests, so it needs their authority
@@ -58,10 +59,10 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "Bursar is already running %d imports. Retry when one has finished.", maxImports)
 	}
 	if !in.Body.DryRun { // two at once would invite the same people twice
-		if _, isRunning := h.importing.LoadOrStore(in.Account, true); isRunning {
+		if _, isRunning := syncmap.Of(&h.importing).LoadOrStore(in.Account, true); isRunning {
 			return nil, api.Conflict("Another import into this account is in progress. Retry when it has finished.")
 		}
-		defer h.importing.Delete(in.Account)
+		defer syncmap.Of(&h.importing).Delete(in.Account)
 	}
 	p, err := h.planImport(ctx, in)
 	if err != nil {
@@ -194,7 +195,7 @@ func (h *Handlers) rehearse(ctx context.Context, p *importPlan) error {
 
 // dollarLimits names the hard limits that a member has at a place, if the caller may read its budgets.
 func dollarLimits(ctx context.Context, box *fsm.Sandbox, account, member, place string) (words string) {
-	box.View(func(v *fsm.View) {
+	box.Machine.View(func(v *fsm.View) {
 		if may := api.Sees(ctx, v, account, "assignment:read"); may != nil && !may(place) {
 			words = "a limit that you cannot see"
 			return

@@ -1,10 +1,10 @@
 package members
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // Handlers serve this package's routes on one node.
@@ -12,7 +12,7 @@ type Handlers struct {
 	*api.API
 
 	imports     atomic.Int64 // in progress
-	importing   sync.Map     // the accounts that they write to
+	importing   syncmap.Map  // the accounts that they write to
 	queuedMails atomic.Int64 // invitations that imports are still to send
 }
 

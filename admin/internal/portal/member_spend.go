@@ -69,7 +69,7 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	}
 	cursorAfter := func(*spendRow) string { return strconv.Itoa(offset + in.Limit) }
 	ranking := api.Ranking[spendRow]{After: in.After, Limit: in.Limit, Rank: rank, CursorAfter: cursorAfter}
-	rows, next, err := ranking.Page(ctx, h.API)
+	rows, next, err := api.RankedPage(ctx, h.API, ranking)
 	if err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func (p *run) readRules(ctx context.Context, now int64) (*rulesInEffect, error) 
 	r := &rulesInEffect{callers: map[string]*caller{}, guardrails: map[string]*gateway.Guardrail{}}
 	r.budgets = p.box.Budgets(ctx, p.account, now)
 	entities := p.box.Entities(p.account)
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		r.defaults = v.Defaults(p.account)
 		r.frozen = cmp.Or(v.Account(p.account), new(schema.Account)).Frozen
 		for _, g := range gateway.Of(v).Guardrails(p.account) {
@@ -118,7 +118,7 @@ func (r *rulesInEffect) above(c *caller) (ids []string) {
 // visible returns the ids of the callers at which the previewer has a permission, ascending.
 func (p *run) visible(ctx context.Context, r *rulesInEffect, needs people.Permission) []string {
 	ids := sortedKeys(r.callers)
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		if may := api.Sees(ctx, v, p.account, needs); may != nil {
 			ids = slices.DeleteFunc(ids, func(id string) bool { return !may(id) })
 		}

@@ -24,7 +24,7 @@ func (p *run) compareLimits(ctx context.Context, before, after *rulesInEffect) {
 			continue
 		}
 		var successors []*schema.Assignment // also of a value that the write has forgotten
-		p.box.View(func(v *fsm.View) { successors = v.BudgetsOf(p.account, spender) })
+		p.box.Machine.View(func(v *fsm.View) { successors = v.BudgetsOf(p.account, spender) })
 		for _, old := range states {
 			f, isLoosened := p.loosening(&old.Assignment, assignmentsOf(states), successors)
 			startsAnew := exhausted(old) && has.same(old) == nil && !slices.ContainsFunc(has[spender], exhausted)
@@ -116,7 +116,7 @@ func (p *run) loosening(old *schema.Assignment, before, after []*schema.Assignme
 // isStricter reports whether a budget allows no more in a longer period than another does in its own.
 func (p *run) isStricter(a, other *schema.Assignment) bool {
 	length := func(c schema.Cadence) int64 {
-		start, end := p.box.ZoneRules().Period(c, api.Now())
+		start, end := p.box.Machine.ZoneRules().Period(c, api.Now())
 		return end - start
 	}
 	alike := *a
@@ -205,7 +205,7 @@ func (p *run) compareDefaults(gave, gives groupLimits) {
 
 // limitsOf returns a group's budgets, with those of the defaults further up.
 func (p *run) limitsOf(group defaultGroup, all groupLimits) (limits []*schema.Assignment) {
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		for e := v.Entity(p.account, group.under); e != nil; e = v.Entity(p.account, e.Parent) {
 			group.under = e.ID
 			limits = append(limits, all[group]...)

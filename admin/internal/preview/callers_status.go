@@ -98,7 +98,7 @@ func (p *run) warnOfLostRoles(ctx context.Context) {
 		return
 	}
 	after := map[string][]people.Grant{}
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		for _, id := range people.Of(v).MemberIDs(p.account) {
 			after[id] = people.Of(v).Member(p.account, id).Grants
 		}

@@ -37,7 +37,7 @@ func (p *run) termsAt(ctx context.Context, field string) (t *memberTerms) {
 		return nil
 	}
 	place := change.Text(change.Decode(p.Body)[field])
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		m := people.Of(v).Member(p.account, p.id)
 		may := api.Sees(ctx, v, p.account, "assignment:read")
 		isHidden := may != nil && !may(place)
@@ -117,7 +117,7 @@ func (p *run) describeMove(before, after *memberTerms) {
 		return
 	}
 	who, stops := "", client.WriteWarning{Code: "stops_callers"}
-	p.box.View(func(v *fsm.View) { who = people.Of(v).Email(p.account, p.id) })
+	p.box.Machine.View(func(v *fsm.View) { who = people.Of(v).Email(p.account, p.id) })
 	if !after.isTheirTeam {
 		p.warn(client.WriteWarning{Code: "no_effect"}, "%s stays in their main team, and keeps that team's limit and models. This move changes only their role in another team.", who)
 	}
@@ -160,7 +160,7 @@ func (p *run) warnOfTeamWithoutRole(ctx context.Context) {
 	if p.kind != "member" || !p.part {
 		return
 	}
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		m := people.Of(v).Member(p.account, p.id)
 		if m == nil || len(m.Grants) == 0 || m.Team() == p.account || m.HasRoleInTeam() {
 			return

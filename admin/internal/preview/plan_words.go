@@ -47,7 +47,7 @@ func pendingChange(plan object, at string) string {
 
 // planName returns a plan's name, or else its id.
 func (p *run) planName(id string) (name string) {
-	p.box.View(func(v *fsm.View) { name = cmp.Or(access.Of(v).Policy(p.account, id), &access.Policy{}).Name })
+	p.box.Machine.View(func(v *fsm.View) { name = cmp.Or(access.Of(v).Policy(p.account, id), &access.Policy{}).Name })
 	return cmp.Or(name, id)
 }
 
@@ -55,7 +55,7 @@ func (p *run) planName(id string) (name string) {
 // Where a preview can list several customers, the id follows a name that may not tell them apart.
 func (p *run) spenderName(who schema.Spender) string {
 	var entity schema.Entity
-	p.box.View(func(v *fsm.View) { entity = *cmp.Or(v.Entity(p.account, who.Entity), &entity) })
+	p.box.Machine.View(func(v *fsm.View) { entity = *cmp.Or(v.Entity(p.account, who.Entity), &entity) })
 	isNamedCustomer := who.Subject == "" && entity.Type == "customer" && entity.Name != ""
 	isOnlyOne := p.kind == kindPlan
 	switch {

@@ -246,7 +246,7 @@ func (p *run) repeatsStored(before map[string]object) bool {
 func (p *run) capabilityInPath() string {
 	_, rest, _ := strings.Cut(p.read, "/assignments/")
 	id, _, _ := strings.Cut(rest, "/")
-	budget, _ := p.box.Assignment(p.account, id) // without one, the write is of something else
+	budget, _ := p.box.Machine.Assignment(p.account, id) // without one, the write is of something else
 	return budget.Capability
 }
 
@@ -330,7 +330,7 @@ func (p *run) titleOf(ctx context.Context, name string, resource object) string 
 	case isKeyRules(name), strings.HasPrefix(name, access.IDPrefix) && p.kind != kindKey:
 		id, _, _ := strings.Cut(strings.TrimPrefix(name, keyRulesPrefix), "-")
 		var key client.Name
-		p.box.View(func(v *fsm.View) { key = api.NewNamer(ctx, v, p.account).Entity(id) })
+		p.box.Machine.View(func(v *fsm.View) { key = api.NewNamer(ctx, v, p.account).Entity(id) })
 		if key.Kind == "key" {
 			name = "of key " + key.Name
 		}
@@ -367,7 +367,7 @@ func (p *run) change(of client.WriteResult, d change.Difference, before, after o
 
 // defaultPolicy returns the account's default policy as it is, if the write is of another policy, which may displace it.
 func (p *run) defaultPolicy(ctx context.Context) (t *target, now map[string]object, err error) {
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		if d := access.Of(v).Default(p.account); p.kind == kindPolicy && d != nil && d.ID != p.id {
 			t = new(*p.target)
 			t.id, t.read = d.ID, path.Dir(p.read)+"/"+url.PathEscape(d.ID)

@@ -26,7 +26,7 @@ type budgets map[schema.Spender][]*fsm.BudgetState
 
 func (p *run) readable(ctx context.Context, all []fsm.BudgetState) budgets {
 	out := budgets{}
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		sight := api.SightOf(ctx, v, p.account)
 		for i := range all {
 			if b := &all[i]; sight.Budget(&b.Assignment) {
@@ -103,7 +103,7 @@ func (p *run) refusal(b *fsm.BudgetState) finding {
 
 // keepsUsage reports whether a budget has taken over the usage of the one that it replaces, as on a new billing day.
 func (p *run) keepsUsage(b, replaced *fsm.BudgetState) (keeps bool) {
-	p.box.View(func(v *fsm.View) { keeps = v.Successor(replaced.Current.Key) == b.Current.Key })
+	p.box.Machine.View(func(v *fsm.View) { keeps = v.Successor(replaced.Current.Key) == b.Current.Key })
 	return keeps
 }
 
@@ -163,7 +163,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 // lowerLimit returns a hard limit on all of b's calls that refuses them before b does, or nil. It prefers one that is used up.
 func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.BudgetState) {
 	var others []*fsm.BudgetState
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		for e := v.Entity(p.account, b.Entity); e != nil; e = v.Entity(p.account, e.Parent) {
 			others = append(others, all[schema.Spender{Entity: e.ID}]...)
 			if b.Subject != "" {

@@ -61,7 +61,7 @@ func (p *run) knownModels() []string {
 	if book, err := p.real.BookAt(0); err == nil {
 		p.models = book.Beginning("")
 	}
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		for _, provider := range slices.Concat(gateway.Of(v).Providers(""), gateway.Of(v).Providers(p.account)) {
 			for _, name := range slices.Concat(provider.Models, sortedKeys(provider.Aliases)) {
 				p.models = append(p.models, modelname.Fold(name), modelname.Fold(provider.ID+"/"+name))
@@ -109,7 +109,7 @@ func (p *run) checkScope(ctx context.Context, scope []string) {
 	}
 	for _, id := range scope {
 		known := false
-		p.box.View(func(v *fsm.View) { known = v.Entity(p.account, id) != nil })
+		p.box.Machine.View(func(v *fsm.View) { known = v.Entity(p.account, id) != nil })
 		if !known {
 			p.warn(matchesNothing, "No team, customer or key has the ID %q. Check the spelling. Otherwise, the budget will count only calls that send this exact ID.", id)
 		}
@@ -121,7 +121,7 @@ func (p *run) checkProviders(ctx context.Context, patterns []string) {
 		return
 	}
 	var all []*gateway.Provider
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		all = slices.Concat(gateway.Of(v).Providers(""), gateway.Of(v).Providers(p.account))
 	})
 	for _, pattern := range patterns[:min(len(patterns), maxPatterns)] {
@@ -136,7 +136,7 @@ func (p *run) checkTools(ctx context.Context, tools []string) {
 		return
 	}
 	var servers []string
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		for _, s := range slices.Concat(gateway.Of(v).MCPServers(""), gateway.Of(v).MCPServers(p.account)) {
 			servers = append(servers, modelname.Fold(s.ID))
 		}

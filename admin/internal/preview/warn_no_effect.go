@@ -62,7 +62,7 @@ type limitConflict struct {
 
 func (p *run) overruledLimits(ctx context.Context) (sentences []string) {
 	var all []limitConflict
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		defaults := slices.DeleteFunc(v.Defaults(p.account), func(d *schema.Default) bool {
 			return d.Subject != schema.SubjectMember || !p.mayKnow(ctx, v, "assignment:read", d.Under)
 		})
@@ -126,7 +126,7 @@ func policyName(p *access.Policy) string {
 // modelRules returns the rules of the sandbox that the caller may read.
 func (p *run) modelRules(ctx context.Context) (all []modelRule) {
 	policies, _, _ := access.ListPolicies(p.box.Machine, p.account, "", access.MaxPolicies) // it is in memory
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		s := access.Of(v)
 		add := func(of *access.Policy, places, patterns []string) {
 			for _, place := range places[:min(len(places), maxPlacesOfRule)] {

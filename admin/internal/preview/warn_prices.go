@@ -101,7 +101,7 @@ func isSameEntry(a, b *price.Entry) bool {
 // priceSettings returns the sandbox's discounts, and where it gets newer prices.
 func (p *run) priceSettings() object {
 	settings := object{}
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		settings["refresh_url"] = v.PriceRefreshURL()
 		for _, d := range v.PriceDiscounts() {
 			settings["percent off "+d.Name] = d.Percent.String()

@@ -25,7 +25,7 @@ func (p *run) providers() (all []gateway.Provider) {
 	if err != nil { // open has read the price book
 		return nil
 	}
-	p.box.View(func(v *fsm.View) { all = api.Routable(v, p.account, sellers) })
+	p.box.Machine.View(func(v *fsm.View) { all = api.Routable(v, p.account, sellers) })
 	return all
 }
 

@@ -28,7 +28,7 @@ type stoppedBySignInRule struct {
 // members, and no sessions or tokens.
 func (p *run) warnOfSignInRule(ctx context.Context) {
 	var next people.Require
-	p.box.View(func(v *fsm.View) { next = people.Of(v).Requires(p.account) })
+	p.box.Machine.View(func(v *fsm.View) { next = people.Of(v).Requires(p.account) })
 	var stopped stoppedBySignInRule
 	embeds := 0
 	p.real.Machine().View(func(v *fsm.View) {
@@ -113,7 +113,7 @@ func countAndNames(names []string, mayRead bool) string {
 
 // warnOfProviderWithoutDomain says that an identity provider signs nobody in.
 func (p *run) warnOfProviderWithoutDomain() {
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		if x := people.Of(v).Provider(p.account, p.id); p.kind == "identity_provider" && x != nil && len(x.Domains) == 0 {
 			const format = "Identity provider %s has no email domain, so only people who have used it before can sign in with it. Add the domain of your members' email addresses to the provider."
 			p.warn(client.WriteWarning{Code: "matches_nothing"}, format, x.ID)
@@ -124,7 +124,7 @@ func (p *run) warnOfProviderWithoutDomain() {
 // warnOfEndingTokens names the access tokens that a member's removal deletes.
 func (p *run) warnOfEndingTokens(ctx context.Context) {
 	isRemoved := false
-	p.box.View(func(v *fsm.View) {
+	p.box.Machine.View(func(v *fsm.View) {
 		m := people.Of(v).Member(p.account, p.id)
 		isRemoved = p.kind == "member" && m != nil && m.Removed
 	})

@@ -3,23 +3,23 @@ package providers
 import (
 	"context"
 	"net/http"
-	"sync"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
 // maxTrials bounds the connection tests and test calls that one account runs at once on a node.
 const maxTrials = 4
 
 // trials has a channel for each account that has run a test, with a place for each test in progress.
-type trials struct{ accounts sync.Map }
+type trials struct{ accounts syncmap.Map }
 
 // begin takes a place for an account that exists. end gives it back.
 func (t *trials) begin(account string) (end func(), err error) {
-	known, _ := t.accounts.LoadOrStore(account, make(chan struct{}, maxTrials))
+	known, _ := syncmap.Of(&t.accounts).LoadOrStore(account, make(chan struct{}, maxTrials))
 	places := known.(chan struct{})
 	select {
 	case places <- struct{}{}:

@@ -182,7 +182,7 @@ func TestAPreviewInALargeAccountIsASample(t *testing.T) {
 	copied := 0
 	for after, more := "", true; more; more = after != "" {
 		var page []schema.Entity
-		if page, after, err = box.ListEntities("acme", after, ledger.MaxPage); err != nil {
+		if page, after, err = box.Machine.ListEntities("acme", after, ledger.MaxPage); err != nil {
 			t.Fatal(err)
 		}
 		copied += len(page)

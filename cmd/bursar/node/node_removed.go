@@ -146,14 +146,14 @@ func (t toMember) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // peerHandler answers other nodes: the enforcer does, except for what needs the data plane's server.
 type peerHandler struct {
-	*enforcer.Enforcer
+	cluster.Handler
 	node *Node
 }
 
 // Handle implements cluster.Handler.
 func (h peerHandler) Handle(ctx context.Context, from lease.NodeNum, method enforcer.Method, body []byte) ([]byte, error) {
 	if method != enforcer.MethodJournal {
-		return h.Enforcer.Handle(ctx, from, method, body)
+		return h.Handler.Handle(ctx, from, method, body)
 	}
 	var request, answer relayed
 	if err := unpack.Msgpack(body, &request); err != nil {

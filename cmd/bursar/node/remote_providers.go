@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/syncmap"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -29,8 +30,8 @@ type RemoteProviders struct {
 	// KeepWhileAway goes by what was last told while the cluster does not answer, for a gateway that fails open.
 	KeepWhileAway bool
 
-	accounts sync.Map // account → toldSetup; only accounts whose keys have called
-	asking   sync.Map // account → *sync.Mutex: one call asks, and the others wait for it
+	accounts syncmap.Map // account → toldSetup; only accounts whose keys have called
+	asking   syncmap.Map // account → *sync.Mutex: one call asks, and the others wait for it
 }
 
 type toldSetup struct {
@@ -40,7 +41,7 @@ type toldSetup struct {
 }
 
 func (r *RemoteProviders) told(account string) toldSetup {
-	known, _ := r.accounts.Load(account)
+	known, _ := syncmap.Of(&r.accounts).Load(account)
 	t, _ := known.(toldSetup)
 	return t
 }
@@ -48,7 +49,7 @@ func (r *RemoteProviders) told(account string) toldSetup {
 // Refresh implements gateway.Refresher. If it fails, the account's calls are refused: they must not go to
 // another provider than the one that the account has chosen.
 func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
-	turn, _ := r.asking.LoadOrStore(account, new(sync.Mutex))
+	turn, _ := syncmap.Of(&r.asking).LoadOrStore(account, new(sync.Mutex))
 	turn.(*sync.Mutex).Lock()
 	defer turn.(*sync.Mutex).Unlock()
 	if t := r.told(account); time.Since(t.at) < setupFor {
@@ -65,7 +66,7 @@ func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
 		t.err = t.refusal
 	}
 	t.at = time.Now()
-	r.accounts.Store(account, t)
+	syncmap.Of(&r.accounts).Store(account, t)
 	return t.err
 }
 

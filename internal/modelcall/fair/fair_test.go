@@ -32,12 +32,12 @@ func TestAFloodOfKeysEvictsOnlyItsOwnAccount(t *testing.T) {
 	const maxEntries, quiet = 100, 10
 	var m Map[int, int]
 	for key := range quiet {
-		m.Put("quiet", key, key, maxEntries)
+		Put(&m, "quiet", key, key, maxEntries)
 	}
 	for key := range 10_000 {
-		m.Put("busy", key, key, maxEntries)
+		Put(&m, "busy", key, key, maxEntries)
 	}
-	m.Put("new", 1, 1, maxEntries)
+	Put(&m, "new", 1, 1, maxEntries)
 	if a, b, c := len(m.accounts["quiet"]), len(m.accounts["busy"]), len(m.accounts["new"]); a != quiet || c != 1 || a+b+c != maxEntries || m.entries != maxEntries {
 		t.Errorf("quiet has %d entries, busy %d and new %d; %d are counted", a, b, c, m.entries)
 	}

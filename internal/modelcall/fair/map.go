@@ -13,16 +13,16 @@ type Map[K comparable, V any] struct {
 }
 
 // Get returns an entry of the account.
-func (m *Map[K, V]) Get(account string, key K) (value V, ok bool) {
+func Get[K comparable, V any](m *Map[K, V], account string, key K) (value V, ok bool) {
 	value, ok = m.accounts[account][key]
 	return value, ok
 }
 
 // Put sets an entry of the account, and keeps the map within maxEntries.
-func (m *Map[K, V]) Put(account string, key K, value V, maxEntries int) {
+func Put[K comparable, V any](m *Map[K, V], account string, key K, value V, maxEntries int) {
 	if _, known := m.accounts[account][key]; !known {
 		if m.entries >= maxEntries {
-			m.evictFor(account)
+			evictFor(m, account)
 		}
 		m.entries++
 	}
@@ -36,7 +36,7 @@ func (m *Map[K, V]) Put(account string, key K, value V, maxEntries int) {
 }
 
 // Delete removes an entry of the account, if it has one.
-func (m *Map[K, V]) Delete(account string, key K) {
+func Delete[K comparable, V any](m *Map[K, V], account string, key K) {
 	own := m.accounts[account]
 	if _, known := own[key]; !known {
 		return
@@ -47,19 +47,19 @@ func (m *Map[K, V]) Delete(account string, key K) {
 	}
 }
 
-// DeleteFunc removes the entries whose values match.
-func (m *Map[K, V]) DeleteFunc(match func(V) bool) {
+// deleteFunc removes the entries whose values match.
+func deleteFunc[K comparable, V any](m *Map[K, V], match func(V) bool) {
 	for account, own := range m.accounts {
 		for key, value := range own {
 			if match(value) {
-				m.Delete(account, key)
+				Delete(m, account, key)
 			}
 		}
 	}
 }
 
 // evictFor removes a random entry of the largest among the account and a random sample of others.
-func (m *Map[K, V]) evictFor(account string) {
+func evictFor[K comparable, V any](m *Map[K, V], account string) {
 	largest, sampled := account, 0
 	for other, entries := range m.accounts {
 		if len(entries) > len(m.accounts[largest]) {
@@ -70,7 +70,7 @@ func (m *Map[K, V]) evictFor(account string) {
 		}
 	}
 	for key := range m.accounts[largest] {
-		m.Delete(largest, key)
+		Delete(m, largest, key)
 		return
 	}
 }

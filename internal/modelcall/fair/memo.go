@@ -24,32 +24,32 @@ type memoEntry[V any] struct {
 	until time.Time
 }
 
-// Get returns a value that has not expired.
-func (m *Memo[K, V]) Get(account string, key K) (value V, ok bool) {
+// Recall returns a value that has not expired.
+func Recall[K comparable, V any](m *Memo[K, V], account string, key K) (value V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e, _ := m.entries.Get(account, key)
+	e, _ := Get(&m.entries, account, key)
 	if !time.Now().Before(e.until) {
 		return value, false
 	}
 	return e.value, true
 }
 
-// Put remembers a value, in place of an earlier one.
-func (m *Memo[K, V]) Put(account string, key K, value V, lifetime time.Duration) {
+// Remember keeps a value for a lifetime, in place of an earlier one.
+func Remember[K comparable, V any](m *Memo[K, V], account string, key K, value V, lifetime time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
 	if now.Sub(m.swept) >= sweepEvery {
 		m.swept = now
-		m.entries.DeleteFunc(func(e memoEntry[V]) bool { return !now.Before(e.until) })
+		deleteFunc(&m.entries, func(e memoEntry[V]) bool { return !now.Before(e.until) })
 	}
-	m.entries.Put(account, key, memoEntry[V]{value, now.Add(lifetime)}, maxMemoEntries)
+	Put(&m.entries, account, key, memoEntry[V]{value, now.Add(lifetime)}, maxMemoEntries)
 }
 
 // Forget removes a value.
-func (m *Memo[K, V]) Forget(account string, key K) {
+func Forget[K comparable, V any](m *Memo[K, V], account string, key K) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.entries.Delete(account, key)
+	Delete(&m.entries, account, key)
 }

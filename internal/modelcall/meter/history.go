@@ -111,7 +111,7 @@ type Guess struct {
 func (h *History) of(key historyKey) Guess {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	m, ok := h.models.Get(key.account, key.modelKey)
+	m, ok := fair.Get(&h.models, key.account, key.modelKey)
 	if !ok {
 		return Guess{inputRatio: inputReserve, fileMargin: inputMargin, output: firstOutput, whole: firstWhole, pace: firstPace}
 	}
@@ -183,10 +183,10 @@ func (h *History) learn(key historyKey, s usageSample) {
 
 // model returns a model's history, to change it. The caller holds mu.
 func (h *History) model(key historyKey) *modelHistory {
-	m, ok := h.models.Get(key.account, key.modelKey)
+	m, ok := fair.Get(&h.models, key.account, key.modelKey)
 	if !ok {
 		m = &modelHistory{inputRatio: 1}
-		h.models.Put(key.account, key.modelKey, m, maxEstimates)
+		fair.Put(&h.models, key.account, key.modelKey, m, maxEstimates)
 	}
 	return m
 }
@@ -228,7 +228,7 @@ func (h *History) hasPassedLimit(key historyKey, hidOutput bool) {
 func (h *History) passesLimit(key historyKey) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	m, ok := h.models.Get(key.account, key.modelKey)
+	m, ok := fair.Get(&h.models, key.account, key.modelKey)
 	return ok && m.passedLimit
 }
 

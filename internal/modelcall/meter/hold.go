@@ -3,6 +3,8 @@ package meter
 import (
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 )
 
 // The hazard: a burst trusts a history that none of its calls has confirmed. If each is admitted at its estimate, they spend
@@ -109,7 +111,7 @@ func (c *Call) countUnproven(now time.Time) int64 {
 	key := c.key(c.Model)
 	c.History.mu.Lock()
 	defer c.History.mu.Unlock()
-	m, known := c.History.models.Get(key.account, key.modelKey)
+	m, known := fair.Get(&c.History.models, key.account, key.modelKey)
 	if !known {
 		return ofAllChoices(usualLimit)
 	}
@@ -154,7 +156,7 @@ func (c *Call) TrustCallsSince(since time.Time) bool {
 	key := c.key(c.Model)
 	c.History.mu.Lock()
 	defer c.History.mu.Unlock()
-	m, known := c.History.models.Get(key.account, key.modelKey)
+	m, known := fair.Get(&c.History.models, key.account, key.modelKey)
 	hasSlowStart := c.hold.tokens > 0 && !c.KeepsLimit()
 	if !known || !hasSlowStart {
 		return false

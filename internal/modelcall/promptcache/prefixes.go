@@ -50,14 +50,14 @@ func (m *Prefixes) Known(c *meter.Call) meter.Prefix {
 		return meter.Prefix{}
 	}
 	for _, p := range slices.Backward(r.Prefixes()) {
-		if known, ok := m.prefixes.Get(c.Account, keyOf(c, p.Hash, "")); ok {
+		if known, ok := fair.Recall(&m.prefixes, c.Account, keyOf(c, p.Hash, "")); ok {
 			return known
 		}
 	}
 	if r.Previous == "" {
 		return meter.Prefix{}
 	}
-	known, _ := m.prefixes.Get(c.Account, keyOf(c, 0, r.Previous))
+	known, _ := fair.Recall(&m.prefixes, c.Account, keyOf(c, 0, r.Previous))
 	return known
 }
 
@@ -80,12 +80,12 @@ func (m *Prefixes) Learn(c *meter.Call, a *provider.Answer) {
 		part.Files = max(0, attachment.Of(r).Files-(estimated-part.Estimated))
 		part.Cached = min(part.Tokens, cached)
 		if part.Tokens >= MinTokens {
-			m.prefixes.Put(c.Account, keyOf(c, p.Hash, ""), part, lifetime)
+			fair.Remember(&m.prefixes, c.Account, keyOf(c, p.Hash, ""), part, lifetime)
 		}
 	}
 	if r.Stores() && a.ID != "" {
 		whole := meter.Prefix{Tokens: u.Input, Cached: cached, Estimated: u.Input, Unproven: unproven}
-		m.prefixes.Put(c.Account, keyOf(c, 0, a.ID), whole, lifetime)
+		fair.Remember(&m.prefixes, c.Account, keyOf(c, 0, a.ID), whole, lifetime)
 	}
 }
 
@@ -104,10 +104,10 @@ func (m *Prefixes) showsCache(c *meter.Call, u provider.Usage) bool {
 	model := keyOf(c, 0, "")
 	switch {
 	case u.Cached > 0:
-		m.hitSeen.Put(c.Account, model, struct{}{}, hitsLast)
+		fair.Remember(&m.hitSeen, c.Account, model, struct{}{}, hitsLast)
 	case c.Known.Tokens > 0: // a new prompt could not have hit
-		m.hitSeen.Forget(c.Account, model)
+		fair.Forget(&m.hitSeen, c.Account, model)
 	}
-	_, seen := m.hitSeen.Get(c.Account, model)
+	_, seen := fair.Recall(&m.hitSeen, c.Account, model)
 	return seen || u.CacheCreation > 0
 }

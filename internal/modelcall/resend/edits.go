@@ -49,7 +49,7 @@ func (to Route) serverKey(c *meter.Call, address string) serverKey {
 
 // LimitFit returns what is known of the output limits that a call's provider takes, at any address.
 func (m *Memory) LimitFit(c *meter.Call, to Route) (fit meter.LimitFit, known bool) {
-	return m.limitFits.Get(c.Account, to.serverKey(c, ""))
+	return fair.Recall(&m.limitFits, c.Account, to.serverKey(c, ""))
 }
 
 // needs are the edits without which a server rejects a request.
@@ -75,7 +75,7 @@ type Edits struct {
 func (m *Memory) Begin(c *meter.Call, to Route) Edits {
 	e := Edits{memory: m, call: c, to: to, hasAdditions: c.Request.HideUsage || c.AddedLimit()}
 	if c.Request.HideUsage {
-		_, e.noStreamOptions = m.noStreamOptions.Get(c.Account, to.serverKey(c, to.Address))
+		_, e.noStreamOptions = fair.Recall(&m.noStreamOptions, c.Account, to.serverKey(c, to.Address))
 	}
 	if c.AddedLimit() {
 		e.fit, _ = m.LimitFit(c, to)
@@ -100,10 +100,10 @@ func (e *Edits) Body(model string) [][]byte {
 func (e *Edits) Remember() {
 	c := e.call
 	if e.noStreamOptions != e.known.noStreamOptions {
-		e.memory.noStreamOptions.Put(c.Account, e.to.serverKey(c, e.to.Address), struct{}{}, editsLast)
+		fair.Remember(&e.memory.noStreamOptions, c.Account, e.to.serverKey(c, e.to.Address), struct{}{}, editsLast)
 	}
 	if e.fit != e.known.fit {
-		e.memory.limitFits.Put(c.Account, e.to.serverKey(c, ""), e.fit, editsLast)
+		fair.Remember(&e.memory.limitFits, c.Account, e.to.serverKey(c, ""), e.fit, editsLast)
 	}
 }
 
@@ -134,7 +134,7 @@ func (e *Edits) After(resp vendorerror.Response) Step {
 	case mayPass:
 		return SendAgain
 	case e.to.SendsOnce && c.AddedLimit() && c.ChangedLimit() <= c.LeastLimit(): // so its size was never the cause
-		e.memory.limitFits.Forget(c.Account, e.to.serverKey(c, ""))
+		fair.Forget(&e.memory.limitFits, c.Account, e.to.serverKey(c, ""))
 	}
 	return GiveUp
 }

@@ -2,6 +2,7 @@ package archtest
 
 import (
 	"go/types"
+	"maps"
 	"path"
 	"runtime"
 	"slices"
@@ -10,38 +11,86 @@ import (
 	"testing"
 )
 
-const pebble = "github.com/cockroachdb/pebble/v2"
+// cheapGenerics are generic types that an exported name may lead to.
+var cheapGenerics = map[string]string{
+	"sync/atomic.Pointer":                          "its methods have one line each",
+	"net/http.mapping":                             "it has three short methods, and is part of every ServeMux",
+	module + "/cmd/bursar/cli.removeFlag":          "its method has one line",
+	"unique.Handle":                                "its method has one line",
+	module + "/fsm/price.Call":                     "only the functions that price a call lead to it",
+	module + "/internal/modelcall/failover.Search": "it has one instance, which only the commands reach",
+	module + "/internal/topn.List":                 "only package admin reaches its instances",
+}
 
-// plainPebbleTypes are options of a write. They lead to no generic type.
-var plainPebbleTypes = []string{"WriteOptions", "BatchOption", "batchOptions"}
+// unhiders are the plain functions that reveal a hidden type. Only their callers compile that type's code.
+var unhiders = []string{"kv.Open", "kv.Pebble", "syncmap.Of"}
 
-// A package instantiates every generic type that it can reach through fields and methods, even unexported ones.
-// One field of type *pebble.DB has every importer compile Pebble's generic code again.
-func TestNoExportedNameLeadsToPebble(t *testing.T) {
+// A package compiles the methods of every generic type that it can reach through fields and methods, even unexported
+// ones. One field of type *pebble.DB has every importer compile hundreds of methods again.
+func TestNoExportedNameLeadsToGenericCode(t *testing.T) {
 	sources(t) // go test keeps its result until a file that the test has read changes
-	checked := typeCheck(t, runtime.GOOS, runtime.GOARCH, "enforcer", false)
-	if checked[pebble] == nil {
-		t.Fatalf("enforcer does not import %s: update this test", pebble)
-	}
-	search := pebbleSearch{t: t, seen: map[types.Type]bool{}}
-	for _, folder := range []string{"fsm/schema", "fsm/store", "fsm/ledger", "fsm/verify", "fsm", "enforcer"} {
-		scope := checked[module+"/"+folder].Scope()
+	checked := typeCheck(t, runtime.GOOS, runtime.GOARCH, "cmd/bursar", false)
+	met := map[string]bool{}
+	search := typeSearch{seen: map[types.Type]bool{}, stopsAt: func(named *types.Named, route string) bool {
+		hasGenericCode := named.TypeArgs().Len() > 0 && named.NumMethods() > 0
+		if !hasGenericCode {
+			return false
+		}
+		name := named.Obj().Pkg().Path() + "." + named.Obj().Name()
+		met[name] = true
+		if cheapGenerics[name] != "" {
+			return false
+		}
+		t.Errorf("%s leads to %s: see \"Keep the build and the tests quick\" in docs/contributing/tests.md", route, name)
+		return true
+	}}
+	for _, importPath := range slices.Sorted(maps.Keys(checked)) {
+		if !strings.HasPrefix(importPath, module+"/") {
+			continue
+		}
+		scope := checked[importPath].Scope()
 		for _, name := range scope.Names() {
-			if object := scope.Lookup(name); object.Exported() {
-				search.visit(object.Type(), folder+"."+name)
+			object, route := scope.Lookup(name), path.Base(importPath)+"."+name
+			if object.Exported() && !isGeneric(object.Type()) && !slices.Contains(unhiders, route) {
+				search.visit(object.Type(), route)
 			}
 		}
 	}
+	for name := range cheapGenerics {
+		if !met[name] {
+			t.Errorf("no exported name leads to %s: remove it from cheapGenerics", name)
+		}
+	}
+
+	// Every package of the admin API uses these two types, and an Enforcer has dozens of atomic pointers.
+	enforcer := checked[module+"/enforcer"].Scope()
+	search = typeSearch{seen: map[types.Type]bool{}, stopsAt: func(named *types.Named, route string) bool {
+		isEnforcer := named.Obj() == enforcer.Lookup("Enforcer")
+		if isEnforcer {
+			t.Errorf("%s leads to the Enforcer: make that method a function", route)
+		}
+		return isEnforcer
+	}}
+	for _, name := range []string{"Call", "Decision"} {
+		search.visit(enforcer.Lookup(name).Type(), "enforcer."+name)
+	}
 }
 
-// pebbleSearch follows types as the compiler does, and fails a test at each of Pebble's.
-type pebbleSearch struct {
-	t    *testing.T
+// isGeneric reports whether a function or a type has type parameters. Only those who instantiate it pay for it.
+func isGeneric(declared types.Type) bool {
+	generic, ok := declared.(interface{ TypeParams() *types.TypeParamList })
+	return ok && generic.TypeParams().Len() > 0
+}
+
+// typeSearch follows types as the compiler does.
+type typeSearch struct {
 	seen map[types.Type]bool
+	// stopsAt is called for each named type, and reports whether the search should go no further there.
+	stopsAt func(named *types.Named, route string) bool
 }
 
 // visit searches from a type. route names the fields and methods that have led to it.
-func (s pebbleSearch) visit(from types.Type, route string) {
+func (s typeSearch) visit(from types.Type, route string) {
 	if s.seen[from] {
 		return
 	}
@@ -72,11 +121,8 @@ func (s pebbleSearch) visit(from types.Type, route string) {
 	}
 }
 
-func (s pebbleSearch) visitNamed(from *types.Named, route string) {
-	name := from.Obj()
-	ofPebble := name.Pkg() != nil && name.Pkg().Path() == pebble
-	if ofPebble && !slices.Contains(plainPebbleTypes, name.Name()) {
-		s.t.Errorf("%s leads to pebble.%s: hide it as fsm/internal/kv does", route, name.Name())
+func (s typeSearch) visitNamed(from *types.Named, route string) {
+	if s.stopsAt(from, route) {
 		return
 	}
 	for argument := range from.TypeArgs().Types() {

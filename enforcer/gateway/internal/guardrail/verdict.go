@@ -53,9 +53,9 @@ type remembered struct {
 func (v *Verdicts) get(account string, key digest) ([]edit, bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	r, ok := v.small.Get(account, key)
+	r, ok := fair.Get(&v.small, account, key)
 	if !ok {
-		r, ok = v.large.Get(account, key)
+		r, ok = fair.Get(&v.large, account, key)
 	}
 	return r.edits, ok && time.Now().Unix() < r.expires
 }
@@ -67,11 +67,11 @@ func (v *Verdicts) put(account string, key digest, edits []edit) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	switch v.small.Delete(account, key); {
+	switch fair.Delete(&v.small, account, key); {
 	case size <= maxSmallBytes:
-		v.small.Put(account, key, r, maxSmall)
+		fair.Put(&v.small, account, key, r, maxSmall)
 	case size <= maxLargeBytes:
-		v.large.Put(account, key, r, maxLarge)
+		fair.Put(&v.large, account, key, r, maxLarge)
 	}
 }
 

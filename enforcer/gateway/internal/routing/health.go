@@ -84,15 +84,15 @@ func (h *Health) Record(o *attempt.Outcome) {
 		pausedUntil = h.countTowardsPause(o)
 		h.countTowardsAlert(o)
 	} else {
-		h.pauses.Delete(everybody, o.Target)
-		h.pauses.Delete(o.Account, o.Target)
-		h.silences.Delete(o.Account, o.Target)
-		h.failures.Delete(o.Account, o.Provider)
+		fair.Delete(&h.pauses, everybody, o.Target)
+		fair.Delete(&h.pauses, o.Account, o.Target)
+		fair.Delete(&h.silences, o.Account, o.Target)
+		fair.Delete(&h.failures, o.Account, o.Provider)
 	}
 	if o.Result == attempt.Served {
-		h.retries.Forget(o.Account, o.Request)
+		fair.Forget(&h.retries, o.Account, o.Request)
 	}
-	if silence, _ := h.silences.Get(o.Account, o.Target); silence.until.After(pausedUntil) {
+	if silence, _ := fair.Get(&h.silences, o.Account, o.Target); silence.until.After(pausedUntil) {
 		pausedUntil = silence.until
 	}
 	h.report("", o, failed, pausedUntil)
@@ -106,7 +106,7 @@ func (h *Health) countTowardsPause(o *attempt.Outcome) (until time.Time) {
 	if o.Own || o.Result == attempt.Unanswered {
 		account = o.Account
 	}
-	p, _ := h.pauses.Get(account, o.Target)
+	p, _ := fair.Get(&h.pauses, account, o.Target)
 	if p.failures++; p.failures >= PauseAfter && !now.Before(p.until) { // attempts that fail during a pause add nothing
 		length := p.next()
 		if o.RetryAfter > 0 && o.RetryAfter < length { // it is only busy, and has the other callers' prompt caches
@@ -117,14 +117,14 @@ func (h *Health) countTowardsPause(o *attempt.Outcome) (until time.Time) {
 		p.until = now.Add(length)
 	}
 	p.timedOut = o.Failure == client.FailureTimeout
-	h.pauses.Put(account, o.Target, p, maxTracked)
+	fair.Put(&h.pauses, account, o.Target, p, maxTracked)
 	return p.until
 }
 
 func (h *Health) countTowardsAlert(o *attempt.Outcome) {
 	account, provider := o.Account, o.Provider
-	failures, _ := h.failures.Get(account, provider)
-	if h.failures.Put(account, provider, failures+1, maxTracked); (failures+1)%alertAfter == 0 {
+	failures, _ := fair.Get(&h.failures, account, provider)
+	if fair.Put(&h.failures, account, provider, failures+1, maxTracked); (failures+1)%alertAfter == 0 {
 		go func() { _ = h.cluster.ReportFailing(context.Background(), account, provider) }()
 	}
 }

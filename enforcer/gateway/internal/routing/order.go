@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
+	"github.com/bursar-dev/bursar/internal/modelcall/fair"
 )
 
 // The hazard: after some failures no other provider can follow within the same request, as when the client gives up on a
@@ -25,13 +26,13 @@ func (h *Health) Silent(account string, t attempt.Target, waited time.Duration) 
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p, _ := h.silences.Get(account, t)
+	p, _ := fair.Get(&h.silences, account, t)
 	now := time.Now()
 	if !now.Before(p.until) {
 		p.length = max(p.next(), min(waited, lastPause))
 	}
 	p.until = now.Add(p.length)
-	h.silences.Put(account, t, p, maxTracked)
+	fair.Put(&h.silences, account, t, p, maxTracked)
 }
 
 // LostTry has the retries of one request go to other providers first. The account's other calls stay with their caches.
@@ -41,9 +42,9 @@ func (h *Health) LostTry(account string, r attempt.Request, t attempt.Target) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	lost, _ := h.retries.Get(account, r)
+	lost, _ := fair.Recall(&h.retries, account, r)
 	lost = append(slices.DeleteFunc(slices.Clone(lost), func(other attempt.Target) bool { return other == t }), t)
-	h.retries.Put(account, r, lost[max(0, len(lost)-maxLostTries):], retriesWithin)
+	fair.Remember(&h.retries, account, r, lost[max(0, len(lost)-maxLostTries):], retriesWithin)
 }
 
 // The places of providers in a call's order. Those that fail quickly come before those that take a whole try.
@@ -57,10 +58,10 @@ const (
 func (h *Health) place(account string, r attempt.Request, t attempt.Target) int {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	lost, _ := h.retries.Get(account, r)
-	silence, _ := h.silences.Get(account, t)
-	shared, _ := h.pauses.Get(everybody, t)
-	own, _ := h.pauses.Get(account, t)
+	lost, _ := fair.Recall(&h.retries, account, r)
+	silence, _ := fair.Get(&h.silences, account, t)
+	shared, _ := fair.Get(&h.pauses, everybody, t)
+	own, _ := fair.Get(&h.pauses, account, t)
 	switch now := time.Now(); {
 	case slices.Contains(lost, t):
 		return placeLostTry + slices.Index(lost, t)
