@@ -84,13 +84,14 @@ func PlainAmount(text string, decimals int) string {
 	return text
 }
 
-// thousands matches numbers such as 12.000 and 1.250, whose trailing zero suggests a thousands separator.
+// thousands matches numbers such as 12.000 and 1.250. Three decimals that end in 0 suggest that the user meant the dot
+// as a thousands separator.
 var thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d\d0$`)
 
 // WarnOfThousands warns if the dot in a limit such as 12.000 may be meant as a thousands separator. Such a limit is not
 // an error, because existing scripts rely on it. The where argument names the limit's flag or line in a file.
 func (s *Conn) WarnOfThousands(where, limit string, decimals int) {
-	// With exactly three decimals, a limit such as 1.250 is the metric's normal notation and needs no warning.
+	// For a metric with three decimal places, 1.250 is normal notation, so the dot is not a thousands separator.
 	if decimals == 3 || !thousands.MatchString(limit) {
 		return
 	}

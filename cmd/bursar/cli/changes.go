@@ -27,13 +27,14 @@ import (
 type ChangeTransport struct {
 	Stderr   io.Writer
 	Terminal bool
-	// Edit is the change that a command with ChangeFlags asks for. It is nil for other commands, and after EndEdit.
+	// Edit is the change to one resource that the command line asks for. It is nil if the command's writes are not
+	// merged with stored settings, and after EndEdit.
 	Edit         *Edit
 	keep         bool  // keep is true if settings without a flag keep their stored values.
 	isTaken      bool  // isTaken is true once an attempt to create the resource found that it already exists.
 	NamesOptions bool  // NamesOptions is true if a flag sets a budget option, such as the enforcement mode.
 	failure      error // failure is the usage error that kept the write from being sent, or nil.
-	// Asking holds the warnings of a write that was held back for the user's confirmation, or nil if none was.
+	// Asking holds the warnings to show before the user confirms a write. It is nil until a write needs confirming.
 	Asking   []client.WriteWarning
 	answered bool           // answered is true if the cluster returned a preview of the latest write.
 	Refusal  client.Problem // Refusal is the cluster's error for the latest preview, if any.
@@ -42,22 +43,22 @@ type ChangeTransport struct {
 	Confirm func() error
 	printed map[string]bool
 
-	// Assumed lists other writes that the command will make. The cluster previews each write as if these were done.
+	// Assumed lists writes that the command will send later. Previews treat the listed writes as already applied.
 	Assumed []client.Write
 
 	// IsNeedless reports whether a previewed write can be skipped. If IsNeedless is nil, every write is sent.
 	IsNeedless func(write *http.Request, body []byte, preview client.Preview) bool
 
 	lists *listCache // lists caches the resources that bursar apply has listed, or is nil. Every write clears it.
-	// IsRewriting turns previews off while a write changes only who is recorded as a resource's author.
+	// IsRewriting disables previews. It is true during a write that can change only a resource's recorded author.
 	IsRewriting bool
-	// IsRehearsed is true once bursar apply has warned whose calls the whole file blocks or allows. Single writes then
-	// omit such warnings.
+	// IsRehearsed is true once bursar apply has previewed a configuration file as a whole, and warned whose AI calls
+	// the file blocks or unblocks. The previews of the file's individual writes then omit warnings about callers.
 	IsRehearsed bool
 }
 
-// endingCommands lists commands, such as deletions, that can block or unblock callers. Their requests are previewed,
-// but are not merged with stored settings.
+// endingCommands lists commands that can block or unblock AI calls or sign-ins by deleting, moving or switching
+// something. Their requests are previewed for warnings, and are sent without merging in stored settings.
 var endingCommands = []string{
 	"account freeze", "account unfreeze", "account sign-in", "entity move", "entity archive", "entity unarchive",
 	"budget delete", "default delete", "default forget", "raise end", "credit void", "credit debit",
@@ -79,7 +80,7 @@ func newChangeTransport(k *kong.Context) *ChangeTransport {
 	t.NamesOptions = slices.ContainsFunc(namedFields(k),
 		func(path string) bool { return strings.HasPrefix(path, "budgets.") })
 	if slices.Contains([]string{"apply", "key create", "prices set", "prices import", "prices discount"}, command) {
-		// These commands need no merge with stored settings: they merge for themselves, or have nothing to merge.
+		// These commands need no Edit: each either keeps stored settings by itself, or has none to keep.
 		return t
 	}
 	t.Edit = EditOf(k)
@@ -170,7 +171,7 @@ func (t *ChangeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		preview.Warnings = slices.DeleteFunc(preview.Warnings, IsOfCallers)
 	}
 	for _, resource := range preview.Resources {
-		// An explicit --keep shows that the user expected the resource to exist, so the name may be mistyped.
+		// A user who types --keep expects the resource to exist. If the write would create it, warn of a possible typo.
 		if onlyCreates && resource.Action == "create" && IsGiven(t.Edit.k, "keep") {
 			detail := fmt.Sprintf("The %s %s does not exist yet, so this command creates it. If you meant to change an existing one, check the spelling.", change.Noun(resource.Resource), resource.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
@@ -249,7 +250,8 @@ func (t *ChangeTransport) Print(warnings []client.WriteWarning) {
 			continue
 		}
 		t.printed[w.Detail] = !w.Expected || t.Terminal
-		// Scripts see expected effects only for these two codes, which are too important to hide.
+		// A warning about a write's intended effect is normally shown only at a terminal. Scripts see two codes anyway:
+		// no_spare (a model alias has no failover provider) and stops_sign_ins (someone loses access).
 		if !w.Expected || w.Code == "no_spare" || w.Code == "stops_sign_ins" {
 			fmt.Fprintln(t.Stderr, "warning:", Visible(w.Detail))
 		} else if t.Terminal {
@@ -285,7 +287,7 @@ func WithSampleNote(warnings []client.WriteWarning, isSample bool) []client.Writ
 	return append(warnings, client.WriteWarning{Detail: "This change affects too many items to check them all, so these warnings may be incomplete.", Expected: !hasSurprise})
 }
 
-// IsOfCallers reports whether a warning says which callers a write blocks or unblocks.
+// IsOfCallers reports whether a warning says whose AI calls a write blocks or unblocks.
 func IsOfCallers(w client.WriteWarning) bool { return w.OfCallers }
 
 // zeroMeans holds a warning for each flag where 0 looks like the strictest value but in fact means no restriction.
@@ -294,8 +296,8 @@ var zeroMeans = map[string]string{
 	"expires-in": "sets no expiry; give a duration such as 24h",
 }
 
-// warnOfZeros warns if the user gave 0 for a flag where 0 means no restriction. It does not warn of --concurrent 0 with
-// an explicit --keep, which is a way to remove the limit.
+// warnOfZeros warns if the user gave 0 for a flag where 0 means no restriction. The exception is --concurrent 0
+// together with --keep, because that pair is a deliberate way to remove a stored concurrency limit.
 func warnOfZeros(k *kong.Context) {
 	for _, f := range k.Selected().Flags {
 		if means := zeroMeans[f.Name]; means != "" && !f.HasDefault && f.Target.IsZero() && IsGiven(k, f.Name) &&

@@ -52,7 +52,7 @@ func scan(root *kong.Node, words []string) *CommandLine {
 				continue
 			}
 			if n := len(line.arguments); n < len(line.node.Positional) && line.node.Positional[n].Passthrough {
-				flagsOver = true // The remaining words belong to another program.
+				flagsOver = true // The remaining words are passed on unparsed, as in bursar run.
 			}
 			line.arguments = append(line.arguments, i)
 		}
@@ -123,7 +123,7 @@ func ReportVariables(k *kong.Context) {
 	for top != nil && top.Parent != k.Model.Node {
 		top = top.Parent
 	}
-	// Server commands get no notes, since environment variables are their usual configuration.
+	// Commands outside a help group, such as serve, are often configured by environment variables, so print no notes.
 	if top == nil || top.Group == nil {
 		return
 	}
@@ -132,7 +132,7 @@ func ReportVariables(k *kong.Context) {
 		if at < 0 || line.Has(f.Name) || slices.Contains(connectionFlags, f.Name) {
 			continue
 		}
-		// An API key's secret in BURSAR_KEY is a credential and not a filter, so the secret needs no note.
+		// BURSAR_KEY may hold a key's ID, which filters lists, or a key's secret. Only an ID needs a note.
 		if f.Envs[at] != EnvKey || !IsOwnSecret(os.Getenv(EnvKey)) {
 			fmt.Fprintf(k.Stderr, "bursar: note: --%s is set by %s in your environment\n", f.Name, f.Envs[at])
 		}
@@ -168,7 +168,7 @@ var leadingDays = regexp.MustCompile(`^([-+]?)(\d+(?:\.\d+)?)d([^-+]*)$`)
 func parseDuration(text string) (time.Duration, error) {
 	inHours := text
 	if m := leadingDays.FindStringSubmatch(text); m != nil {
-		days, _ := strconv.ParseFloat(m[2], 64) // A number that is too large makes ParseDuration fail below.
+		days, _ := strconv.ParseFloat(m[2], 64) // On overflow days is +Inf, which time.ParseDuration rejects.
 		inHours = m[1] + strconv.FormatFloat(days*24, 'f', 9, 64) + "h" + m[3]
 	}
 	d, err := time.ParseDuration(inHours)

@@ -120,8 +120,8 @@ func idsOfArgument(ctx context.Context, k *kong.Context, before []string) []cand
 	return ids(ctx, k, words, kind)
 }
 
-// withAccount inserts the logged-in user's account into a partial command line that omits it, unless the account is the
-// command's only argument.
+// withAccount inserts the logged-in user's account into a partly typed command line that omits it. If the command takes
+// no argument but the account, the line is left unchanged, so that the account itself can be completed.
 func withAccount(root *kong.Node, words []string) []string {
 	line := scan(root, words)
 	c := line.accountContext()
@@ -167,7 +167,7 @@ func ids(ctx context.Context, k *kong.Context, words []string, kind string) []ca
 		account = c.Account
 	}
 	found := list(ctx, a.Stale(), account)
-	for i := range found { // Other users wrote these descriptions, so control characters are escaped.
+	for i := range found { // Escape control characters, because other users wrote the candidates' help texts.
 		found[i].help = strings.TrimPrefix(Visible(found[i].help), "-")
 	}
 	return slices.DeleteFunc(found, func(c candidate) bool { return strings.Trim(c.word, safeInShell) != "" })

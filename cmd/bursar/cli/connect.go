@@ -45,7 +45,7 @@ type Conn struct {
 
 	NamedAccount string                       // NamedAccount is the command's account argument, or "".
 	zones        map[string]period.Zone       // zones caches each account's time zone.
-	Cadences     map[string]*ExistingCadences // Cadences caches each account's budget periods.
+	Cadences     map[string]*ExistingCadences // Cadences caches stored budgets' reset schedules, by account.
 	// AlignedZones caches, by account, the time zone that new budgets get by default.
 	AlignedZones     map[string]string
 	MembersByAddress map[string]map[string]client.Member // MembersByAddress caches members by account and email.
@@ -94,8 +94,8 @@ func (s *Conn) KnownCapabilities() map[string]client.Capability {
 		s.caps = make(map[string]client.Capability)
 		for _, c := range schema.Builtins() {
 			if price.UsageOf([]byte(c.ID)).Extended() {
-				// This metric became built in after the first cluster version, so a cluster may hold a custom metric
-				// with this ID and other decimals.
+				// Older releases did not have this metric built in, so a cluster may hold a custom metric with the same
+				// ID and different decimal places. Skip it, so that it is looked up in the cluster.
 				continue
 			}
 			s.caps[c.ID] = client.Capability{ID: c.ID, Unit: c.Unit, Decimals: int(c.Decimals), Builtin: true}
@@ -181,7 +181,7 @@ type DataFlags struct {
 
 // With connects to the control plane and the data plane, and calls do. An error from do is reworded by Explain.
 func (f *DataFlags) With(k *kong.Context, do func(s *Conn, c *client.Client) error) error {
-	token, err := f.Secret() // The data plane needs a service token, which a login cannot supply.
+	token, err := f.Secret() // Data plane calls need a service token, so a saved user login is not used.
 	if errors.Is(err, ErrNoToken) {
 		err = message.New("%w\nThis command needs a service token, and cannot use a login. An owner can create one with: bursar token create NAME --role service --account ACCOUNT", err)
 	}
@@ -211,7 +211,7 @@ func WithAdmin(endpoints []string, tokenFlags *TokenFlags, format string, k *kon
 		if err != nil {
 			return nil, err
 		}
-		// Omitted fields are cleared, because a file or --replace describes the whole resource.
+		// Send empty fields as null to clear them, because a configuration file or --replace gives the whole resource.
 		return admin.ClearOmitted(), nil
 	}
 	s := &Conn{

@@ -125,7 +125,8 @@ func (l *CommandLine) ContextFor(endpoints []string, tokenFlags *TokenFlags) (*N
 		admin = os.Getenv("BURSAR_ADMIN")
 	}
 	if l.Has("admin") {
-		l.flags["admin"] = strings.Join(endpoints, ",") // --admin may be repeated, but scan keeps only the last value.
+		// Record every --admin value, because scanning the command line kept only the last.
+		l.flags["admin"] = strings.Join(endpoints, ",")
 	}
 	return l.applying(admin, tokenFlags.Token != "" || tokenFlags.TokenFile != "")
 }
@@ -167,10 +168,10 @@ func (l *CommandLine) accountContext() *NamedContext {
 	if !l.takesAccount() {
 		return nil
 	}
-	// A --config file counts as an explicit token, because the file may hold one and has not been read yet.
+	// An explicit token disables a saved login. Assume that a --config file, which is not read yet, holds a token.
 	token := os.Getenv("BURSAR_TOKEN")+os.Getenv("BURSAR_TOKEN_FILE")+os.Getenv("BURSAR_CONFIG") != "" ||
 		l.Has("config")
-	// An error is ignored here, because the command reports the same error when it connects.
+	// Ignore a failure to load the saved context, because the command reports it when it connects.
 	if c, _ := l.applying(os.Getenv("BURSAR_ADMIN"), token); c != nil && c.Account != "" {
 		return c
 	}
@@ -185,9 +186,9 @@ func (l *CommandLine) takesAccount() bool {
 		(n.Parent.Name != "account" || n.Name == "get")
 }
 
-// WithDefaultAccount inserts the saved context's account into a command line that omits the account argument. A login
-// is valid for only one account. So for a logged-in user, a first argument other than that account means that the
-// account was omitted, provided that the command can take another argument.
+// WithDefaultAccount inserts the saved context's account into a command line that omits the account argument. The
+// account counts as omitted if the first argument is not that account and exactly one required argument is missing. A
+// login is valid for only one account, so for a logged-in user it is enough that the command accepts one more argument.
 func WithDefaultAccount(root *kong.Node, args []string) []string {
 	line := scan(root, args)
 	c := line.accountContext()

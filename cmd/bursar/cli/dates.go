@@ -59,7 +59,7 @@ func (m *Moment) UnmarshalText(b []byte) (err error) {
 		m.date = m.Time
 	}
 	if err == nil && m.IsZero() {
-		m.Time = m.Add(time.Nanosecond) // Avoid Go's zero time, which would be mistaken for an omitted flag.
+		m.Time = m.Add(time.Nanosecond) // Go's zero time means an omitted flag, so shift it slightly.
 	}
 	return err
 }
@@ -158,7 +158,7 @@ func (s *Conn) ReadAnchor(
 	if !IsDate(anchor) {
 		return anchor
 	}
-	own, _ := s.ZoneOf(ctx, account) // An error is ignored, because the write that follows reports any real problem.
+	own, _ := s.ZoneOf(ctx, account) // If the lookup fails, the budget's write reports any real problem.
 	for _, earlier := range earlierRules(own.Rules.Zone(zone)) {
 		start := InLocation(anchor, earlier)
 		isStored := func(c client.Cadence) bool { return c.Timezone == zone && c.Anchor != nil && c.Anchor.Equal(start) }
@@ -195,7 +195,7 @@ func inZone(s *Conn, columns []filledColumn) []filledColumn {
 	if s.NamedAccount == "" || !slices.ContainsFunc(columns, holdsTimes) {
 		return columns
 	}
-	// On an error the zone is UTC, which is still correct, because each time is printed with its offset.
+	// If the lookup fails, times are shown in UTC. They remain correct, because each is printed with its UTC offset.
 	zone, _ := s.ZoneOf(context.Background(), s.NamedAccount)
 	for _, c := range columns {
 		if !holdsTimes(c) {

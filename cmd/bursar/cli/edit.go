@@ -52,21 +52,23 @@ type Edit struct {
 	Named    []string // Named holds the paths of the fields that the command line sets or clears.
 	Removals []string // Removals holds the values of --remove, each FIELD or FIELD=ITEM.
 
-	// Resets is true if the edit first clears every field that has a flag, except budgets. This implements --replace
-	// for keys and accounts, whose PUT keeps omitted fields.
+	// Resets is true if the edit starts by clearing each field that the command has a flag for, except budgets. This
+	// implements --replace for API keys and accounts, because a PUT of either keeps the fields that it omits.
 	Resets bool
 
-	// Ensures is true if giving no settings is not an error: the command then only creates the resource if missing.
+	// Ensures allows a command line with no settings, which creates a missing resource and keeps an existing one.
 	Ensures bool
 
-	// Incomplete is an error about missing input, or nil. It is returned only if the resource must be created or
-	// replaced, because an edit can keep the stored value.
+	// Incomplete is an error about a setting that the command line lacks, or nil. The command fails with it only when
+	// creating or replacing the resource, because a partial update keeps the setting's stored value.
 	Incomplete error
 
-	// Inspect, if not nil, is called with the stored resource before the edit. It may add fields to Named, or fail.
+	// Inspect, if not nil, is called with the stored resource before the edit is built. It may add to Named (the fields
+	// to set or clear), or return an error to refuse the edit.
 	Inspect func(stored change.Object) error
 
-	// planned is the edit as first sent. A retry reuses the edit, because the removals may already have taken effect.
+	// planned is the edit request built for the first attempt. A retry resends it, because building it again would fail
+	// if the first attempt has already deleted the items that --remove names.
 	planned *client.Write
 }
 
@@ -115,8 +117,8 @@ func (e *Edit) TakeRemovals(names ...string) (items []string) {
 	return items
 }
 
-// NameAllOptions treats every budget option flag as given, so that the edit clears each omitted option in the budgets
-// that the command line lists.
+// NameAllOptions makes the edit overwrite all options, such as the enforcement mode, of the budgets on the command
+// line. An option whose flag is omitted is then cleared.
 func (e *Edit) NameAllOptions() {
 	for _, f := range e.k.Selected().Flags {
 		if f.Tag.Has("option") && slices.Contains(e.Named, "budgets") {
@@ -164,7 +166,8 @@ func (e *Edit) write(put client.Write, listField string, stored, given change.Ob
 		return put, nil
 	}
 	for _, f := range e.Setting.Fields {
-		// The cluster merges this list itself and the list may be huge, so only the added and removed items are sent.
+		// A list tagged merge:"add", such as a policy's keys, may be huge, and the cluster merges it. So send only the
+		// added and removed items.
 		if f.Tag("merge") == "add" {
 			was, is := change.Texts(stored[f.Name]), change.Texts(after[f.Name])
 			stored[f.Name] = textsWithout(was, is)
@@ -181,7 +184,7 @@ func (e *Edit) remove(resource change.Object) error {
 	for _, f := range e.k.Selected().Flags {
 		path := ownField(FieldsOf(e.k.Selected(), f))
 		if e.Resets && path != "" && !strings.HasPrefix(path, "budgets") {
-			_ = e.Setting.Remove(resource, path, "") // A field that is already unset is not an error.
+			_ = e.Setting.Remove(resource, path, "") // Ignore the error that a field is already unset.
 		}
 	}
 	listsBudgets := slices.Contains(e.Named, "budgets")
@@ -193,7 +196,7 @@ func (e *Edit) remove(resource change.Object) error {
 			return message.New("--remove %s does not match any setting. Give the name of one of this command's flags, without the leading dashes.", name)
 		case hasItem && item == "":
 			return message.New("--remove %s has nothing after the equals sign. Add the item to remove, or leave out the equals sign to remove the whole setting.", text)
-		// If the command line lists budgets, a removed budget option is cleared only in those budgets.
+		// With --budget, --remove of a budget option such as enforcement affects only the budgets that --budget gives.
 		case listsBudgets && strings.HasPrefix(path, "budgets.") && !hasItem:
 			e.Named = append(e.Named, path)
 		default:
@@ -242,7 +245,8 @@ func (t *ChangeTransport) plan(r *http.Request, put client.Write) (client.Write,
 		return put, err
 	case stored == nil && len(e.Removals) > 0:
 		return put, UsageError{message.New("The item that you named does not exist, so --remove has nothing to change. Check the spelling of its name.")}
-	// The resource exists but could not be read. Send the edit anyway, so that the cluster's error says why.
+	// Creating the resource failed because it exists, yet reading it gave 403 or 404. Send the edit anyway, so that the
+	// user gets the cluster's own error.
 	case stored == nil && t.isTaken:
 		put.Only = e.Named
 		return put, nil
@@ -267,8 +271,8 @@ func (t *ChangeTransport) plan(r *http.Request, put client.Write) (client.Write,
 	return edit, asUsageError(err)
 }
 
-// checkRepeats refuses a command that gives no settings, because the user may have meant to clear the resource. The
-// command is allowed if the stored resource already equals the resource that the command would create.
+// checkRepeats checks a set command that gives no settings for an existing resource. The user could mean to keep or to
+// clear the stored settings, so it returns an error unless a preview shows that clearing them would change nothing.
 func (t *ChangeTransport) checkRepeats(r *http.Request, put client.Write, given change.Object) error {
 	if t.Edit.checkComplete(given) != nil {
 		return message.New("There is nothing to change. Give a flag for each setting that you want to change.")

@@ -20,8 +20,9 @@ import (
 //	list:"whole"    the list is a single value, such as an address, so the flag replaces the list
 //	list:"selects"  an empty list means everything, as with an allowlist, so removing the last item is refused
 
-// combineLists adds the stored items to each list that a flag extends. It returns an error if a flag leaves out stored
-// items of any other list. found reports whether the edit depends on the stored contents of a list.
+// combineLists merges the lists given by flags with the stored lists. For an add-only list, such as a blocklist, it
+// adds the stored items to given. For other lists, it returns an error if a flag leaves out stored items, unless the
+// flag is tagged list:"whole". found reports whether the edit depends on the stored contents of a list.
 func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 	var left []omission
 	for _, path := range slices.Compact(slices.Sorted(slices.Values(e.Named))) {
@@ -31,7 +32,7 @@ func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 			continue
 		}
 		items, _ := change.At(given, path).([]any)
-		// The cluster itself adds the new items to such a list, so only clearing the list needs work here.
+		// The cluster adds new items to a list tagged merge:"add", so only a request to empty it is handled here.
 		if list.Tag("merge") == "add" {
 			if len(items) == 0 {
 				stored[path] = []any{}
@@ -110,13 +111,13 @@ func (e *Edit) refuseOmissions(all []omission) error {
 		CommandWith(e.k, removed...))
 }
 
-// keepDetails copies the fields that no flag can set from each stored list item to the matching new item, so that an
-// edit does not lose them. It returns the names of the stored items that have no match.
+// keepDetails matches a list's stored items with the items given by a flag, and copies into each given item the fields
+// that it lacks, so that an edit does not lose them. It returns the names of the stored items that have no match.
 func keepDetails(list *change.Setting, stored, items []any) (missing []string) {
 	for _, was := range stored {
 		name := list.Spell(was)
 		i := slices.IndexFunc(items, func(item any) bool {
-			// The lower-case form matches too, because the cluster stores domain names in lower case.
+			// Compare the item both as typed and in lower case, because the cluster stores domain names in lower case.
 			return list.Spell(item) == name || strings.ToLower(list.Spell(item)) == name
 		})
 		if i < 0 {

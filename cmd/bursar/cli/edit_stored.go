@@ -45,7 +45,7 @@ func (e *Edit) stored(put *http.Request, listField string, given change.Object) 
 		at.RawQuery = query.Encode()
 	}
 	all, isList, err := readAll(put, at)
-	// After a 405, the resource has no GET of its own, so look for it in the list at the parent path.
+	// Status 405 means that the API has no GET for this single resource, so search the list at the parent path.
 	if failed, ok := errors.AsType[failedRead](err); ok && failed.StatusCode == http.StatusMethodNotAllowed {
 		_ = failed.Body.Close()
 		id = path.Base(at.Path)

@@ -51,7 +51,8 @@ func IsHidden(err error) bool {
 	return errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden)
 }
 
-// Errors from importing a provider's bill use the web console's names for settings. These hints name the flags instead.
+// These hints list the flags that describe the format of a provider's bill. They are appended to errors from reading a
+// bill, whose own text names settings as the web console does.
 const (
 	reconcileFlagsHint = "If the bill was misread, describe its format with these flags: --map, --where, --delimiter, --date-format, --decimal, --exchange-rate, --cost-unit and --timezone."
 	ImportFlagsHint    = "If the bill was misread, describe its format with these flags: --map, --where, --date-format, --decimal, --exchange-rate, --cost-unit, --credit-price, --from and --to."
@@ -65,7 +66,7 @@ func Explain(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	unavailable := errors.Is(err, client.ErrUnavailable)
 	if !ok && !unavailable {
-		// An unexpected EOF gets the hint only if it came from an API response, and not from a local file.
+		// Say that the response was cut off only if the unexpected EOF came from an API call, not from a local file.
 		if errors.Is(err, io.ErrUnexpectedEOF) && strings.Contains(err.Error(), "/v1/") {
 			return Explained{Text: err.Error() + "\n" + hint(err), Err: err}
 		}
@@ -74,7 +75,8 @@ func Explain(err error) error {
 	text := err.Error()
 	if !unavailable {
 		said := problemText(problem, text != problem.Error())
-		text = strings.Replace(text, problem.Error(), said, 1) // Any prefix that says where the error occurred is kept.
+		// Replace only the API error's own text, to keep any prefix such as a file name.
+		text = strings.Replace(text, problem.Error(), said, 1)
 	} else if u, ok := errors.AsType[*client.UnavailableError](err); ok {
 		text = strings.Replace(text, u.Error(), unavailableText(u), 1)
 	}
@@ -121,7 +123,7 @@ func problemText(problem *client.Problem, isOfFile bool) string {
 
 // hint returns advice for the user on how to fix an error, or "" if there is no advice.
 func hint(err error) string {
-	p, answered := errors.AsType[*client.Problem](err) // Only a node that was reached can have returned a Problem.
+	p, answered := errors.AsType[*client.Problem](err) // A Problem is an error response, so a server was reached.
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "The change may have taken effect anyway: check before you retry."

@@ -32,8 +32,8 @@ func IsGiven(k *kong.Context, name string) bool {
 		})
 }
 
-// IfGiven returns a flag's value if the user set the flag, and otherwise the zero value. The flag's default is left to
-// the cluster, which has the same default and warns if the default replaces a stored value.
+// IfGiven returns a flag's value if the user set the flag, and otherwise the zero value. A request then omits the
+// field, so the cluster applies its own default, and can warn if that default replaces a stored value.
 func IfGiven[T any](k *kong.Context, name string, value T) (given T) {
 	if IsGiven(k, name) {
 		return value
@@ -99,7 +99,7 @@ func namedFields(k *kong.Context) []string {
 	for _, f := range k.Selected().Flags {
 		if IsGiven(k, f.Name) {
 			fields = append(fields, FieldsOf(k.Selected(), f)...)
-			// The tag "undoes" names fields that the flag clears. Listing them without a value clears them.
+			// The struct tag "undoes" names fields that the flag clears. An edit clears a listed field with no value.
 			fields = append(fields, strings.Fields(f.Tag.Get("undoes"))...)
 		}
 	}

@@ -49,7 +49,7 @@ type StoredList struct {
 	Repeats RepeatsFunc
 }
 
-// Find returns the stored resource with the name, or nil if the resource is not listed or may have changed since.
+// Find returns the named resource, or nil if the list lacks it or it may have changed since the list was read.
 func (l *StoredList) Find(name string) any {
 	if l == nil || l.Written[name] {
 		return nil
@@ -60,11 +60,12 @@ func (l *StoredList) Find(name string) any {
 // RepeatsFunc reports whether a write would leave an account's stored resource unchanged.
 type RepeatsFunc func(account string, stored, write any) bool
 
-// ExistingCadences holds the cadences (reset periods) of an account's stored budgets, and the account's default
-// budgets. The map Of is keyed by a name built from all that identifies a budget, except the time zone and the anchor
-// (the date that periods are aligned to).
+// ExistingCadences holds the cadences (reset schedules) of an account's stored budgets, and the account's default
+// budgets. In the map Of, budgets share a key if their identities differ only in the time zone or in the date that
+// their periods are aligned to.
 type ExistingCadences struct {
 	Of map[string][]client.Cadence
-	// Defaults is keyed by the subject that a default covers, such as end_user, and the entity below which it applies.
+	// Defaults holds the default budgets. A key is the kind of subject that gets the budgets, such as end_user, and the
+	// ID of the entity, such as a team, under which they apply.
 	Defaults map[[2]string][]client.Default
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// manualsWords maps older column titles, which scripts still see, to the terms that the user documentation uses.
+// manualsWords maps column titles in piped output, which scripts rely on, to the titles shown at a terminal.
 var manualsWords = map[string]string{
 	"CAPABILITY": "METRIC", "EVERY": "PERIOD", "AVAILABLE": "REMAINING", "ANSWER": "RESPONSE", "ENTITY_TYPE": "TYPE",
 }
@@ -21,7 +21,7 @@ func forPeople(columns []filledColumn) (shown []filledColumn) {
 		if len(c.cells) > 0 && !slices.ContainsFunc(c.cells, isFilled) {
 			continue
 		}
-		// Reword a period such as "month from DATE": the date only aligns the resets, and does not delay the limit.
+		// Show "month from DATE" as "month, aligned to DATE", because the budget applies even before that date.
 		if c.title == "EVERY" {
 			c.cells = Mapped(c.cells, func(cell string) string { return strings.Replace(cell, " from ", ", aligned to ", 1) })
 		}

@@ -41,7 +41,7 @@ func (s *Subjects) Decode(ctx *kong.DecodeContext) error {
 		(*s)[name] = value
 		return err
 	}
-	object, err := json.Marshal(token.Value) // A --config file supplies the subjects as an object.
+	object, err := json.Marshal(token.Value) // From a --config file, the flag's value is a map of names to values.
 	if err != nil || json.Unmarshal(object, s) != nil {
 		return message.New("%v is not a valid set of subjects. Give each subject a name and a text value, such as {end_user: u-17}.", token.Value)
 	}
