@@ -83,8 +83,9 @@ func PutPolicy(ctx context.Context, s *cli.Conn, account string, p client.Policy
 	return stored, err
 }
 
-// bind binds a policy to the entities that the file lists, and to no others. Keys and customers on plans stay bound.
-// With addFirst, dropped entities stay bound until the whole file is written, since a later policy may cover them.
+// bind binds a policy to the entities that the file lists for it, and unbinds other entities, except API keys and
+// customers on plans. If addFirst is set, the unbinding waits until the whole file is written, so that an entity that
+// moves to a later policy in the file is never without a policy.
 func (w *fileWriter) bind(ctx context.Context, p *policyEntry, addFirst bool) error {
 	bound, err := w.s.Bindings(ctx, w.account, p.ID)
 	if err != nil {
@@ -101,15 +102,16 @@ func (w *fileWriter) bind(ctx context.Context, p *policyEntry, addFirst bool) er
 	}
 	isUnbound := len(bound.Entities)+len(bound.Keys) == 0
 	switch {
-	// With no bindings, a write would change nothing, not even who is recorded as having set them.
+	// The policy is bound to nothing and the file binds it to nothing, so a write would have no effect at all.
 	case isSame && isUnbound && w.s.Listed.Find(p.ID) != nil:
 		noteUnchanged(w.s)
 		return nil
-	// Write the same bindings anyway, so that a user with a higher role is recorded as having set them.
+	// The policy's bindings are unchanged. Write them anyway, so that a user whose role is higher than the previous
+	// writer's is recorded as having set them.
 	case isSame && !isUnbound && len(bound.Customers) == 0:
 		noteUnchanged(w.s)
 		return rewrite(w.s, put)
-	// Skip the write, which would only warn that customers on plans stay bound.
+	// The policy's bindings are unchanged. Skip the write, which would only warn that customers on plans stay bound.
 	case isSame && len(bound.Customers) > 0:
 		noteUnchanged(w.s)
 		return nil
@@ -229,9 +231,9 @@ func (w *fileWriter) createKey(ctx context.Context, k client.Key) (client.Key, e
 	return made, err
 }
 
-// changeKey writes an existing key if the file's entry differs from the stored key. It also writes an unchanged key
-// that has policies or a budget that never resets, because the write may transfer control of those settings from a
-// lower-level admin or a customer to the user.
+// changeKey writes an existing API key if the file's entry differs from the stored key. An unchanged key is written too
+// if it has policies or a budget that never resets. The cluster records who set those, so the write may take control of
+// them from a less privileged admin or a customer.
 func (w *fileWriter) changeKey(ctx context.Context, k, present client.Key) (client.Key, error) {
 	s := w.s
 	k.ID = present.ID

@@ -223,7 +223,7 @@ func DecodeConfiguration(ctx context.Context, s *cli.Conn, doc *yaml.Node) (*con
 
 // PutAccount creates or updates an account. If no name is given, the account must exist, and keeps its stored name.
 func PutAccount(ctx context.Context, s *cli.Conn, a client.Account) error {
-	if a.Timezone != "" { // Remember the time zone, because a dry run cannot read it back from the cluster.
+	if a.Timezone != "" { // Cache the time zone: a dry run never stores it, so could not read it back later.
 		noteAlignment(s, a)
 	}
 	if a.Name == "" {

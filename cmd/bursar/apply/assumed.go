@@ -48,7 +48,7 @@ func (w *plannedWrite) placesOf(item change.Object) []string {
 		return change.Texts(item["entities"])
 	case place != "":
 		return []string{place}
-	// A stored policy may be bound to any entity, so it counts as taking effect in the whole account.
+	// A changed policy may already be bound to any entity, so treat it as taking effect in the whole account.
 	case w.isRule(item), w.kind.key == "policies" && w.isStored:
 		return []string{w.account}
 	}
@@ -82,8 +82,8 @@ func appendTexts(all []string, value any) []string {
 	return all
 }
 
-// creation is an object that a dry run has found the file would create. The objects of one bulk request share a write
-// without a body, which is later rebuilt from only the objects that a preview needs.
+// creation is an object that the file would create, as found by a dry run. The objects of one bulk request share one
+// write, stored without its body. Each preview builds a body from only the objects that the preview needs.
 type creation struct {
 	write *client.Write
 	kind  *kind
@@ -96,9 +96,11 @@ type creation struct {
 // creations indexes the objects that a file would create in one account, or at the cluster level.
 type creations struct {
 	byID map[string][]*creation
-	// at lists the new budgets, bindings and other rules by the ID of the entity that they are set on.
+	// at lists the new objects that affect other objects, such as budgets and policy bindings, by the ID of the entity
+	// that they are set on.
 	at map[string][]*creation
-	// below lists up to maxAssumed new rules that are set on an entity's descendants, by entity ID and resource type.
+	// below lists the new objects, such as budgets, that are set on an entity's descendants. The key is the entity's ID
+	// and the resource type, and each list holds at most maxAssumed objects.
 	below   map[[2]string][]*creation
 	parents map[string]string // parents maps the ID of each new entity to its parent's ID.
 	stored  *entityTree
@@ -166,7 +168,8 @@ func (a *assumptions) add(ctx context.Context, w *plannedWrite) {
 		a.ofClusterBytes += len(w.Body)
 	}
 	in, write := a.in(w.account), new(w.Write)
-	if w.kind.key == "bindings" { // Record each binding separately: a preview needs only the bindings near its entity.
+	// Record each entity that the policy is bound to separately, so that a preview can pick only those it needs.
+	if w.kind.key == "bindings" {
 		write.Body = nil
 		for _, entity := range w.placesOf(w.items[0]) {
 			a.count++
@@ -229,7 +232,7 @@ func (a *assumptions) before(ctx context.Context, w *plannedWrite) (writes []cli
 
 // needs collects the objects that do not exist yet, but that the preview of one write must treat as existing.
 type needs struct {
-	scopes  []*creations // scopes indexes the new objects of the cluster and of the write's account.
+	scopes  []*creations // scopes holds the objects to be created at the cluster level and in the write's account.
 	isNamed map[string]bool
 	isTaken map[*creation]bool
 	writes  map[*client.Write]bool
@@ -249,7 +252,8 @@ func (n *needs) takeNamed(names []string) {
 	}
 }
 
-// take adds objects to those that the preview treats as existing, each after the new objects that it refers to.
+// take adds objects to the set that the preview will treat as existing. Before each object, it adds the not yet created
+// objects which that object refers to. It stops when the preview request is full.
 func (n *needs) take(all []*creation) {
 	for _, c := range all {
 		if n.isCut {

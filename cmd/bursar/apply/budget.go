@@ -33,8 +33,9 @@ type BudgetOptions struct {
 	LowBalance      string     `option:"low_balance" env:"LOW_BALANCE" help:"Send an alert when the prepaid credit balance falls to this amount. Only for a budget that never resets." placeholder:"AMOUNT"`
 }
 
-// ApplyTo copies the flags' options into budgets. The anchor and carry-over go to budgets that reset, and the low
-// balance to budgets that never reset. An option that suits no budget is not dropped, so that it causes an error.
+// ApplyTo copies the options given as flags into budgets. The anchor date and carry-over go to the budgets that reset,
+// and the low-balance threshold to those that never reset. If an option suits none of the budgets, all of them get it,
+// so that the user sees an error and the option is not silently ignored.
 func (o *BudgetOptions) ApplyTo(ctx context.Context, s *cli.Conn, budgets []client.Budget) error {
 	resets := func(b client.Budget) bool { return b.Cadence.Every != "never" }
 	allReset := !slices.ContainsFunc(budgets, func(b client.Budget) bool { return !resets(b) })
@@ -85,7 +86,8 @@ func PutBudgets(
 	})
 }
 
-// ResolveBudgets copies omitted time zones and anchors from the stored budgets or defaults that the budgets replace.
+// ResolveBudgets fills in each budget's omitted time zone and anchor (the date that its periods are aligned to). The
+// values come from the stored budget that it replaces, or else from the default budget that it overrides.
 func ResolveBudgets(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) error {
 	useFirstAddresses(ctx, s, account, budgets)
 	existing, err := readCadences(ctx, s, account, budgets)
@@ -107,8 +109,8 @@ func ResolveBudgets(ctx context.Context, s *cli.Conn, account string, budgets []
 				}, d.Budgets)
 			}
 		}
-		// If several entries differ only in time zone or anchor, each may match only a stored budget with its own time
-		// zone, and with an anchor only if the entry has one.
+		// Several of the given budgets differ only in time zone or anchor date. To keep them apart, match each only
+		// with stored budgets that have the same time zone and that agree on whether there is an anchor.
 		if listed[KindOfBudget(a)] > 1 {
 			cadences = slices.DeleteFunc(slices.Clone(cadences), func(c client.Cadence) bool {
 				return cmp.Or(c.Timezone, "UTC") != cmp.Or(a.Cadence.Timezone, "UTC") || (c.Anchor == nil) != (a.Cadence.Anchor == nil)
@@ -119,8 +121,8 @@ func ResolveBudgets(ctx context.Context, s *cli.Conn, account string, budgets []
 	return nil
 }
 
-// resolveCadence fills in the time zone and the anchor of the wanted cadence. existing holds the cadences of the stored
-// budgets that match the new budget in all other respects.
+// resolveCadence fills in the omitted time zone and anchor (the date that periods are aligned to) of want, a budget's
+// reset schedule. existing holds the schedules of the stored budgets that match the budget in all other respects.
 func resolveCadence(
 	ctx context.Context, s *cli.Conn, account string, want client.Cadence, existing []client.Cadence,
 ) client.Cadence {
@@ -136,7 +138,7 @@ func resolveCadence(
 	}
 	if i := change.MeantCadence(want, existing, accountZone, anchorIn); i >= 0 {
 		if meant := existing[i]; want.Anchor != nil &&
-			// Release 0.5.0 read dates in UTC, so a stored anchor may not be midnight in its time zone.
+			// Release 0.5.0 read dates in UTC, so a stored budget's start time may not be midnight in its time zone.
 			cli.FormatTime(anchorIn(meant.Timezone)) != cli.FormatTime(meant.Anchor) {
 			fmt.Fprintf(s.Warnings, "warning: this budget already exists and does not reset at midnight in %[2]s, because it keeps its original start time, %[1]s. To make it reset at midnight, delete the budget and create it again.\n",
 				cli.FormatTime(meant.Anchor), meant.Timezone)
@@ -147,7 +149,8 @@ func resolveCadence(
 	case want.Timezone != "":
 	case want.Anchor != nil && len(existing) > 0:
 		want.Timezone = existing[0].Timezone
-	// A date needs a time zone, and a dry run needs the zone to match the budget with stored budgets.
+	// Fall back to the account's time zone. A start date must be read in some zone, and a dry run needs the zone to
+	// find the matching stored budget.
 	case want.Anchor != nil || s.IsDryRun:
 		want.Timezone = alignedZone(ctx, s, account)
 	}
@@ -158,7 +161,7 @@ func resolveCadence(
 // alignedZone returns the time zone that an account gives new budgets, or "" if the account cannot be read.
 func alignedZone(ctx context.Context, s *cli.Conn, account string) string {
 	if _, known := s.AlignedZones[account]; !known {
-		a, _ := s.Account(ctx, account) // If the account cannot be read, the later write reports any error.
+		a, _ := s.Account(ctx, account) // On an error the zone stays empty; the budget's write reports real faults.
 		a.ID = account
 		noteAlignment(s, a)
 	}
@@ -173,7 +176,8 @@ func noteAlignment(s *cli.Conn, a client.Account) {
 // the time zone and the anchor date.
 func KindOfBudget(a *client.Assignment) string { return cli.IdentityOf(a).Kind() }
 
-// CadencesLike returns the cadences of the stored budgets that match the given budget apart from time zone and anchor.
+// CadencesLike returns the cadences (reset schedules) of the stored budgets that have the same metric, period and
+// models as b. Their time zones and anchor dates may differ from b's.
 func CadencesLike(b client.Budget, stored []client.Budget) (all []client.Cadence) {
 	kind := func(b client.Budget) string {
 		return KindOfBudget(&client.Assignment{Capability: b.Capability, Cadence: b.Cadence, Models: b.Models})
@@ -186,15 +190,17 @@ func CadencesLike(b client.Budget, stored []client.Budget) (all []client.Cadence
 	return all
 }
 
-// InheritCadences copies omitted time zones and anchors from the stored budgets of a key, a policy or a default.
+// InheritCadences fills in each budget's omitted time zone and anchor (the date that its periods are aligned to) from
+// the matching budget in stored. Both lists belong to one API key, policy or default.
 func InheritCadences(ctx context.Context, s *cli.Conn, account string, budgets, stored []client.Budget) {
 	for i, b := range budgets {
 		budgets[i].Cadence = resolveCadence(ctx, s, account, b.Cadence, CadencesLike(b, stored))
 	}
 }
 
-// BudgetsOfKeyDefaults returns the budgets that account-wide defaults give to every key. A new key's own budgets
-// override them. Narrower or unreadable defaults are ignored, since the cluster's preview warns about those.
+// BudgetsOfKeyDefaults returns the default budgets that apply to every API key in the account; a key's own budgets
+// override them. It leaves out defaults that cover only part of the account, and returns nil if the defaults cannot be
+// read.
 func BudgetsOfKeyDefaults(ctx context.Context, s *cli.Conn, account string) (budgets []client.Budget) {
 	defaults, _ := storedAs[client.Default](ctx, s, "defaults", account)
 	for _, d := range defaults {
@@ -208,7 +214,8 @@ func BudgetsOfKeyDefaults(ctx context.Context, s *cli.Conn, account string) (bud
 // maxReadSingly is the most budgets that are looked up one by one. For more, the account's budgets are listed once.
 const maxReadSingly = 20
 
-// readCadences reads the cadences of the stored budgets and defaults that writing the given budgets may replace.
+// readCadences reads the cadences (reset schedules) of the stored budgets that a write of the given budgets may
+// replace, and of the default budgets that the write may override.
 func readCadences(
 	ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment,
 ) (*cli.ExistingCadences, error) {
@@ -242,7 +249,7 @@ func readCadences(
 	return found, nil
 }
 
-// budgetsLike returns at least those stored budgets that writing the given budgets may change.
+// budgetsLike returns the stored budgets that a write of the given budgets may change, and possibly others.
 func budgetsLike(ctx context.Context, s *cli.Conn, account string, budgets []client.Assignment) (all []any, _ error) {
 	if len(budgets) > maxReadSingly || s.Lists.HasWhole(account, "assignments") {
 		return storedObjects(ctx, s, kindOf("assignments"), account, 0)
@@ -269,7 +276,7 @@ func useFirstAddresses(ctx context.Context, s *cli.Conn, account string, budgets
 	}
 	members, isRead := s.MembersByAddress[account]
 	if !isRead {
-		// An error is ignored, because the cluster also recognizes the member's other addresses.
+		// If the members cannot be listed, send the addresses as given: the cluster recognizes later addresses too.
 		members, _ = membersByAddress(ctx, s, account)
 		s.MembersByAddress = map[string]map[string]client.Member{account: members}
 	}

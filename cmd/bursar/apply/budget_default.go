@@ -65,7 +65,8 @@ func PutDefault(ctx context.Context, s *cli.Conn, account string, d client.Defau
 		}
 		stored.Budgets = nil
 	} else {
-		// A user limited to some entities also gets 403 for a missing default. If listing works, treat it as new.
+		// A user limited to some entities gets 403, not 404, for a default that does not exist. If the user can list
+		// defaults, treat this default as new.
 		if errors.Is(err, client.ErrForbidden) {
 			_, err = cli.First(s.Defaults(ctx, account), 1)
 		}
@@ -74,7 +75,8 @@ func PutDefault(ctx context.Context, s *cli.Conn, account string, d client.Defau
 		}
 	}
 	InheritCadences(ctx, s, account, d.Budgets, stored.Budgets)
-	// Give each per-team limit the full cadence of its budget, so that a dry run matches it with the stored limit.
+	// Copy the time zone and anchor date of the default's matching budget into each per-team limit, so that a dry run
+	// can match the limit with the stored one.
 	for i, l := range d.TeamLimits {
 		like := CadencesLike(client.Budget{Capability: l.Capability, Cadence: l.Cadence, Models: l.Models}, d.Budgets)
 		if len(like) == 1 {

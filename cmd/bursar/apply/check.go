@@ -91,8 +91,8 @@ func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
 		}
 		if c.part.entry != nil {
 			for _, r := range setting.References(change.ObjectOf(entry)) {
-				// Scopes and markups are left for the cluster to refuse. An error here would give scripts a different
-				// exit status than earlier releases did.
+				// Leave unknown entities in the scope and markups fields for the cluster to refuse. Reporting them here
+				// would change the command's exit status, on which scripts may rely.
 				if r.Field != "scope" && r.Field != "markups" {
 					c.refers(ctx, where, r.Noun, r.ID, "entities")
 				}
@@ -151,8 +151,8 @@ const maxAsked = 50
 // references holds the IDs of one resource type that a file may refer to: the file's own IDs, and the cluster's IDs.
 type references struct {
 	declared map[string]bool
-	stored   func() (complete bool) // stored adds the cluster's IDs to declared, on its first call only.
-	get      func(id string) error  // get looks up one ID in the cluster. If get is nil, all IDs are listed.
+	stored   func() (complete bool) // stored adds the cluster's IDs to the declared map; it lists them only once.
+	get      func(id string) error  // get looks up one ID in the cluster. If nil, the whole list is fetched.
 	asked    int
 }
 
@@ -192,7 +192,7 @@ func (r *references) lacks(id string) bool {
 }
 
 func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
-	// An API key's ID is skipped, because a budget may name a key in place of an entity.
+	// Do not check an ID that has the API key prefix: a budget may name a key where an entity is expected.
 	if !strings.HasPrefix(id, access.IDPrefix) && c.references(ctx, key).lacks(id) {
 		c.add(where, message.New("The %s %q is neither in the file nor in the cluster. Check its spelling, or add it to the file.", what, id))
 	}

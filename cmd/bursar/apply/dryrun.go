@@ -34,7 +34,8 @@ type dryRun struct {
 	stored  map[string]map[string]change.Object // stored caches objects by list URL and by name.
 	assumed assumptions
 	isNew   map[[2]string]bool // isNew marks new accounts and policies, by account and policy ID.
-	// part maps the items of the current bulk write to their positions in the full batch, or is nil.
+	// part maps the items of the bulk write being compared to their positions in the file's batch, from which unchanged
+	// items were dropped. It is nil if there is no such mapping.
 	part     *batchPart
 	refusals map[string]bool // refusals holds the error messages already printed.
 	changes  []plannedChange
@@ -114,7 +115,7 @@ func resourceAt(path string) (k *kind, account, id string) {
 		}
 	}
 	route := segments[(len(segments)-1)/2*2]
-	// For a price, the collection is the second segment, because the model name after it may contain slashes.
+	// A price's path is prices/overrides/MODEL, and MODEL may contain slashes, so take the second segment.
 	if segments[0] == "prices" && len(segments) > 1 {
 		route = segments[1]
 	}
@@ -168,8 +169,9 @@ func (d *dryRun) read(write *http.Request, query url.Values) (change.Object, err
 	return change.Decode(body), err
 }
 
-// compare records what an intercepted write would change. The comparison needs only read permission. If the cluster
-// gives a preview, compare uses it to drop differences in spelling, and to avoid reading new or unchanged objects.
+// compare records what an intercepted write would change, and needs only read permission. If the cluster previews the
+// write, compare uses the preview to ignore values that are merely spelled differently (1.5 and 1.50), and to avoid
+// fetching objects that are new or unchanged.
 func (d *dryRun) compare(write *http.Request, body []byte) error {
 	k, account, id := resourceAt(write.URL.EscapedPath())
 	planned := &plannedWrite{
@@ -184,7 +186,7 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	}
 	planned.isStored = d.listed(k, id) != nil
 	preview := d.preview(write, planned)
-	if !k.previewed { // fileWriter.differs has already compared this entry, so only the preview's warnings are needed.
+	if !k.previewed { // fileWriter.differs compares entries of this type, so use the preview only for its warnings.
 		ofCallers := slices.DeleteFunc(preview.Warnings,
 			func(w client.WriteWarning) bool { return !cli.IsOfCallers(w) })
 		if len(ofCallers) > 0 {

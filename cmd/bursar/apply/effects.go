@@ -110,7 +110,8 @@ func (d *dryRun) previewTogether(ctx context.Context, account string, writes []c
 // rehearse makes a silent dry run before the file is applied, and prints whose calls the whole file would block or
 // newly allow. If the dry run fails, as when the user lacks read permission, each real write prints its own warnings.
 func (c *Command) rehearse(ctx context.Context, s *cli.Conn, doc *yaml.Node, removals []unlisted) {
-	// A run modifies the decoded file and the connection's state, so this dry run works on copies of both.
+	// Applying a file modifies the decoded file and the connection's caches. So this dry run decodes the file again,
+	// and uses a separate Conn, which shares only the client and the cached lists.
 	silent := &cli.ChangeTransport{Stderr: io.Discard}
 	quiet := &cli.Conn{Admin: s.Admin, Warnings: io.Discard, Reconnect: s.Reconnect, Changes: silent, Lists: s.Lists}
 	file, err := DecodeConfiguration(ctx, quiet, doc)

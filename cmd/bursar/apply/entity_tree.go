@@ -31,7 +31,7 @@ func (t *entityTree) get(ctx context.Context, id string) client.Entity {
 	var err error
 	t.asked++
 	bound := t.s.MaxListed
-	// The whole list is cached, so load every entity at once, which costs no request.
+	// If the connection has cached the account's whole list of entities, load them all, which costs no request.
 	if t.s.Lists.HasWhole(t.account, "entities") {
 		t.asked = maxAsked + 1
 		bound = 0

@@ -72,14 +72,15 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 	b.plans(ctx, slices.Compact(holders))
 }
 
-// withDebits filters prepaid budgets to save requests, dropping those whose spender is known to have no debits.
+// withDebits returns the prepaid budgets that may have debits, so that no request is spent on reading the debits of the
+// others. A short list is returned unfiltered.
 func (b *specBuilder) withDebits(ctx context.Context, prepaid []client.Balance) []client.Balance {
 	if len(prepaid) <= maxReadSingly {
 		return prepaid
 	}
 	debits := map[[2]string]uint64{}
 	for p, err := range b.s.CreditPositions(ctx, b.Account, client.AssignmentFilter{}) {
-		if err != nil { // Without the counts, the debits of every budget must be read.
+		if err != nil { // The debit counts are unavailable, so keep every budget.
 			return prepaid
 		}
 		debits[[2]string{p.Entity, p.Subject}] += p.Debits
@@ -105,7 +106,8 @@ func (b *specBuilder) plans(ctx context.Context, entities []string) {
 	closed, errList := b.closedPeriods(ctx)
 	recordEach(ctx, b, "plan-periods", plans, func(ctx context.Context, p client.EntityPlan) (_ []periodRecord, err error) {
 		all := closed[p.Entity]
-		// Ask for each customer instead. After an upgrade, the account-wide list of periods takes a while to build.
+		// The account-wide list of closed periods failed, as it may while it is being built after an upgrade. Request
+		// this customer's periods directly.
 		if errList != nil {
 			all, err = client.Collect(b.s.PlanPeriods(ctx, b.Account, p.Entity))
 		}

@@ -209,7 +209,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 			slices.SortFunc(k.Budgets, func(x, y client.Budget) int {
 				return cmp.Compare(budgetName(change.ObjectOf(x)), budgetName(change.ObjectOf(y)))
 			})
-			// Omit the expiry, because the key's policy will set the expiry of the restored key's new secret.
+			// A policy set this key's expiry, and will set a new one when the key is restored, so omit the expiry.
 			if k.RotationRenews {
 				k.ExpiresAt = nil
 			}
@@ -226,8 +226,8 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 	return out
 }
 
-// markKey sets create_only on an exported key, and on each of the key's budgets, if a customer manages them. Applying
-// the export then does not overwrite the customer's changes.
+// markKey sets create_only on an exported API key if a customer manages the key, and on each of the key's budgets that
+// a customer manages. Applying the export then does not overwrite the customer's changes.
 func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
 	entry.set(createOnly, k.CustomerManaged)
 	budgets, _ := entry["budgets"].([]any)
@@ -298,7 +298,7 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	b.fail(err)
 	out := map[string]fileObject{}
 	for i, party := range parties {
-		// An empty object means that the buyer was cleared later, so it is left out.
+		// An empty object means that the entity's invoice buyer has since been cleared, so export no buyer.
 		if o := objectIn(b.form, party); len(o) > 0 {
 			out[ids[i]] = o
 		}

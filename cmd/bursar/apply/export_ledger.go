@@ -64,7 +64,7 @@ func WriteOffNotes(all []client.WriteOff) string {
 
 // NoteWriteOffs prints a warning for each range of lost ledger lines that overlaps the filter's time range.
 func NoteWriteOffs(ctx context.Context, s *cli.Conn, w io.Writer, account string, f client.LedgerFilter) {
-	// The error is ignored, because a user limited to part of the account may not read this list.
+	// The error is ignored, because a user limited to part of the account is not allowed to list write-offs.
 	all, _ := s.WriteOffs(ctx, account)
 	for i, x := range all {
 		if !x.LastAt.Before(f.From) && (f.To.IsZero() || x.FirstAt.Before(f.To)) {

@@ -115,7 +115,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	noteAlignment(e.s, account)
-	// Export an empty list explicitly, because omitting the field would turn pseudonyms on.
+	// Export an empty pseudonymize list as []. If the field were omitted, a restored account would use pseudonyms.
 	account.Pseudonymize = cmp.Or(account.Pseudonymize, &[]string{})
 	b.form = fileForm{decimals: b.decimals, omittedZone: account.Timezone}
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
@@ -248,8 +248,8 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 	switch {
 	case b.isOfCluster:
 		return map[string]fileObject{exportConfiguration: complete}
-	// account.yaml gets the masked entry, which leaves stored secrets alone. A second file gets the entry with $NAME
-	// variables, which can create the object.
+	// account.yaml gets the entry with its URL masked, which keeps the stored secrets when applied. The file for
+	// secrets gets the entry with $NAME variables in their place, which can create the object.
 	case hasMask(stored) && k.file == "":
 		return map[string]fileObject{exportConfiguration: out, k.fileOfSecrets(): complete}
 	case hasSecrets && slices.Contains(marksFor(stored), updateOnly):

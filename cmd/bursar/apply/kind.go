@@ -23,7 +23,7 @@ type kind struct {
 	key     string // key names the resource type's list in a file, such as "policies".
 	Noun    string // Noun comes before an object's name in messages, such as "policy".
 	route   string // route is the last segment of the PUT's URL path that is not an ID.
-	countAs string // countAs names the counter in the command's summary, if that name differs from key.
+	countAs string // countAs names this type's counter in apply's summary. If empty, the key field is used.
 	source
 	name func(change.Object) string // name identifies an object. If name is nil, the object's ID is used.
 	// omits selects objects, such as built-in roles, that are neither exported nor reported as missing from a file.
@@ -32,7 +32,7 @@ type kind struct {
 	// check validates an entry, beyond the common checks of the entry's ID, variables and entity references.
 	check  func(c *fileCheck, ctx context.Context, where string, entry any)
 	put    func(w *fileWriter, ctx context.Context, entry any) error
-	PutAll listWriter // PutAll writes a whole list of entries, and is used in place of put.
+	PutAll listWriter // PutAll writes a whole list of entries. If set, it replaces the put field.
 
 	// previewed is true if the cluster's preview decides whether an entry changes anything. Otherwise the client
 	// compares the entry with the stored object, and writes it only if the two differ. Before that comparison, the
@@ -46,7 +46,7 @@ type kind struct {
 	file string
 	// export converts a stored object to a file entry, or returns nil to leave the object out of the export.
 	export func(b *specBuilder, ctx context.Context, stored any) fileObject
-	// arrange converts the whole list of stored objects at once, and is used in place of export.
+	// arrange converts the whole list of stored objects to file entries at once. If set, it replaces the export field.
 	arrange func(b *specBuilder, ctx context.Context, stored []any) any
 
 	// remove deletes a stored object. If remove is nil, the resource type is never pruned.
@@ -275,8 +275,8 @@ func batchesOfCluster[T any](put func(*cli.Conn, context.Context, []T) ([]T, err
 		return putChanged(ctx, s, all, func(changed []T) ([]T, error) { return put(s, ctx, changed) })
 	})
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
-		// An account's export lists the entity types and metrics in use, but the account's admin may not write them. So
-		// the write is skipped if nothing would change.
+		// An account's export lists the entity types and metrics in use, but an account's admin lacks permission to
+		// write them. So skip the write if all of them are already stored.
 		if dryRunOf(w.s) == nil && w.isAllStored(ctx, k) {
 			w.done.count(k, len(w.entries(k)))
 			return nil

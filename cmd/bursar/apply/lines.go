@@ -106,7 +106,7 @@ type accountLine struct {
 type lineWrite struct {
 	account string
 	lines   []int // lines holds the line number of each item.
-	read    int   // All lines up to line number read are in this request or in an earlier request.
+	read    int   // read is a line number: no line up to it is left for a later request.
 
 	types       []client.EntityType
 	caps        []client.Capability
@@ -171,8 +171,8 @@ type lineReader struct {
 	account string
 	line    int // line is the number of the line being decoded.
 
-	// These bulk requests are still being filled. Budgets may be held back until entities from later lines have been
-	// sent, but entities never wait for budgets.
+	// These bulk requests are still being filled. Sending one first sends those declared before it, so budgets
+	// (assignments) go after the entities that they refer to, even after entities from later lines.
 	types, caps, entities, assignments lineWrite
 }
 

@@ -19,7 +19,7 @@ import (
 // A mark is a boolean key of a file entry, such as create_only, that restricts how the entry is applied. With marks,
 // one export can both restore a lost account and be applied again and again to a live account.
 const (
-	// createOnly leaves an existing object alone, because somebody else, such as a customer, may have changed it.
+	// createOnly marks an entry that apply creates but never updates, since others, such as a customer, may edit it.
 	createOnly = "create_only"
 	// updateOnly never creates the object, because the entry lacks secrets that only the stored object has.
 	updateOnly = "update_only"
@@ -111,8 +111,8 @@ func (w *fileWriter) putBatch(batch []any, put func(batch []any) error) error {
 		return put(batch)
 	}
 	if len(ordinary) > 0 {
-		// An ordinary entry may have failed because it needs a create_only entity or budget that does not exist yet. So
-		// retry with the whole batch.
+		// If the entries without create_only fail, they may need a create_only entity or budget that does not exist
+		// yet. Retry with both kinds of entry in one request.
 		if err := put(ordinary); err != nil {
 			return put(batch)
 		}

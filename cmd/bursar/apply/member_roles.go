@@ -114,12 +114,12 @@ func (w *fileWriter) endMembers(ctx context.Context) error {
 		fmt.Fprintf(w.s.Warnings, "warning: %s is now suspended, because their end date (ends_at) has passed\n",
 			cli.Visible(m.Email))
 	}
-	w.entry = new(*w.entry) // Work on a copy, since the parsed file must still list these members.
+	w.entry = new(*w.entry) // Copy the account's entry, so that the parsed file keeps the dropped members.
 	w.entry.Members = slices.DeleteFunc(slices.Clone(w.entry.Members), hasEnded)
 	return nil
 }
 
-// addRoles gives the members selected by isChosen the roles and end dates that they lack.
+// addRoles gives each member selected by isChosen the roles and the end date that the file lists, if they are missing.
 func (w *fileWriter) addRoles(ctx context.Context, isChosen func(memberEntry) bool) error {
 	if !slices.ContainsFunc(w.entry.Members, isChosen) {
 		return nil
@@ -171,7 +171,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 		}
 		fields = append(fields, fieldChange{Field: "roles", To: words})
 	}
-	// The roles in the member's team go first, because a new member's first invitation decides their team.
+	// Send the invitation with the roles in the member's own team first: a new member's first invitation sets the team.
 	invitations = slices.Insert(invitations, 0, client.Member{Roles: inTeam}, client.Member{Roles: lasting})
 	invitations = slices.DeleteFunc(invitations, func(x client.Member) bool { return len(x.Roles) == 0 })
 	if m.EndsAt != nil {
@@ -221,8 +221,8 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		return nil
 	}
 	slices.SortFunc(entry.Roles, func(x, y roleEntry) int { return cmp.Compare(x.Entity+" "+x.Role, y.Entity+" "+y.Role) })
-	// Choose the exported team among those where the member has a permanent role: the member's current team if
-	// possible, and otherwise the first such team.
+	// The exported entry can name only one team, and the member must have a permanent role in it. Prefer the member's
+	// current team, and otherwise take the first team or project that qualifies.
 	for _, r := range entry.Roles {
 		isFirst := entry.Team == "" && slices.Contains([]string{people.TypeTeam, people.TierProject}, b.tree.known[r.Entity].Type)
 		isTheirs := r.Entity == m.Team || isFirst

@@ -77,7 +77,7 @@ func FailedRows(result client.ImportedMembers) error {
 // skipFormerAddresses drops entries that use a member's former email address, which may now belong to a newcomer.
 func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
 	stored, err := membersByAddress(ctx, w.s, w.account)
-	if err != nil && !cli.IsHidden(err) { // If members cannot be listed, the import skips such entries itself.
+	if err != nil && !cli.IsHidden(err) { // Without the member list, the cluster's import skips former addresses.
 		return err
 	}
 	var kept []memberEntry
@@ -90,7 +90,7 @@ func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
 		}
 		kept = append(kept, entry)
 	}
-	w.entry = new(*w.entry) // Work on a copy, since the parsed file must still list these members.
+	w.entry = new(*w.entry) // Copy the account's entry, so that the parsed file keeps the dropped members.
 	w.entry.Members = kept
 	return nil
 }
@@ -137,7 +137,7 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 			for _, row := range problem.Errors {
 				c.add(in+": members", errors.New(row.Message))
 			}
-		} else if err != nil { // The account may not exist yet, so check every member locally instead.
+		} else if err != nil { // The import's dry run failed, perhaps as the account is new. Check all rows here.
 			waiting = a.rows()
 		}
 	}
@@ -159,7 +159,8 @@ func (d *dryRun) compareMembers(ctx context.Context, s *cli.Conn, a *accountEntr
 	if len(ready) > 0 {
 		var err error
 		result, err = s.ImportMembers(ctx, a.ID, client.MemberImport{Members: ready, DryRun: true})
-		// The account is new, or the user may only read, so predict every member's result locally.
+		// The cluster refused the import's dry run, because the account does not exist yet or the user may only read.
+		// Predict every member's result locally.
 		if cli.IsHidden(err) {
 			waiting = a.rows()
 		} else if err != nil {
@@ -195,7 +196,8 @@ func (d *dryRun) compareMembers(ctx context.Context, s *cli.Conn, a *accountEntr
 	return nil
 }
 
-// compareWithList predicts the import's result from the list of members, for rows that the cluster cannot validate.
+// compareWithList predicts what the bulk member import would do with rows, by comparing them with the stored members.
+// It is used for the rows that the cluster's own dry run cannot validate.
 func compareWithList(
 	ctx context.Context, s *cli.Conn, account string, rows []client.MemberRow,
 ) ([]client.ImportedMember, error) {

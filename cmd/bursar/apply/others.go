@@ -43,7 +43,8 @@ type survey struct {
 	file     accountEntry // file merges the policies, keys and trusts of all the account's sections.
 	marks    entryMarks
 	named    []string // named lists the resource types given to --prune.
-	// listed holds the file's entities, and the account if the file gives its name.
+	// listed holds the IDs of the entities that the file lists, and the account's ID if the file gives the account a
+	// name.
 	listed    map[string]bool
 	bound     map[string]client.Bindings // bound caches each policy's bindings.
 	tree      *entityTree
@@ -66,7 +67,7 @@ func (f *configuration) others(
 	for _, account := range slices.Sorted(maps.Keys(sections)) {
 		v := &survey{s: s.Quiet(), account: account, sections: sections[account], named: named, marks: f.marks}
 		v.tree = NewEntityTree(v.s, account)
-		v.s.IsDryRun = true // A dry run names budgets as the cluster stores them.
+		v.s.IsDryRun = true // Fill in omitted time zones as in a dry run, so that budgets match the stored ones.
 		if !needsAll {
 			v.s.MaxListed = maxOthersRead
 		}
@@ -118,11 +119,11 @@ func (v *survey) entries(k *kind) (all []any) {
 	return all
 }
 
-// stored lists the stored objects of one resource type. If the list is too long to read in full, stored also fetches
-// the objects of up to maxAsked of the entities whose IDs are in places.
+// stored lists the stored objects of one resource type. If the list is too long to read in full, stored adds the
+// objects that are set on the entities whose IDs are in places, for up to maxAsked entities.
 func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []any {
 	bound := v.s.MaxListed
-	if k.key == "prices" { // Prices are always read in full.
+	if k.key == "prices" { // MaxListed does not apply to prices.
 		bound = 0
 	}
 	all, err := storedObjects(ctx, v.s, k, v.account, bound)
@@ -152,8 +153,8 @@ func (v *survey) bindingsOf(ctx context.Context, policy string) client.Bindings 
 	return v.bound[policy]
 }
 
-// byName records the stored objects whose name matches no entry of the file. keys holds the IDs of API keys that count
-// as entities listed in the file.
+// byName adds to v.found the stored objects whose names match none of the file's entries. keys holds the IDs of API
+// keys whose budgets --prune may remove, as it may for an entity that the file lists.
 func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored func(stored any) bool, keys ...string) {
 	names, places := map[string]bool{}, maps.Clone(v.listed)
 	for _, id := range keys {
@@ -163,7 +164,8 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	for _, entry := range entries {
 		names[k.NameOf(v.account, entry)] = true
 		budget, isBudget := entry.(*client.Assignment)
-		// Listing a budget for one subject, such as an end user, must not get the entity's other budgets pruned.
+		// An entry for one subject's budget, such as an end user's, must not make --prune remove the entity's other
+		// budgets.
 		isException := isBudget && budget.Subject != ""
 		if k.Place == "" || isException {
 			continue
@@ -211,16 +213,16 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	}
 }
 
-// partOf returns a key made of an object's entity, type and subject. An entry in the file lets --prune remove stored
-// objects with the same key. So an entity's budget never causes a budget for one end user to be pruned, and a default
-// affects only defaults of the same type or subject.
+// partOf returns a grouping key made of an object's entity, type and subject. If the file does not list the entity
+// itself, --prune may remove a stored object only if one of the file's entries has the same grouping key.
 func partOf(k *kind, o change.Object) string {
 	return fmt.Sprintf("%q %q %q", change.Text(o[k.Place]), change.Text(o["type"]), change.Text(o["subject"]))
 }
 
 // lastCall returns the time of a key's last call, or nil if there was none. Refused calls count as use too.
 func (v *survey) lastCall(ctx context.Context, k *client.Key) *time.Time {
-	// Refused calls matter only for pruning, and nothing is pruned when lists are read only in part.
+	// Skip the lookup of refused calls if the key is in recent use anyway, or if MaxListed is set, which means that
+	// this run prunes nothing.
 	if isRecent(k.LastUsedAt) || v.s.MaxListed > 0 {
 		return k.LastUsedAt
 	}

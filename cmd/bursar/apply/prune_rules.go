@@ -28,7 +28,7 @@ const (
 )
 
 // keeps returns why --prune keeps a stored object that the file omits, or "" if the object is to be removed. isListed
-// says whether the file lists the object's entity.
+// says whether the file covers the entity that the object is set on.
 func (v *survey) keeps(ctx context.Context, k *kind, stored any, isListed bool) string {
 	if k.remove == nil {
 		return keptAlways
@@ -60,8 +60,8 @@ func awaitsCredits(limit *int64, c client.Cadence) bool {
 	return limit != nil && *limit == 0 && c.Every == string(schema.EveryNever)
 }
 
-// hasCredits reports whether removing an object would also remove a prepaid budget. The object is given as a noun and
-// its IDs, such as "binding", policy, entity.
+// hasCredits reports whether removing an object would also remove a prepaid budget. owner is the object's type followed
+// by its IDs, as in hasCredits(ctx, "binding", policyID, entityID).
 func (v *survey) hasCredits(ctx context.Context, owner ...string) bool {
 	if v.prepaid == nil {
 		v.prepaid = map[string]bool{}

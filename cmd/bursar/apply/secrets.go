@@ -123,8 +123,8 @@ func (b *specBuilder) addVariables(k *kind, out fileObject, stored change.Object
 				headers[name] = variable(name)
 			}
 			out.set(f.Name, headers)
-		// The field named by the tag shownBy says whether the secret is set. Without that tag, the secret is always
-		// set.
+		// The API hides a secret, but the secret's shownBy tag names a field that says whether the secret is set. A
+		// secret without that tag is assumed to be set.
 		case shownBy == "" || stored[shownBy] == true:
 			out[f.Name] = variable(f.Name)
 		}

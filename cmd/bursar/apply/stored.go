@@ -85,7 +85,7 @@ func readList(ctx context.Context, s *cli.Conn, k *kind, account string, entries
 		NameOf: k.NameOf, Repeats: k.repeats,
 	}
 	for _, x := range all {
-		// A file cannot name a budget that a policy created.
+		// Skip the budgets that a policy created: they have no entries of their own in a configuration file.
 		if budget, isBudget := x.(*client.Assignment); isBudget && budget.Policy != "" {
 			continue
 		}

@@ -101,8 +101,8 @@ func emptyEntries(resource change.Object) (keys []string) {
 	return keys
 }
 
-// changesHands reports whether even an identical write may change who manages a budget. This applies to a
-// customer-managed budget, and to a cap on a shared provider that no operator manages yet.
+// changesHands reports whether writing a budget unchanged may still change who manages the budget. That is so if a
+// customer manages the budget, or if the budget limits spending at a provider and no operator manages it yet.
 func changesHands(stored any) bool {
 	budget, isBudget := stored.(*client.Assignment)
 	if !isBudget {

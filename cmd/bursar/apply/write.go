@@ -66,7 +66,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 		name := k.NameOf(w.account, entry)
 		if w.marks.cannotCreate(entry) && stored[name] == nil && !writesBlindly {
 			w.skipMasked(k, name)
-			w.differs(k, nil, entry, entry) // A dry run must still report the object as missing.
+			w.differs(k, nil, entry, entry) // In a dry run, this call reports the skipped object as missing.
 			continue
 		}
 		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
@@ -121,8 +121,10 @@ func (w *fileWriter) isAllStored(ctx context.Context, k *kind) bool {
 }
 
 // differs reports whether an entry may differ from the stored object, and records the differences in a dry run. stored
-// is nil for a new object, and complete is the entry with its secrets filled in. An unchanged entry must not be
-// written: after a restore, deletion of old ledger lines is paused, and writing the retention period resumes it.
+// is nil for a new object, and complete is the entry with its secrets filled in.
+//
+// Callers must not write an unchanged entry, because even that can have an effect. For example, a restore pauses the
+// deletion of old ledger lines, and any write of the retention period resumes the deletion.
 func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 	c := plannedChange{Action: "create", Kind: k.Noun, Account: w.account, Name: k.NameOf(w.account, entry)}
 	var before change.Object
