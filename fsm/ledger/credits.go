@@ -11,7 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// CreditsUsed returns the used amount of the budget whose prepaid credits are stored in row. If that budget was
+// CreditsUsed returns how much has been used of the budget that row's prepaid credits belong to. If the budget was
 // deleted, CreditsUsed returns the usage that the credits' monthly totals already include.
 func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 	if row.Num == 0 {

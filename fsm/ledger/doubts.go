@@ -16,8 +16,8 @@ import (
 //
 // Open doubts are kept in stored sums for each entity, which count events and dollars in two dimensions:
 //
-//	uncertain   each event once under the value "", and by model under the value ":REASON"
-//	unpriced    by the model that lacks a price
+//	uncertain   a total (stored under the value ""), and a sum for each reason and model (under ":" + the reason)
+//	unpriced    a sum for each model that lacks a price
 //
 // Invariant: these sums count exactly the doubts that are still open, except for lines from before such sums were kept.
 // Code that closes a doubt first subtracts all of the line's doubts, and then adds the doubts that remain.
@@ -34,9 +34,9 @@ func IsDoubtful(l *schema.Line) bool {
 	return l.Kind == schema.KindUsage && (unpriced || l.Event.Uncertain())
 }
 
-// DoubtsOf identifies the stored sums of uncertain and unpriced usage that count an uncorrected event. The caller sets
-// each result's Place to the entity that keeps the sum. confirmed is a reason for uncertainty to leave out, because a
-// real price has since resolved it, or "".
+// DoubtsOf returns the names of the stored sums of uncertain and unpriced usage that count an uncorrected event. Each
+// entity has its own such sums, so the caller must set each result's Place field to an entity's ID. confirmed is a
+// reason for uncertainty to leave out, because a real price has since resolved it, or "".
 func DoubtsOf(e *schema.Event, confirmed string) (rows []schema.RollupName) {
 	if e.Uncertain() {
 		for _, reason := range e.Billing.Uncertain {
@@ -114,14 +114,14 @@ type DoubtSum struct {
 	Events, USD int64
 	// LastAt is the time of the latest event, in Unix milliseconds. That event may have been corrected since.
 	LastAt int64
-	// Account is the account of the latest event.
+	// Account is the account of the event at LastAt.
 	Account string
 }
 
 // Add adds an entity's uncertain and unpriced events from a time on, in Unix milliseconds. Add reads stored sums where
 // it can. It reads lines for the first partial hour, and for times that the stored sums do not cover.
 func (d *Doubts) Add(r *Reader, entity string, from int64) error {
-	// Nobody can review a line that was dropped or written off, so the sums are read only for later hours.
+	// Read the stored sums only for the hours after the last dropped or lost line, because nobody can review that line.
 	_, firstHour := schema.BucketHour.Period(r.zone, max(from-1, r.mark.LostUntil(), period.MinTime))
 	summed, err := r.HasBreakdownsFrom(firstHour)
 	if err != nil {

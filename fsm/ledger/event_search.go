@@ -12,7 +12,7 @@ import (
 // IDSearch searches the segments (files of old ledger lines) for many event IDs at once, so that each segment's Bloom
 // filters are read only once.
 type IDSearch struct {
-	// span covers the time ranges in which the wanted IDs are looked for.
+	// span is one range of event times that includes the time range searched for each event ID.
 	span    schema.TimeSpan
 	wanted  []wantedID
 	found   []RecalledEvent

@@ -24,7 +24,7 @@ type Names struct {
 	// setting is nil if the account has never used pseudonyms. No pseudonym is then looked up.
 	setting *schema.Pseudonyms
 	get     func(key []byte, into any) (bool, error)
-	// known caches "subject:value" by the pseudonym's number. An empty string means that the name was erased.
+	// known maps a pseudonym's number to the name behind it, such as "member:ann", or to "" if the name was erased.
 	known map[uint64]string
 	err   error
 

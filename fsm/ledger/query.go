@@ -268,7 +268,7 @@ func (q *ledgerQuery) start(after uint64) uint64 {
 	return after - 1
 }
 
-// before returns the page cursor that makes the next page begin at line seq.
+// before returns the page cursor that makes the next page begin at line seq: the preceding line in reading order.
 func (q *ledgerQuery) before(seq uint64) uint64 {
 	if q.filter.OldestFirst {
 		return seq - 1
@@ -276,7 +276,7 @@ func (q *ledgerQuery) before(seq uint64) uint64 {
 	return seq + 1
 }
 
-// entry returns the line at which the query enters a block: the first line when reading oldest first, or else the last.
+// entry returns the first line that the query reads in a block of 64: the oldest if OldestFirst, or else the newest.
 func (q *ledgerQuery) entry(block uint64) uint64 {
 	if q.filter.OldestFirst {
 		return schema.FirstLineOf(block)

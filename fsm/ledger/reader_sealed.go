@@ -82,7 +82,7 @@ func (s *sealedScan) run() error {
 	return err
 }
 
-// pauses reports whether the scan's pause function ends the scan before the lines in [from, through] are read.
+// pauses asks the optional callback s.pause whether to end the scan before reading the lines in [from, through].
 func (s *sealedScan) pauses(from, through uint64) bool {
 	if s.filter.OldestFirst {
 		return s.pause != nil && s.pause(max(from, s.from))

@@ -40,7 +40,8 @@ func (r *Rows) filesOf(lower, upper []byte) (files []schema.RowFile, err error) 
 			files = append(files, file)
 			return true, nil
 		}
-		// Files of sums can overlap each other, so a later file may still begin below upper. Other files never overlap.
+		// This file begins at or after upper, which normally ends the search. But files of usage sums can overlap, so a
+		// later one may still begin below upper.
 		return lower[0] == schema.TableRollup && bytes.Compare(file.Series, upper) < 0, nil
 	})
 	slices.SortFunc(files, func(a, b schema.RowFile) int { return bytes.Compare(a.First, b.First) })
@@ -166,15 +167,15 @@ type rowIterator struct {
 	upper  []byte
 	store  kv.Iterator
 	unread []schema.RowFile
-	// open holds the remaining rows of each file that was read. No element is empty.
+	// open holds, for each sealed file that was read, the rows not yet visited. A file with no rows left is removed.
 	open [][]segment.Pair
 
-	// buffered holds the cursors over the usage that is buffered in memory. Each cursor is already past the current
-	// key.
+	// buffered holds the cursors over the usage that is buffered in memory. Their usage for the iterator's current key
+	// is already in value, so each cursor stands at a later key.
 	buffered []*bufferCursor
 
 	bufferedRead int64
-	// rowsRead is the store's counter of rows read. Closing the iterator adds bufferedRead to the counter.
+	// rowsRead is the store's counter of rows read. Closing the iterator adds the rows that it read from sum buffers.
 	rowsRead *atomic.Int64
 
 	// key and value are the current row. They are valid until the iterator moves.
@@ -234,7 +235,7 @@ func (it *rowIterator) next() bool {
 	if it.store.Valid() && bytes.Equal(it.store.Key(), it.key) {
 		it.store.Next()
 	}
-	// Pass no key to skip to: every unread file begins after the current key, so all of its rows are still wanted.
+	// nil tells choose to skip no rows of a file that it opens, because every unread file begins after the current key.
 	return it.choose(nil)
 }
 

@@ -130,7 +130,8 @@ func (b *segmentBuilder) add(l *schema.Line) error {
 
 func (b *segmentBuilder) fillRow(l *schema.Line) {
 	e, rest := &l.Event, *l
-	// The hash and the event ID do not compress and have columns of their own, so the packed line omits them.
+	// The packed line, which is the column with the whole encoded line, omits the hash and the event ID. They do not
+	// compress, and have columns of their own.
 	rest.Hash, rest.Event.ID = [32]byte{}, ""
 	b.row = segment.Row{
 		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects),

@@ -10,14 +10,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A monthly statement contains the SHA-256 of its lines' hashes. Computing that hash from segments would read a column
-// of every file. But when a line is sealed, the line's statement is nearly always known. So sealing computes the hash
-// in advance, and a segment records a digest: SHA-256's internal state before and after the segment's lines. If a draft
-// statement's hash is in the state before, the draft jumps to the state after. Any other draft reads the column, so a
-// wrong guess costs only time.
+// A monthly statement contains the SHA-256 of its lines' hashes. Computing it from segments would read a column of
+// every file. But when a line is written to a segment, the line's statement is nearly always known. So the segment
+// records a precomputed digest: a hash of SHA-256's internal state before the segment's lines, and the state after
+// them. If a draft statement's running SHA-256 matches the first, the draft jumps to the second. Any other draft reads
+// the column, so a wrong guess costs only time.
 
-// maxDigests bounds the months for which one segment records the state of a statement's hash. A statement of any
-// further month reads the lines' hashes from the segment's file.
+// maxDigests bounds the months for which one segment records a precomputed state of the monthly statement's hash. For a
+// month beyond the bound, computing the statement's hash has to read the segment's file.
 const maxDigests = 16
 
 // HashSegment adds the hashes of all lines in a segment to sum, the running SHA-256 of a statement. It avoids reading
@@ -43,7 +43,7 @@ type digester struct {
 	latest  *schema.StatementHead
 	month   schema.Interval
 	digests []schema.StatementDigest
-	// hashes[i] is the running hash for digests[i].
+	// hashes[i] is the running SHA-256 of the statement for the month of digests[i].
 	hashes []hash.Hash
 }
 
@@ -79,8 +79,8 @@ func (d *digester) add(l *schema.Line) error {
 	return nil
 }
 
-// resume starts computing the statement hash of the month that begins at the time from. The hash continues from the
-// state that the latest earlier segment recorded for that month, if there is such a segment.
+// resume starts computing the hash of one month's statement; from is the month's start. If earlier segments recorded a
+// state of that hash, resume continues from the latest state.
 func (d *digester) resume(from int64) error {
 	sum := sha256.New()
 	lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableSegment, d.reader.account))

@@ -22,7 +22,7 @@ const maxSpellings = 256
 type Spellings struct {
 	mu     sync.Mutex
 	loaded map[spelledSubject]bool
-	// of lists the capitalized spellings of each lower-case value.
+	// of maps an account's members or end users, and then a lower-case name, to the name's spellings with capitals.
 	of map[spelledSubject]map[string][]string
 }
 
@@ -66,8 +66,9 @@ func (s *Spellings) NoteSubject(account, subject string) {
 	}
 }
 
-// Of returns the capitalized spellings that the ledger contains of a lower-case value. hasAny reports whether any value
-// of the subject has such a spelling. On a subject's first use, Of calls read to load the stored spellings.
+// Of returns the spellings with capital letters, such as "Ann" for "ann", in which the ledger stores a lower-case name.
+// subject selects members or end users, and hasAny reports whether any of their names is stored with capitals. Of calls
+// read to load an account's stored spellings for the subject, until one load has succeeded.
 func (s *Spellings) Of(
 	account, subject, value string, read func(func(*Reader) error) error,
 ) (all []string, hasAny bool) {
@@ -79,8 +80,8 @@ func (s *Spellings) Of(
 	if of.name == schema.SubjectEndUser {
 		load = s.loadEndUsers
 	}
-	// A failed load is not reported, and the next call tries again. Reports of recent days must work even if old sums
-	// are unreadable, and a report that needs the old sums fails by itself.
+	// Ignore a failure to load the stored spellings; the next call tries again. Usage reports of recent days must work
+	// even if old sums are unreadable, and a report that needs the old sums fails when it reads them.
 	loaded = loaded || read(load) == nil
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // for the real price; see fsm/ledger_stand_in.go. Groups are ordered by Account, and then by Names.
 type StandInGroup struct {
 	Account string
-	// Names is a hash of the model names by which the lines are priced.
+	// Names is a hash of the model names under which the group's ledger lines are looked up in the price book.
 	Names uint64
 
 	// Unpriced is set for lines that had no price at all. A separate table lists these lines; see
@@ -21,7 +21,7 @@ type StandInGroup struct {
 	Unpriced bool
 }
 
-// Table returns the store's table that lists the group's ledger lines, which wait for a real price.
+// Table returns the store's table in which this group of ledger lines is listed while the lines wait for a real price.
 func (g StandInGroup) Table() byte {
 	if g.Unpriced {
 		return schema.TableUnpriced
@@ -29,7 +29,7 @@ func (g StandInGroup) Table() byte {
 	return schema.TableStandIn
 }
 
-// Prefix returns the key prefix of the records that list the group's ledger lines, which wait for a real price.
+// Prefix returns the key prefix of the group's records. Each record lists one ledger line that waits for a real price.
 func (g StandInGroup) Prefix() []byte {
 	return binary.BigEndian.AppendUint64(schema.AccountPrefix(g.Table(), g.Account), g.Names)
 }
@@ -62,14 +62,15 @@ func StandInGroupOf(r schema.RowReader, l *schema.Line) (g StandInGroup, mark st
 	return g, price.MarkApproximate, nil
 }
 
-// MarkedGroupOf returns the group in which a usage line waits for a real price. mark is the reason for an uncertain
-// cost that the line must state, such as price.MarkStandIn. waits reports whether a part of the call lacks its real
-// price; the model names of those parts identify the group. ok is false if the line lacks mark, or if no part waits.
+// MarkedGroupOf returns the group of ledger lines with which a usage line waits for a real price. mark is the reason
+// for an uncertain cost to look for, such as price.MarkStandIn. The callback waits reports whether a part of the call
+// lacks its real price; the model names of those parts identify the group. ok is false unless some part waits and the
+// line states mark. For price.MarkApproximate, the Unpriced flag of an event that cannot state reasons counts as mark.
 func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) bool) (_ StandInGroup, ok bool) {
 	e := &l.Event
 	hasMark := e.Billing != nil && slices.Contains(e.Billing.Uncertain, mark)
-	// An event that uses only the original pricing features is flagged as unpriced instead of stating why its cost is
-	// uncertain, so that its hash matches older programs'. Such an event may therefore have an approximate price.
+	// An event without extended fields (see Event.Extended) cannot list reasons for an uncertain cost, because its hash
+	// must match older programs'. Its Unpriced flag may therefore stand for an approximate price.
 	cannotCarryMark := e.Pricing != nil && e.Pricing.Unpriced && !e.Extended()
 	mayHaveMark := mark == price.MarkApproximate && cannotCarryMark
 	isMarked := hasMark || mayHaveMark
@@ -82,7 +83,8 @@ func MarkedGroupOf(l *schema.Line, mark string, waits func(*schema.CallPart) boo
 			names = schema.AppendTexts(names, append([]string{p.Model}, p.Conditions.PriceAs...))
 		}
 	}
-	// Any sender can state this reason for uncertainty, so the line waits only if some part lacks its real price.
+	// A client can put any reason for uncertainty on an event, so the reason alone proves nothing. The line waits for a
+	// real price only if some part of the call lacks one.
 	if names == nil {
 		return StandInGroup{}, false
 	}

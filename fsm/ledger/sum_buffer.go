@@ -32,8 +32,8 @@ const (
 	// MaxBufferBytes is the total size of the sum buffers above which the oldest buffer is folded into the stored sums.
 	// The size holds about 240,000 pairs of caller and model.
 	MaxBufferBytes = 128 << 20
-	// minFoldedNames is how many buffered sums a commit adds to the stored sums, if that many are due. This takes about
-	// 10 ms. For each sum that the commit has newly buffered, the commit moves two more.
+	// minFoldedNames is the base number of buffer entries that one commit may move into the stored sums, which takes
+	// about 10 ms. The number grows by two for each entry that the commit adds to the buffers.
 	minFoldedNames = 1024
 	// emptyBufferBytes estimates the memory of a sum buffer that holds no usage.
 	emptyBufferBytes = 1 << 10
@@ -125,11 +125,11 @@ type SumBuffers struct {
 	// queue lists all buffers, oldest first.
 	queue    []*sumBuffer
 	accounts map[string][]*sumBuffer
-	// next is the number that the next new buffer gets.
+	// next is the identifying number for the next sum buffer that is created.
 	next  uint64
 	bytes int
-	// checked is the latest second of the log's clock in which a commit finished adding all due buffers to the stored
-	// sums.
+	// checked is the second of the log's clock in which a commit last looked for buffers to move into the stored sums.
+	// It is 0 if that commit left work unfinished.
 	checked int64
 
 	// changed lists the buffers that have received usage since the last commit.
@@ -275,8 +275,8 @@ func (c *SumBuffers) Write(w SumWrite) error {
 	return c.writeDeltas(w)
 }
 
-// foldDue moves usage from the buffers that are due (see isDue) to the stored sums, oldest buffer first. It stops after
-// about names buffer entries.
+// foldDue moves usage from the buffers that are due (see isDue) to the stored sums, oldest buffer first. The argument
+// names is roughly the most buffer entries to move.
 func (c *SumBuffers) foldDue(w SumWrite, names int) {
 	second := w.Now / 1000
 	// Every account may have a buffer, so the buffers are checked once a second instead of in every commit.
@@ -296,7 +296,7 @@ func (c *SumBuffers) foldDue(w SumWrite, names int) {
 		names = c.fold(b, names)
 		if names <= 0 {
 			c.writeHead(w.Batch, b)
-			// Work remains, so the next commit must check the buffers again, even within the same second.
+			// A buffer is only partly moved to the stored sums. Make the next commit continue, even in the same second.
 			second = 0
 			break
 		}
@@ -345,11 +345,12 @@ func (c *SumBuffers) writeHead(batch *kv.Batch, b *sumBuffer) {
 	c.fail(batch.Set(b.rowKey(nil, bufferHeadRow, 0), value, nil))
 }
 
-// fold schedules about names entries of a buffer to be added to the stored sums. It returns how many of that allowance
-// are left: at least 1 if the buffer is finished, and otherwise 0.
+// fold schedules a buffer's entries to be added to the stored sums. The argument names is roughly the most entries to
+// schedule. left is 0 if entries remain in the buffer. Otherwise left is the unused part of names, but at least 1.
 func (c *SumBuffers) fold(b *sumBuffer, names int) (left int) {
 	for it := b.view().unfolded(); it.Valid(); it.Next() {
-		// Several entries may share a key, and Folded records progress by key. So stop only where the key changes.
+		// Stop only where the key changes. Several buffer entries may share a key, and the next commit resumes after
+		// the key in b.Folded, so it would skip the rest of that key's entries.
 		if names <= 0 && !bytes.Equal(it.Name(), b.Folded) {
 			return 0
 		}

@@ -53,8 +53,8 @@ func (r *Reader) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error
 				return err
 			}
 			firstStart = min(firstStart, k.Start)
-			// A cache pays only if a key recurs in another hour, day or month. Many ranges have just one, so caching
-			// starts with the second.
+			// Caching a key's target pays only if the key recurs in another hour, day or month. Many queries cover a
+			// single such period, so start caching in the second period.
 			mayComeAgain := !s.PerBucket && k.Start > firstStart
 			if !s.PerBucket {
 				k.Start = 0
@@ -114,8 +114,9 @@ func (r *Reader) eachStored(s SumRange, bucket byte, visit func(row, value []byt
 	return cmp.Or(err, it.close())
 }
 
-// sumKeyWithin parses the key of a stored sum, given without the prefix of account, bucket length and dimension. If the
-// sum is kept within an entity or a member, place names it, and is removed from the front of the key's Value.
+// sumKeyWithin parses the key of a stored sum, given without the prefix of account, bucket length and dimension. For a
+// sum that covers only one entity or member, the argument place is that entity or member. The stored value then begins
+// with place, which the result's Value omits.
 func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 	var ok bool
 	if k.Start, k.Value, k.Model, ok = schema.SplitRollupRow(row); !ok {
@@ -154,8 +155,8 @@ func (w *wantedRows) moveTo(at int) []byte {
 	return w.key
 }
 
-// atOrAfter returns the selected prefix that key begins with. If the range does not select key, atOrAfter returns the
-// next selected prefix. start is the start of the key's bucket.
+// atOrAfter returns the first of the range's wanted key prefixes that key begins with or that sorts after key. start is
+// the start of the key's hour, day or month.
 func (w *wantedRows) atOrAfter(key []byte, start int64) []byte {
 	reaches := func(wanted []byte) bool { return bytes.Compare(wanted, key[:min(len(key), len(wanted))]) >= 0 }
 	if start != w.start {
@@ -241,7 +242,7 @@ func EachBucketRange(from, to int64, zone period.Zone, visit func(b schema.Bucke
 	}
 	firstDay, lastDay := next(day, from), last(day, to)
 	firstMonth, lastMonth := next(month, from), last(month, to)
-	// The range lies inside one day, so only hourly sums fit.
+	// If the range lies inside one day, only hourly sums fit.
 	if firstDay > lastDay {
 		add(schema.BucketHour, from, to)
 		return

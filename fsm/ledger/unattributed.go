@@ -113,7 +113,7 @@ func (r *Reader) UnknownNames(from, to int64, exists func(entity string) bool) (
 		if rows > maxUnknownNamesRows || len(names) == maxUnattributedEntities {
 			return nil, ErrStopScan
 		}
-		// An unknown API key was deleted rather than misspelled, so keys are not reported.
+		// This report is for misspelled names. Leave out API keys, because an unknown key is probably a deleted key.
 		isKey := strings.HasPrefix(k.Value, schema.KeyIDPrefix)
 		if isKey || exists(k.Value) {
 			return nil, nil

@@ -25,11 +25,8 @@ const maxIndexedValues = 16
 var errLongCount = errors.New("the count needs too many lines")
 
 // BackfillCount computes from an account's ledger the usage with which new budgets start, and writes each amount into a
-// schema.BackfillSum. The count reads stored sums where they are detailed enough, and otherwise lines:
-//
-//	stored sums   an entity; a member or a provider within any entity but a key; a tag in the whole account
-//	lines         a tag below the account's root; a budget with a scope; the partial hours at a period's ends;
-//	              the time before an entity joined its customer
+// schema.BackfillSum. It reads the stored usage sums where they are detailed enough, as for an entity's total. It reads
+// ledger lines for the rest, such as a tag within one entity, or the partial hours at the ends of a budget's period.
 type BackfillCount struct {
 	counter usageCounter
 	groups  map[sumGroup]SpenderSums
@@ -60,9 +57,9 @@ func NewBackfillCount(
 	return c
 }
 
-// Run computes the past usage of each new budget. After an error, the incomplete sums stay Unfinished. A sum whose
-// Subject is "name:", without a value, stands for every value of that tag: found holds a copy for each value with
-// usage.
+// Run computes the past usage of each new budget into the sums given to NewBackfillCount. After an error, the
+// incomplete sums stay Unfinished. A sum whose Subject has no value, such as "end_user:", stands for every value of
+// that tag. For such a sum, the result found has a separate sum for each value that has usage.
 func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.BackfillSum, err error) {
 	c.counter.Reader = reader
 	c.counter.names = names
@@ -83,10 +80,10 @@ func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.Backf
 type usageCounter struct {
 	*Reader
 	names *Names
-	// placedAt gives the time from which all of an entity's lines belong to a customer. The key's Account field holds
-	// the customer's ID.
+	// placedAt gives the time from which all of an entity's ledger lines are also charged to a customer entity. In the
+	// key, ID is the entity, and Account holds the customer's ID rather than an account.
 	placedAt map[schema.EntityID]int64
-	// maxLines bounds the lines that the count reads. 0 means no bound.
+	// maxLines bounds the ledger lines that are read to compute new budgets' past usage. 0 means no bound.
 	maxLines int
 	lines    int
 }
@@ -98,15 +95,16 @@ type sumGroup struct {
 	entity, subjectName, within, scope string
 }
 
-// groupReading is one pass over the ledger, which computes the past usage of the new budgets in one sumGroup.
+// groupReading is one pass over the ledger. It computes the past usage of new budgets that differ only in their member
+// or tag value, their capability and their models.
 type groupReading struct {
 	*usageCounter
 	sumGroup
 	sums SpenderSums
-	// template holds the sums to copy for every member or tag value that has usage. It is nil if only listed values are
-	// wanted.
+	// template holds the blank results of the budgets that apply to each member, or to each value of a tag. They are
+	// copied for every member or value that has usage. template is nil if there is no such budget.
 	template []*schema.BackfillSum
-	// found collects the sums that were copied from template, for each member or tag value that has usage.
+	// found collects the past usage of each member or tag value that was discovered while reading the ledger.
 	found []*schema.BackfillSum
 	// lostUntil is the latest time of a needed line that was dropped or written off, or 0 if no such line is missing.
 	lostUntil int64
@@ -124,7 +122,7 @@ func (r *groupReading) finish() {
 }
 
 // sumsOf returns the sums of past usage for a member or tag, given as "name:value", or for the entity itself, given as
-// "". For a value that has no sums yet, sumsOf first creates them from r.template.
+// "". If a value of the tag being counted has no sums yet, sumsOf first copies the blank sums in r.template for it.
 func (r *groupReading) sumsOf(subject string) []*schema.BackfillSum {
 	sp := schema.Spender{Entity: r.entity, Subject: subject}.Folded()
 	if r.sums[sp] == nil && sp.SubjectName() == r.subjectName {
@@ -197,8 +195,8 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 	return stored, isExact, err
 }
 
-// eachSum adds each stored sum of some whole hours to the target that the callback into returns for it. The callback
-// receives the sum's model, and its member or tag as "name:value", or "" for the entity's own sum.
+// eachSum reads the stored sums for a range of whole hours, and adds each to a target that the callback into chooses.
+// into receives the sum's member or tag as "name:value" ("" for the entity's own sum), and the sum's model.
 func (r *groupReading) eachSum(
 	stored SumRange, hours schema.Interval, into func(subject, model string) SumTarget,
 ) (err error) {
@@ -308,7 +306,7 @@ func (t *sumsOfModel) Merge(stored *Sum) {
 }
 
 // SpenderSums holds the past usage that is being computed for new budgets, by spender: an entity, or a member or tag
-// value at an entity. Each key is normalized with schema.Spender.Folded, so that the case of a name does not matter.
+// value at an entity. In the keys, members' names and end users' email addresses are normalized by Spender.Folded.
 type SpenderSums map[schema.Spender][]*schema.BackfillSum
 
 // Add adds a ledger line's event to the sums of every entity, member and tag value that the event is charged to. Add

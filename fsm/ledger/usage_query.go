@@ -14,7 +14,7 @@ const (
 	ByCapability schema.Dimension = "capability"
 )
 
-// These dimensions can group a usage query, but not a statement.
+// ByProvider, BySpender and ByFeature can group a usage query, but not a monthly statement.
 const (
 	// ByProvider groups usage by the provider that an event names in its metadata.
 	ByProvider schema.Dimension = "provider"

@@ -29,7 +29,8 @@ type budgetCheck struct {
 
 	// assignments holds the assignments that the current pass checks, by assignment number.
 	assignments map[uint64]*checkedAssignment
-	// backfilled holds, by entity ID, this pass's assignments that began with usage counted from earlier ledger lines.
+	// backfilled holds, by entity ID, the assignments (configured limits) whose initial usage was counted from earlier
+	// ledger lines. It holds only the assignments that the current pass over the lines checks.
 	backfilled map[string][]*checkedAssignment
 	used       map[lease.BudgetKey]*checkedBudget
 }

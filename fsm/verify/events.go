@@ -16,7 +16,7 @@ import (
 // each correction count only once.
 type historyCheck struct {
 	v *verifier
-	// rows checks the stored rows that map event IDs to ledger lines. historyCheck checks the corrections' rows itself.
+	// rows checks the stored rows that map event IDs to ledger lines. It does not check the rows of corrections.
 	rows *rowCheck
 }
 
@@ -118,7 +118,8 @@ type doubleCheck struct {
 }
 
 func newDoubleCheck(v *verifier) *doubleCheck {
-	// If the state still holds every line's event ID, rowCheck finds all duplicates, and no hash needs to be kept.
+	// If the store has forgotten no remaining line's event ID, the check of the event ID rows (rowCheck) finds any
+	// duplicate. So keep no hashes of IDs.
 	if v.mark.Forgotten <= v.mark.Dropped {
 		return &doubleCheck{v: v, after: ledger.AllLines}
 	}
@@ -133,8 +134,8 @@ func (c *doubleCheck) line(l *schema.Line) {
 	}
 }
 
-// compare reports each event ID that is charged twice. It reads the ledger lines again only if two recent IDs have the
-// same hash, or if the ledger has older lines whose hashes were not kept.
+// compare reports the event IDs that were charged again after the store had forgotten them. It reads the ledger lines
+// again only if two recent IDs have the same hash, or if the ledger has older lines whose hashes were not kept.
 func (c *doubleCheck) compare() error {
 	slices.Sort(c.latest)
 	repeated := map[uint64]bool{}

@@ -29,7 +29,7 @@ func (p *print) add(o print) {
 	p.prime, p.wrap = reduce61(p.prime+o.prime), p.wrap+o.wrap
 }
 
-// times returns the product of a fingerprint and a coefficient.
+// times multiplies two fingerprints, separately modulo 2⁶¹ − 1 and modulo 2⁶⁴.
 func (p print) times(by print) print {
 	hi, lo := bits.Mul64(p.prime, by.prime)
 	return print{reduce61(lo&mersenne61 + (lo>>61 | hi<<3)), p.wrap * by.wrap}
@@ -44,7 +44,7 @@ func reduce61(n uint64) uint64 {
 	return n
 }
 
-// factor converts a signed amount to its residues in a fingerprint's two moduli, for use as a multiplier.
+// factor returns a signed amount modulo 2⁶¹ − 1 and modulo 2⁶⁴, so that a fingerprint can be multiplied by the amount.
 func factor(n int64) print {
 	if n < 0 {
 		return print{reduce61(mersenne61 - reduce61(uint64(-n))), uint64(n)}
@@ -52,7 +52,7 @@ func factor(n int64) print {
 	return print{reduce61(uint64(n)), uint64(n)}
 }
 
-// wide converts the signed 128-bit amount hi·2⁶⁴ + lo to its residues in both moduli of a fingerprint.
+// wide returns the signed 128-bit amount hi·2⁶⁴ + lo as a fingerprint's two numbers: modulo 2⁶¹ − 1 and modulo 2⁶⁴.
 func wide(hi int64, lo uint64) print {
 	// The high word is multiplied by 2⁶⁴, which is 8 modulo 2⁶¹ − 1 and 0 modulo 2⁶⁴.
 	p := factor(hi).times(print{prime: 8})
@@ -62,12 +62,12 @@ func wide(hi int64, lo uint64) print {
 
 func coefficient(h uint64) print { return print{reduce61(h), h} }
 
-// printer computes fingerprints. It holds the random seeds from which the fingerprints' coefficients are derived.
+// printer computes fingerprints of rows. It holds the random seeds, which make each verification's fingerprints differ.
 type printer struct{ amount, events maphash.Seed }
 
 func newPrinter() *printer { return &printer{maphash.MakeSeed(), maphash.MakeSeed()} }
 
-// row returns the random coefficient by which the content of the row with the given key is multiplied in a fingerprint.
+// row returns a random factor derived from a row's key. The row's content is multiplied by it in a fingerprint.
 func (pr *printer) row(key []byte) print { return coefficient(maphash.Bytes(pr.amount, key)) }
 
 // pair returns the fingerprint of a key and value that hold no amounts to add up, such as a row of the ledger's index.
@@ -75,8 +75,8 @@ func (pr *printer) pair(key, value []byte) print {
 	return coefficient(maphash.Bytes(pr.amount, key)).times(coefficient(maphash.Bytes(pr.events, value)))
 }
 
-// sum returns the fingerprint of one capability's amount and event count. The caller multiplies the result by the
-// coefficient of the row that holds the amount.
+// sum returns the fingerprint of one capability's amount and event count. It does not depend on which row holds them,
+// so the caller multiplies it by a random factor derived from the row's key.
 func (pr *printer) sum(capability string, amount print, events int64) print {
 	p := coefficient(maphash.String(pr.amount, capability)).times(amount)
 	p.add(coefficient(maphash.String(pr.events, capability)).times(factor(events)))

@@ -152,8 +152,9 @@ type rowCheck struct {
 
 func newRowCheck(v *verifier) *rowCheck { return &rowCheck{v: v, printer: newPrinter()} }
 
-// index adds an index row that the ledger lines require to the expected fingerprint. In the second pass it looks the
-// row up instead. name is one byte that says which field is indexed, such as the model, followed by the field's value.
+// index records that the ledger lines require the index row with the given key. The first pass over the lines adds the
+// row to the expected fingerprint, and the second pass reports a fault if the store lacks the row. name is one byte
+// that says which field is indexed, such as the model, followed by the field's value.
 func (c *rowCheck) index(key []byte, name string, block uint64) error {
 	if !c.naming {
 		c.want.index.add(c.printer.pair(key, nil))
@@ -212,8 +213,8 @@ func (c *rowCheck) event(seq uint64, e *schema.Event) error {
 	return nil
 }
 
-// leads encodes the content of an event ID's row for a fingerprint: the line's sequence number and the hash of the
-// event's body. The result is valid until the next call.
+// leads encodes what an event ID's row points to, as input for a fingerprint: the ledger line's sequence number and the
+// hash of the event's body. The result is valid until the next call.
 func (c *rowCheck) leads(seq uint64, body *[32]byte) []byte {
 	return append(binary.BigEndian.AppendUint64(c.value[:0], seq), body[:]...)
 }
@@ -288,7 +289,8 @@ func (c *rowCheck) eachEventRow(visit func(id []byte, row *schema.EventRow, dama
 	})
 }
 
-// name reads the ledger lines again, and reports each missing, wrong or superfluous index row and event ID row.
+// name identifies the faulty rows after the fingerprints have differed. It reads the ledger lines again, and reports
+// each missing, wrong or superfluous index row and event ID row.
 func (c *rowCheck) name() error {
 	v := c.v
 	c.naming = true
