@@ -79,7 +79,7 @@ func (e *Entity) ChangesRolesOf(old *Entity) bool {
 	return e.Parent != old.Parent || e.Metadata["email"] != old.Metadata["email"]
 }
 
-// The ranks of search results that Entity.Rank uses, beyond those of fold.RankOf. A lower rank is a better match.
+// The ranks that Entity.Rank gives if neither an entity's ID nor its name matches a search. A lower rank is better.
 const (
 	// RankOfMetadata is added to the rank of a match in metadata, so that every match in an ID or a name comes first.
 	RankOfMetadata = fold.None

@@ -137,8 +137,8 @@ type AmountWriter struct {
 	AsStored bool
 }
 
-// Text returns an amount as an argument for a message. separator matters only if AsStored is set: it then stands
-// between the number and the capability's name, and an empty separator omits the name.
+// Text formats the amount n as an argument for a message. If AsStored is set, the result is n, separator and the
+// capability's name, or n alone if separator is empty. Otherwise separator is ignored.
 func (w AmountWriter) Text(n int64, separator string) fmt.Stringer {
 	switch {
 	case !w.AsStored:

@@ -44,7 +44,8 @@ type Event struct {
 	At int64 `msgpack:"at"`
 	// ReceivedAt is when a node accepted the event, in Unix milliseconds.
 	ReceivedAt int64 `msgpack:"rt"`
-	// TimeFlag marks the exceptions to the rule that At equals ReceivedAt exactly if the sender gave no time.
+	// TimeFlag corrects the guess that the sender gave no time if At equals ReceivedAt, and gave one otherwise. It is
+	// true if that guess is wrong for this event; see Untimed.
 	TimeFlag bool `msgpack:"tf,omitempty"`
 	// Node is the node that accepted the event.
 	Node lease.NodeNum `msgpack:"no"`
@@ -58,8 +59,8 @@ type Event struct {
 	Charges []lease.Charge `msgpack:"ln,omitempty"`
 }
 
-// Untimed reports whether the sender gave the event no time, so that a retry may arrive with another At. As a rule, an
-// event is untimed exactly if At equals ReceivedAt. TimeFlag reverses that rule.
+// Untimed reports whether the sender gave the event no time, so that a retry may arrive with another At. It is true if
+// At equals ReceivedAt and TimeFlag is false, or if they differ and TimeFlag is true.
 func (event *Event) Untimed() bool { return (event.At == event.ReceivedAt) != event.TimeFlag }
 
 // SetTime sets the event's time, and records in TimeFlag whether the sender left the time out (untimed).
@@ -68,15 +69,15 @@ func (event *Event) SetTime(at int64, untimed bool) {
 	event.TimeFlag = (at == event.ReceivedAt) != untimed
 }
 
-// Replaces reports whether the event may replace held, an event that the ledger already has under the same ID. held
-// must have been charged its reserved amounts because its usage was unknown. The new event must either give reported or
-// estimated usage for the same reservation, or lack that reservation but name the same key and entities.
+// Replaces reports whether e may replace held, an event that the ledger already has under the same ID. held must have
+// been charged its reserved amounts because its usage was unknown. If e names held's reservation, e must give reported
+// or estimated usage. Otherwise e must name the same key and entities as held.
 func (e *Event) Replaces(held *Event) bool {
 	switch {
 	case held.Basis != Held || held.Reservation == "":
 		return false
 	case e.Reservation == held.Reservation:
-		// A second event that also knows only the reserved amounts adds no information, so it replaces nothing.
+		// If the new event's usage is unknown too (Held), it adds nothing, so it does not replace the stored event.
 		return e.Basis != Held
 	}
 	return slices.Equal(e.callers(), held.callers())

@@ -118,8 +118,8 @@ func (p *CallPart) HasMakersEntry() bool {
 	return p.Pricing != nil && price.IsMakersEntry(p.Pricing.Model, &price.Call[string]{Model: p.Model, PriceAs: p.Conditions.PriceAs})
 }
 
-// kept returns a part of a call in the form that a ledger line stores. Of the alternative model names (PriceAs), only
-// those needed to find the price again remain. An uncertain or unpriced part keeps all, as it is likely to be repriced.
+// kept returns a part of a call in the form that a ledger line stores. It drops the alternative model names (PriceAs)
+// that are not needed to find the price again, unless the part is uncertain or unpriced, and so may be repriced.
 func (p CallPart) kept(stated, uncertain bool) CallPart {
 	c := &p.Conditions
 	names, served := c.names(), c.Served
@@ -244,7 +244,7 @@ func (e *Event) JoinParts() error {
 // ToLedgerForm converts a priced event to the form that a ledger line stores, by dropping the data that only served to
 // find the price. It copies the Billing and Pricing that it changes, because other events may share them.
 func (e *Event) ToLedgerForm() {
-	// Without a Billing there are no alternative model names to drop, and without doubts there are none to record.
+	// An event with no Billing and no doubt about its cost is already in the ledger's form.
 	if e.Billing == nil && !e.Uncertain() {
 		return
 	}
@@ -264,8 +264,8 @@ func (e *Event) ToLedgerForm() {
 	b.Parts = slices.Clone(b.Parts)
 	for i, p := range b.Parts {
 		if b.Parts[i] = p.kept(b.Stated, uncertain); p.Conditions.Served != "" {
-			// At most one part names the model that the provider ran: the first, which JoinParts made from the event's
-			// top-level usage. That part's model is therefore the event's model.
+			// Only the call's first part, which JoinParts made from the event's top-level usage, can have Served (the
+			// model that the provider ran). The model under which that part is stored becomes the event's model.
 			e.Model = b.Parts[i].Model
 		}
 	}
@@ -275,9 +275,9 @@ func (e *Event) ToLedgerForm() {
 	e.Billing = b.OrNil()
 }
 
-// EachShare splits a ledger line's usage by model, and calls f with each model's share as an event without parts.
-// events is what the line adds to the number of events: 1, 0 or -1. The share of the line's own model comes first, and
-// alone gets that number and lists all the line's capabilities. So a sum over all models counts the call once.
+// EachShare splits a ledger line's usage by model, and calls f with each model's share as an event without parts. The
+// first share is for the line's own model, and lists all the line's capabilities. f gets events, the line's effect on
+// the event count (1, 0 or -1), with the first share and 0 with the others, so that a sum counts the call once.
 func (event *Event) EachShare(events int64, f func(share *Event, events int64)) {
 	if len(event.Parts()) == 0 {
 		f(event, events)

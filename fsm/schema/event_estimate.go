@@ -54,8 +54,8 @@ func (e *Event) HasEstimate() bool {
 // no part of the call, and element i+1 is the cost of part i. The slice is nil for an event without an estimate.
 type EstimatedCosts []int64
 
-// Bound returns the cost from which amounts such as credits are derived for one separately priced part of a call: the
-// lesser of the charged cost usd and the estimated cost. Part -1 stands for the cost that belongs to no part.
+// Bound returns the lesser of usd, the cost charged for one separately priced part of a call, and that part's estimated
+// cost. Amounts such as credits are derived from the result. Pass -1 for the cost that belongs to no part.
 func (c EstimatedCosts) Bound(part int, usd int64) int64 {
 	if part+1 >= len(c) {
 		return usd

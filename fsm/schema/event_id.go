@@ -40,8 +40,8 @@ func KeepsID(e *Event) bool { return e.Untimed() || e.Basis == Held }
 // MayHaveForgotten reports whether an event is so old that it may be in the ledger although the store lacks its ID.
 func (k *LedgerMark) MayHaveForgotten(e *Event) bool {
 	at := e.At
-	// An event that charges only the reserved amounts has the reservation's time. The caller's report of the same call
-	// may be in the ledger under an earlier time, so the test allows a margin.
+	// An event that is charged its reserved amounts (Held) carries the reservation's time. The caller's report of that
+	// call may be in the ledger under an earlier time, so treat the event as RecallMarginMS older.
 	if e.Basis == Held {
 		at = saturate.Sub(at, RecallMarginMS)
 	}
@@ -62,7 +62,7 @@ func (k *LedgerMark) MayHaveForgotten(e *Event) bool {
 
 const (
 	namelessBytes = 12
-	// UsualFrom is the offset from which a hash made by SplitBodyHash repeats the hash of the event's whole body.
+	// UsualFrom is the byte offset from which SplitBodyHash copies the hash of an event's whole body into its result.
 	UsualFrom = 16
 )
 
@@ -74,7 +74,7 @@ func SplitBodyHash(usual, nameless [32]byte) (hash [32]byte) {
 	return hash
 }
 
-// IsSplitBodyHash reports whether a hash was made by SplitBodyHash, even if StoredBodyHash has since cleared its end.
+// IsSplitBodyHash reports whether a hash was made by SplitBodyHash. It also recognizes the result of StoredBodyHash.
 func IsSplitBodyHash(hash [32]byte) bool {
 	return [UsualFrom - namelessBytes]byte(hash[namelessBytes:]) == [UsualFrom - namelessBytes]byte{} &&
 		[namelessBytes]byte(hash[:]) != [namelessBytes]byte{}

@@ -63,22 +63,22 @@ type Pricer struct {
 	// Decimals returns a capability's number of decimals. It is called only for capabilities that can have a price.
 	Decimals func(capability string) uint8
 
-	// MarksPlain makes the Pricer mark an event as unpriced if its cost is in doubt, but the event cannot be marked as
-	// uncertain. That applies to events that an older release could have sent (see Event.Extended).
+	// MarksPlain makes the Pricer mark an event as unpriced if its cost is in doubt and Event.Extended is false. An
+	// older release could have sent that event, so the event cannot carry the newer mark "uncertain".
 	MarksPlain bool
 
-	// Former turns off the rules, new in cluster version 11, that charge a service tier or a kind of usage at the price
-	// of another. It serves to verify older ledger lines.
+	// Former turns off the rules of fsm/price/fallback.go, which charge one service tier or kind of usage at the price
+	// of another. It serves to verify ledger lines from before cluster version 11, which added those rules.
 	Former bool
 
-	// TotalsHaveNoPrice selects the rule from before cluster version 13, by which tokens cost nothing unless they are
-	// reported as input or output.
+	// TotalsHaveNoPrice selects the rule from before cluster version 13, by which the tokens in a call's total that
+	// were reported as neither input nor output cost nothing.
 	TotalsHaveNoPrice bool
 
 	// At is the time of the event that is being priced, in Unix milliseconds.
 	At int64
 
-	// ForPart returns the Pricer to use for one part of a call that is repriced. If nil, this Pricer prices all parts.
+	// ForPart picks the Pricer for one part of a repriced call. If ForPart is nil, this Pricer prices all parts.
 	ForPart func(p *CallPart, q price.Quantities) *Pricer
 }
 
@@ -89,8 +89,8 @@ func (r *Pricer) Price(e *Event) error {
 		return nil
 	}
 	r.At = e.At
-	// Older releases leave the mark "uncertain" out of a line's hash. So an event that an older release could have sent
-	// collects no doubts, and can only be marked as unpriced.
+	// Older releases leave the mark "uncertain" out of a line's hash. So reasons to doubt the cost are not collected
+	// for an event that an older release could have sent. That event can only be marked as unpriced.
 	var doubts *[]string
 	if e.Extended() || r.pricesTotal(e) {
 		doubts = new([]string)
@@ -130,7 +130,7 @@ func (r *Pricer) Reprice(e *Event) (err error) {
 	return err
 }
 
-// pricesTotal reports whether an event's total of tokens exceeds its input plus output, and the excess is charged.
+// pricesTotal reports whether an event has tokens that are neither input nor output, and the Pricer charges for them.
 func (r *Pricer) pricesTotal(e *Event) bool {
 	split := AmountOf(e.Usage, CapInputTokens) + AmountOf(e.Usage, CapOutputTokens)
 	return !r.TotalsHaveNoPrice && AmountOf(e.Usage, CapTokens) > split
@@ -197,8 +197,8 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 		cost.Model = m.Name
 		cost.Nano, cost.Complete, err = m.Cost(q, p.Tier, &p.Pricing.Terms)
 	}
-	// If only a tool's fee lacks a price, the cost counts as priced but uncertain. If the caller collects no doubts,
-	// the uncertainty cannot be recorded, so the part counts as unpriced.
+	// If only a tool's fee lacks a price, the part counts as priced, with a reason to doubt its cost. If doubts is nil,
+	// that reason cannot be recorded, so the part counts as unpriced.
 	priced := cost.Model != "" && (cost.Complete || cost.OnlyFees && doubts != nil)
 	p.Pricing.Model, p.Pricing.Unpriced = cost.Model, !priced
 	if priced || cost.Nano > 0 {
@@ -241,9 +241,9 @@ func (r *Pricer) ListCost(p *CallPart, q price.Quantities) price.Cost {
 	return cost
 }
 
-// HasOwnPrice reports whether the price book has a real price for a part's model, as opposed to a fallback price.
-// hadMakersPrice says that a cloud provider resold the model, but the part was charged the price of the model's maker.
-// Then only the cloud's price is real. Otherwise the maker's price counts too, since the cloud's may never be listed.
+// HasOwnPrice reports whether the price book has a real price for a part's model, as opposed to a fallback price. For a
+// model that a cloud provider resells, the price of the model's maker counts as real, since the cloud's price may never
+// be listed. If hadMakersPrice is true, the caller already has the maker's price, and only the cloud's counts.
 func (r *Pricer) HasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice bool) bool {
 	cost := r.ListCost(p, q)
 	waits := hadMakersPrice || p.NamesStandIn()
@@ -253,8 +253,8 @@ func (r *Pricer) HasOwnPrice(p *CallPart, q price.Quantities, hadMakersPrice boo
 	case cost.Complete || !waits:
 		return cost.Complete || cost.Nano > 0
 	}
-	// A price that replaces a fallback price need only cover input and output tokens. Rarer kinds of usage may never
-	// get a price, and must not delay the repricing of the other lines that wait for the same price.
+	// The part is waiting for a real price to replace a fallback or the model maker's price. Accept a price that covers
+	// input and output tokens: rarer kinds of usage may never get one, and must not hold up the repricing.
 	var plain price.Quantities
 	plain.Set(price.InputTokens, AmountOf(p.Usage, CapInputTokens), 0)
 	plain.Set(price.OutputTokens, AmountOf(p.Usage, CapOutputTokens), 0)
@@ -272,7 +272,7 @@ type priceSearch struct {
 func (s *priceSearch) by(model string, priceAs ...string) price.Cost {
 	call := s.call
 	call.Model, call.PriceAs = model, priceAs
-	// The only error is an overflow, which pricing the call itself will report.
+	// price.Of fails only on overflow. Pricer.cost reports that error when it prices the call.
 	cost, _ := price.Of(s.book, &call, s.q, nil)
 	return cost
 }
@@ -287,8 +287,8 @@ func (s *priceSearch) knowsServed(c *Conditions) bool {
 	}
 	i := min(cost.Name, len(names)-1)
 	name := names[i]
-	// A regional price is listed under the model's name without its date. If the preceding name is the same model with
-	// a date, the match counts as a match of that dated name.
+	// The price book lists a regional price under the model's undated name. If the name that matched comes right after
+	// a dated name of the same model in names, treat the dated name as the match.
 	if i > 0 && sameModel(names[i-1], name) {
 		name = names[i-1]
 	}
@@ -302,8 +302,8 @@ func (s *priceSearch) namesOf(cost price.Cost) []string {
 	if len(all) == 0 {
 		return nil
 	}
-	// Prefer no name, then the name of the price book's entry, which the line stores anyway, and only then the
-	// alternative name that led to the entry.
+	// Store as little as finds the same cost: first try no alternative name, then the name of the price book's entry,
+	// and last the alternative name that led to that entry.
 	for _, names := range [][]string{nil, {cost.Model}, {all[min(cost.Name, len(all)-1)]}} {
 		again := s.by(s.call.Model, names...)
 		if again.Name = cost.Name; again == cost {
@@ -361,7 +361,8 @@ func (e *Event) isLongBySum() bool {
 	for _, tokens := range inputsOfTurns(e.Billing.Reported) {
 		inputs = append(inputs, tokens)
 	}
-	// If the first part's input equals one turn's input, the turns were priced as separate parts, and not by their sum.
+	// A turn is one run of the model within a call. If the main part's input equals one turn's input, each turn was
+	// priced separately, so the turns' total did not decide the price.
 	isOneTurn := slices.Contains(inputs, AmountOf(main.Usage, CapInputTokens))
 	return len(inputs) > 1 && !isOneTurn && slices.Min(inputs) <= threshold
 }
@@ -379,7 +380,7 @@ func inputsOfTurns(reported []ReportedNumber) (inputs map[string]int64) {
 		if inputs == nil {
 			inputs = map[string]int64{}
 		}
-		// A value that is not a number counts as 0.
+		// A token count that does not parse as an integer adds 0.
 		tokens, _ := strconv.ParseInt(n.Value, 10, 32)
 		inputs[turn] += tokens
 	}

@@ -265,8 +265,8 @@ func FoldAddress(address string) string {
 	return string(lower)
 }
 
-// LowerAddressInPlace lowercases an end user's email address in place. fsm.Machine.SpellEndUser gives the same result,
-// unless the account already counts some end user under an address with capital letters.
+// LowerAddressInPlace lowercases an end user's email address in place. Unlike fsm.Machine.SpellEndUser, it does not
+// look for a spelling with capital letters that an account has already stored.
 func LowerAddressInPlace(subject []byte) {
 	for i := 0; i < len(subject); {
 		letter, size := utf8.DecodeRune(subject[i:])
@@ -277,8 +277,8 @@ func LowerAddressInPlace(subject []byte) {
 	}
 }
 
-// CapitalOf returns a letter in upper case. It returns the letter unchanged if the upper case has another length in
-// UTF-8, because the case of an email address is changed in place.
+// CapitalOf returns a letter in upper case, or unchanged if its upper case has a different length in UTF-8. Keeping the
+// length lets callers change the case of an email address in place.
 func CapitalOf(letter rune) rune {
 	if capital := unicode.ToUpper(letter); utf8.RuneLen(capital) == utf8.RuneLen(letter) {
 		return capital

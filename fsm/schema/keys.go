@@ -7,8 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
-// The tables of the store. Each constant is the first byte of the table's keys, which the package comment draws. A new
-// table needs a rule in fsm/account_purge_rules.go that says what deleting an account does to the table.
+// The tables of the store. Each constant is the first byte of the table's keys; the package comment shows their layout.
+// A new table needs a rule in fsm/account_purge_rules.go that says what deleting an account does to the table.
 const (
 	TableMeta             = 0x01
 	TableSettings         = 's'

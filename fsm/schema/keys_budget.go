@@ -45,8 +45,8 @@ func LeftBudgetsKey(account, entity string) []byte {
 	return append(AccountPrefix(TablePlanUsage, account), "e"+entity...)
 }
 
-// ResumedUsageKey returns the key of the usage that an assignment took over, for example from a budget that it
-// replaced. No ledger line charges that usage to the assignment, so it needs its own record.
+// ResumedUsageKey returns the key of the usage that an assignment (a limit set on an entity) took over, for example
+// from the assignment that it replaced. No ledger line charges that usage to the new one, so it needs its own record.
 func ResumedUsageKey(account string, num uint64) []byte {
 	return append(AccountPrefix(TablePlanUsage, account), "a"+strconv.FormatUint(num, 10)...)
 }
@@ -113,9 +113,9 @@ func DebitIDKey(account, assignment, id string) []byte {
 
 // The kinds of records in a credit journal, which tracks the changes of a balance after a restore.
 const (
-	// RowOfSaved marks the saved copy of a credit balance, on which the journal's changes are replayed.
+	// RowOfSaved marks the copy of a credit balance from before its first recorded change. A replay starts from it.
 	RowOfSaved = 'r'
-	// RowsOfSteps marks the journal's records that each describe one change of the balance.
+	// RowsOfSteps marks the records that each describe one change of a credit balance after a restore from a backup.
 	RowsOfSteps = 's'
 )
 
@@ -125,8 +125,8 @@ func JournalPrefix(c *credit.Checkpoint, a *Assignment, kind byte) []byte {
 	return append(binary.BigEndian.AppendUint64(CreditPrefix(a.Account, a.ID, CreditJournals), c.Journal), kind)
 }
 
-// JournalStepKey returns the key of one recorded change of a credit balance. The keys sort in the order in which the
-// changes arrived: by the ledger's next line at that moment, and then by a counter of the journal's writes.
+// JournalStepKey returns the key of one recorded change of a credit balance. nextLine is the number of the ledger's
+// next line at the time of the change, and write counts the recorded changes, so the keys sort in order of arrival.
 func JournalStepKey(c *credit.Checkpoint, a *Assignment, nextLine, write uint64) []byte {
 	key := binary.BigEndian.AppendUint64(JournalPrefix(c, a, RowsOfSteps), nextLine)
 	return binary.BigEndian.AppendUint64(key, write)
@@ -134,7 +134,8 @@ func JournalStepKey(c *credit.Checkpoint, a *Assignment, nextLine, write uint64)
 
 // The kinds of payment records, which say which credit grants have paid for which ledger lines.
 const (
-	// RowsOfPayers marks the records that name the one credit grant that pays from a given ledger line on.
+	// RowsOfPayers marks the records that name a credit grant as the payer of a ledger line and of the lines after it,
+	// until the next record of this kind.
 	RowsOfPayers = 'p'
 	// RowsOfPayments marks the records that list what each credit grant paid for one ledger line. They are written for
 	// a line that several grants paid, or that was corrected.
@@ -148,7 +149,7 @@ func PaymentPrefix(a *Assignment, kind byte) []byte {
 	return append(CreditPrefix(a.Account, a.ID, CreditPayments), kind)
 }
 
-// PaymentKey returns the key of a record that says which credit grants have paid at a given ledger line.
+// PaymentKey returns the key of a record, of the given kind, about which credit grants paid for a ledger line.
 func PaymentKey(a *Assignment, kind byte, line uint64) []byte {
 	return binary.BigEndian.AppendUint64(PaymentPrefix(a, kind), line)
 }

@@ -67,16 +67,18 @@ type CorrectionRow struct {
 	Seq uint64 `msgpack:"s"`
 }
 
-// WouldHaveCharged reports whether the assignment existed when an event was accepted, and the event charges every
-// entity in the assignment's Scope. The caller must check that the event also charges the assignment's own entity.
+// WouldHaveCharged reports whether an event counts against the assignment (a limit set on an entity): the assignment
+// existed when the event was accepted, or is a subject's, and the event charges every entity in its Scope. The caller
+// must check that the event also charges the assignment's own entity.
 func (a *Assignment) WouldHaveCharged(e *Event) bool {
 	// The budget of a subject, such as an end user, is created by the subject's first call. So it applies even if it
 	// was created just after the event was received.
 	return (a.CreatedAt <= e.ReceivedAt || a.Subject != "") && !slices.ContainsFunc(a.Scope, func(s string) bool { return !slices.Contains(e.Chain, s) })
 }
 
-// Backfilled reports whether an assignment that was created before cluster version 13 began with a ledger line's usage
-// already counted. The line must charge the assignment's entity. For newer assignments, see hasCounted in fsm.
+// Backfilled reports whether a ledger line's usage was in the opening total of an assignment that counted earlier usage
+// when it was created. It covers only assignments from before cluster version 13; for newer ones, see hasCounted in
+// fsm. The caller must check that the line charges the assignment's entity.
 func (a *Assignment) Backfilled(zones period.Rules, l *Line) bool {
 	start, end := zones.Period(a.Cadence, a.CreatedAt)
 	isOfCustomer := a.BackfillWithin == "" || slices.Contains(l.Event.Chain, a.BackfillWithin)

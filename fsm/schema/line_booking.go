@@ -33,7 +33,7 @@ const BookingIDPrefix = "booked~"
 // entry. USD is in nano-dollars, and may be negative. See fsm/ledger_booking.go.
 type Booking struct {
 	Kind string `msgpack:"k"`
-	// Key is an idempotency key: a booking is written once for each key. fsm.Machine.Correction finds the line by it.
+	// Key is an idempotency key: a booking is written once for each Key. fsm.Machine.Correction looks up its line.
 	Key      string `msgpack:"i,omitempty"`
 	Provider string `msgpack:"p"`
 	// Chain lists the entity that is charged, followed by the entity's ancestors.
@@ -47,11 +47,11 @@ type Booking struct {
 	// Exempt is true if no budget counts the booking.
 	Exempt bool `msgpack:"x,omitempty"`
 
-	// Corrects is the first ledger line of an earlier booking that this booking changes. Only such a change sets
-	// Corrects, At, Undoes and Charges.
+	// Corrects is the first ledger line of an earlier booking that this booking changes. In a booking that changes no
+	// earlier one, Corrects, At, Undoes and Charges are zero.
 	Corrects uint64 `msgpack:"s,omitempty"`
 	At       int64  `msgpack:"t,omitempty"`
-	// Undoes is true if the booking takes back an earlier amount. Then only the budgets in Charges are changed.
+	// Undoes is true if the booking takes back an amount booked earlier. It then changes only budgets in Charges.
 	Undoes  bool           `msgpack:"n,omitempty"`
 	Charges []lease.Charge `msgpack:"h,omitempty"`
 }
@@ -74,7 +74,7 @@ func (b *Booking) Spenders(member string) (all []Spender) {
 // IsBooking reports whether the ledger line comes from a provider's bill or a manual entry.
 func (l *Line) IsBooking() bool { return l.Kind == KindBill || l.Kind == KindManual }
 
-// Booking rebuilds the Booking that a ledger line records. Corrects is set, so the result can amend the line.
+// Booking rebuilds the Booking that a ledger line records, with Corrects set to the booking's first ledger line.
 func (l *Line) Booking() Booking {
 	e := &l.Event
 	first, last, _ := strings.Cut(e.Metadata[MetadataDays], "/")
@@ -119,8 +119,8 @@ func (d Days) Noons(zone period.Zone) (first, last int64) {
 }
 
 // AmountInPeriod returns how much of a capability in usage, a stored total, counts towards a new budget for the period
-// [start, end). Bookings (costs from bills and manual entries) do not count if they are exempt from budgets. None count
-// in a period shorter than a month, because the totals do not record which days a booking covers.
+// [start, end). It subtracts the bookings (costs from bills and manual entries) that are exempt from budgets. For a
+// period shorter than a month it subtracts all bookings, because totals do not record which days a booking covers.
 func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amount int64) {
 	leftOut := CapExemptUSD
 	if IsBookedAs(capability) && !HoldsAMonth(start, end) {

@@ -147,7 +147,7 @@ func (s *ChainScratch) appendMetadata(b []byte, metadata map[string]string) []by
 		b = AppendText(b, name)
 		b = AppendText(b, metadata[name])
 	}
-	// Clearing the names lets the garbage collector free them.
+	// s.names is reused, so clear it to let the garbage collector free the metadata's keys.
 	clear(s.names)
 	return b
 }

@@ -21,8 +21,8 @@ import (
 //
 // The index of the current, incomplete block is kept in memory, and is rebuilt from the store after a restart.
 
-// The sizes of the ledger index. A block has BlockLines lines. Time spans are kept at SpanLevels levels, for 64 lines
-// at the lowest level and 64^4 lines at the highest.
+// The sizes of the ledger index. A block has BlockLines lines. The index keeps the earliest and latest event time of
+// runs of lines, in SpanLevels sizes: 64, 64², 64³ and 64⁴ lines.
 const (
 	BlockShift = 6
 	BlockLines = 1 << BlockShift
@@ -120,9 +120,11 @@ func FilterKey(account string, block uint64) []byte {
 
 // LedgerIndex is the in-memory index of the current, incomplete block of an account's ledger lines.
 type LedgerIndex struct {
-	// Block is the set of indexed values in the block's lines, if the block is indexed by one row for each value.
+	// Block is the set of values, such as models, in the current block of 64 ledger lines. It is used only if the block
+	// is indexed by one row for each value.
 	Block map[string]struct{}
-	// Terms collects the hashes of the values in the block's lines, if the block is indexed by one list of hashes.
+	// Terms collects the hashes of the values, such as models, in the current block of 64 ledger lines. It is used only
+	// if the block is indexed by one list of hashes.
 	Terms BlockTerms
 	Times [SpanLevels]TimeSpan
 }

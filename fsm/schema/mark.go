@@ -54,10 +54,10 @@ type LedgerMark struct {
 	Closed []TimeSpan `msgpack:"x,omitempty"`
 }
 
-// UnsealedAfter returns the last line that is sealed in a segment or dropped. The next segment begins after that line.
+// UnsealedAfter returns the last ledger line that was written to a segment file or deleted. The next file follows it.
 func (k *LedgerMark) UnsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
 
-// StoredAfter returns the last ledger line that has left the store. The store holds every later line.
+// StoredAfter returns the last ledger line that was deleted or moved to a segment file. Later lines are in the store.
 func (k *LedgerMark) StoredAfter() uint64 { return max(k.Evicted, k.Dropped) }
 
 // HasFilter reports whether a line's block of 64 ledger lines is indexed by one list of hashed values (a filter),
@@ -122,8 +122,8 @@ func (k *LedgerMark) AddWriteOff(w WriteOff) {
 	k.WriteOffs = slices.Concat(before, []WriteOff{w}, after)
 }
 
-// DropWriteOffs forgets the ranges of lost lines that retention would by now have deleted anyway. It likewise forgets
-// the spans of time in which events were refused because of a loss.
+// DropWriteOffs forgets the ranges of lost ledger lines (WriteOffs) that retention would by now have deleted anyway. It
+// also reopens each span of time that a loss has closed to new events (Closed), once retention has passed the span.
 func (k *LedgerMark) DropWriteOffs() {
 	k.WriteOffs = slices.DeleteFunc(slices.Clone(k.WriteOffs), func(w WriteOff) bool { return w.Through <= k.Dropped })
 	k.Closed = slices.DeleteFunc(slices.Clone(k.Closed), func(s TimeSpan) bool { return s.Last <= k.DroppedLast })

@@ -27,8 +27,8 @@ const (
 // milliseconds. Settings are compared with ==, so lists are kept as strings.
 type Settings struct {
 	ClusterID string `msgpack:"c"`
-	// Shares bounds the lease with which each node starts a budget's period: the lease is at most limit / (2 × Shares).
-	// enforcer/LEASES.md calls this number S.
+	// Shares bounds the lease (the part of a budget that a node may spend on its own) with which each node starts a
+	// period: the lease is at most limit / (2 × Shares). enforcer/LEASES.md calls this number S.
 	Shares int64 `msgpack:"s"`
 	// MaxStalenessMS is how many milliseconds a node may decide calls without hearing from a leader.
 	MaxStalenessMS int64 `msgpack:"m"`
@@ -38,7 +38,8 @@ type Settings struct {
 	// FirstNode is the number of the first node of a cluster that was restored from a backup. Lower numbers belong to
 	// the cluster that was backed up.
 	FirstNode lease.NodeNum `msgpack:"f,omitempty"`
-	// DoubtUntil is when a restored cluster frees the leases of the backed-up cluster's nodes, or 0 if they are free.
+	// DoubtUntil is the earliest time at which a restored cluster may free the budget that is leased to the nodes of
+	// the backed-up cluster, whose calls may still be running. It is 0 if there is nothing to wait for.
 	DoubtUntil int64 `msgpack:"d,omitempty"`
 
 	// Lineage lists the clusters from whose backups this cluster was restored.
@@ -48,18 +49,18 @@ type Settings struct {
 	// SecretsDiscarded is true if the latest restore, or an earlier one, has discarded the stored secrets.
 	SecretsDiscarded bool `msgpack:"sd,omitempty"`
 
-	// SlicesCappedAfter is set by the upgrade that caps the lease with which a node starts a period. In periods that
-	// start no later than this time, that lease stays a fixed share of the limit (replay.SlicesAreUncapped).
+	// SlicesCappedAfter is the time after which a node's initial lease in a new budget period is capped. In a period
+	// that starts no later, the initial lease is a fixed share of the limit, as before the upgrade that added the cap.
 	SlicesCappedAfter int64 `msgpack:"sc,omitempty"`
 
 	// ZoneRules says which releases of the time zone database the cluster has adopted, and when.
 	ZoneRules period.Rules `msgpack:"zr,omitempty"`
 
 	// EstimatesSince is when an upgrade began to derive credits from a call's estimated cost instead of its worst-case
-	// cost (replay.CreditsFollowWorstCases). An earlier ledger line may hold a worst-case cost without saying so.
+	// cost (replay.CreditsFollowWorstCases). The credits of an earlier ledger line may come from the worst-case cost.
 	EstimatesSince int64 `msgpack:"es,omitempty"`
 	// SeriesSince is when an upgrade changed how the IDs of plan periods are formed (replay.PeriodsHaveNoSeries). A
-	// period that opened earlier keeps the old form of ID, even when the period is replayed.
+	// period that opened earlier keeps the old form of ID, even if it is rebuilt after a restore from a backup.
 	SeriesSince int64 `msgpack:"ss,omitempty"`
 
 	// PeriodsHeldUntil is the time until which no plan period closes after a restore; see fsm/plan_close.go.
@@ -67,8 +68,8 @@ type Settings struct {
 	// BackupAt is when the restored backup was taken, and RestoredAt is when the backup was restored.
 	BackupAt   int64 `msgpack:"bk,omitempty"`
 	RestoredAt int64 `msgpack:"rat,omitempty"`
-	// ServedMS counts the milliseconds that the cluster was in service while ended plan periods waited for late usage.
-	// Outages do not count. ServedUntil is the time up to which the count is complete.
+	// ServedMS is a clock, in milliseconds, that stands still during outages. It times how long an ended plan period
+	// has waited for late usage before it closes. ServedUntil is when ServedMS was last advanced.
 	ServedMS    int64 `msgpack:"sv,omitempty"`
 	ServedUntil int64 `msgpack:"su,omitempty"`
 	// UnlistedFrom is the key at which the indexing of older closed plan periods continues, or empty if all closed
@@ -82,8 +83,8 @@ type Settings struct {
 	TimeResets string `msgpack:"tr,omitempty"`
 }
 
-// FreesAt returns the earliest time at which a removed node's leases may be freed, because no reservation on them can
-// be live any more. It returns Forever if the node is not removed, is already freed, or dates from before a restore.
+// FreesAt returns the earliest time at which a removed node's leases may be freed: when its last reservation must have
+// expired. It returns Forever if the node is not removed, is already freed, or belonged to the backed-up cluster.
 func (s *Settings) FreesAt(n *Node) int64 {
 	if n.RemovedAt == 0 || s.IsFreed(n) || n.Num < s.FirstNode {
 		return Forever
@@ -91,8 +92,8 @@ func (s *Settings) FreesAt(n *Node) int64 {
 	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlackMS
 }
 
-// IsFreed reports whether a removed node's leases have been freed. Old cluster versions do not free the leases on
-// budgets that reset, so under those versions such leases are ignored.
+// IsFreed reports whether a removed node's leases have been freed. Under old cluster versions, which never free leases
+// on budgets that reset, it reports only on the node's other leases.
 func (s *Settings) IsFreed(n *Node) bool {
 	if s.ClusterVersion().Old(replay.FreeingSkipsBudgetsThatReset) {
 		return n.Freed
@@ -103,7 +104,7 @@ func (s *Settings) IsFreed(n *Node) bool {
 // TimeResetAuditSeqs returns the sequence numbers of the audit entries at which the log's time was set back.
 func (s *Settings) TimeResetAuditSeqs() (all []uint64) {
 	for text := range strings.FieldsSeq(s.TimeResets) {
-		// Parsing cannot fail, because only the state machine writes these numbers.
+		// Parsing cannot fail, because only the state machine writes Settings.TimeResets.
 		seq, _ := strconv.ParseUint(text, 10, 64)
 		all = append(all, seq)
 	}
@@ -141,8 +142,8 @@ type Node struct {
 	// HeardAt is a time at which a dead node was still in contact with a leader, or 0 if no such time is known.
 	HeardAt int64 `msgpack:"heard_at,omitempty"`
 
-	// PermitsInRows is true if the node, at its latest graceful stop, recorded in the replicated reservations every
-	// concurrency limit that its running calls occupied.
+	// PermitsInRows is true if the node's latest graceful stop wrote to the replicated state which permits its running
+	// calls held. A permit is one call's share of a concurrency limit.
 	PermitsInRows bool `msgpack:"permits_in_rows,omitempty"`
 }
 
