@@ -94,19 +94,19 @@ type Deletion struct {
 	// account. ArchiveCleared is true once the leader has deleted all of the account's files that it found there.
 	Archived       bool `msgpack:"h,omitempty"`
 	ArchiveCleared bool `msgpack:"c,omitempty"`
-	// SealedRows is the counter that numbers the files to which old audit entries and usage sums move. Without this
-	// copy, the counter would fall back after a restart if the newest file belonged to the purged account.
+	// SealedRows keeps the cluster's counter that numbers the files of old audit entries and usage sums. A restart
+	// recovers the counter from the files, so the counter would otherwise fall if the purge removed the newest file.
 	SealedRows uint64 `msgpack:"n,omitempty"`
 
-	// GraceMS is the length of the grace period before the purge, in milliseconds. It is zero until a restore from a
-	// backup restarts the grace period.
+	// GraceMS is the wait before the account's data is purged, in milliseconds. It is set only by a restore from a
+	// backup, which starts the wait again, and is zero before the first restore.
 	GraceMS int64 `msgpack:"g,omitempty"`
 }
 
 // DeletedMessage returns the message that tells a user that the account was deleted and cannot be restored. The message
 // applies once the purge of the account has begun.
 func (d *Deletion) DeletedMessage() *message.Text {
-	// The message does not show day. Day stays the second argument, which the message's former wording uses.
+	// Only this message's earlier wording (fsm/replay/words.txt) prints day, as the second argument.
 	day := time.UnixMilli(d.DeletedAt).UTC().Format(time.DateOnly)
 	return message.New("The account %[1]q was deleted on %[3]s, and its data cannot be restored.", d.Account, day, message.Time(d.DeletedAt))
 }

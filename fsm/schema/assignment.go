@@ -16,7 +16,8 @@ const AssignmentIDPrefix = "asg_"
 type Assignment struct {
 	// ID is the assignment's public identifier: "asg_" followed by a ULID.
 	ID string `msgpack:"id"`
-	// Num stands for the assignment in each lease.BudgetKey. The state machine assigns the number and never reuses it.
+	// Num is the number that identifies the assignment internally, as in lease.BudgetKey. The state machine assigns the
+	// number and never reuses it.
 	Num     uint64 `msgpack:"num"`
 	Account string `msgpack:"account"`
 	// Entity is the entity whose calls count against the limit. Calls of the entity's descendants count too.
@@ -55,8 +56,9 @@ type Assignment struct {
 	// Guarantee is true if each share of this budget that is allocated to a descendant entity is reserved for that
 	// entity, so that other calls cannot spend the share.
 	Guarantee bool `msgpack:"guarantee,omitempty"`
-	// NoGuarantee is true if Guarantee was explicitly turned off. While both are false, as in older records, the first
-	// share that is allocated from this budget decides the setting. A write that sets neither keeps the stored setting.
+	// NoGuarantee is true if Guarantee, which reserves the shares allocated from this budget, was explicitly turned
+	// off. While both fields are false, the first allocation decides. A write that sets neither keeps the stored
+	// values.
 	NoGuarantee bool `msgpack:"no_guarantee,omitempty"`
 	// SharesCredits is true for a prepaid balance from which a share was ever allocated to a descendant entity, and for
 	// the hidden assignment that limits the balance's unallocated part. It is false in older records. See
@@ -73,16 +75,15 @@ type Assignment struct {
 	// OfOperator is true if the cluster's operator set the assignment to cap an account's calls to a shared provider.
 	// See fsm/budget_provider.go.
 	OfOperator bool `msgpack:"of_operator,omitempty"`
-	// BirthFrom applies only to a hard limit (see Leased). In a period that begins after BirthFrom, each eligible node
-	// (see Node.BornWith) starts with a lease on part of the limit, without a log entry. BirthFrom is initially the
-	// time of creation. It moves forward when a soft or unlimited budget gets a hard limit, and so begins to need
-	// leases.
+	// BirthFrom is the time after which each new period of a hard limit starts with leases already given to eligible
+	// nodes (see Node.BornWith), without a log entry. It is at first the time of the assignment's creation. When a soft
+	// or unlimited budget gets a hard limit, BirthFrom moves to shortly after that change.
 	BirthFrom int64 `msgpack:"birth_from"`
 	CreatedAt int64 `msgpack:"created_at"`
 	UpdatedAt int64 `msgpack:"updated_at"`
 
-	// BackfillWithin is the ID of a customer entity. When usage from before the assignment's creation is counted, only
-	// ledger lines charged to that customer count. It is empty if all lines count, and in older records.
+	// BackfillWithin is the ID of a customer, if only that customer's ledger lines count toward the usage from before
+	// the assignment's creation. It is empty if lines are not filtered by customer, and in older records.
 	BackfillWithin string `msgpack:"backfill_within,omitempty"`
 	// Count says how far the summing of usage from before the assignment's creation has progressed; see
 	// fsm/budget_count.go. It is zero in older records.
@@ -102,8 +103,8 @@ func (a *Assignment) Leased() bool { return a.Enforcement == Hard && !a.Unlimite
 // Carries reports whether the assignment carries unused amounts or debt over from one period to the next.
 func (a *Assignment) Carries() bool { return a.CarryMax > 0 || a.CarryDebt }
 
-// StopsAllByDefault reports whether the assignment comes from a default budget, allows nothing and never resets. Such
-// an assignment blocks the customers who have no plan. The argument is the present limit, including any credits.
+// StopsAllByDefault reports whether the assignment comes from a default budget, allows nothing and never resets. This
+// is how an account blocks customers that have no plan. limit is the assignment's present limit, including credits.
 func (a *Assignment) StopsAllByDefault(limit int64) bool {
 	return a.Default != "" && limit == 0 && a.Cadence.Every == EveryNever
 }

@@ -33,9 +33,8 @@ func (a *Assignment) SetGuarantee(on bool) {
 	a.NoGuarantee = !a.Guarantee
 }
 
-// KeepAllocationSettingsOf copies the allocation settings from the stored assignment that this assignment replaces.
-// SharesCredits is always copied. The guarantee is copied only if the new assignment does not turn the guarantee on or
-// off.
+// KeepAllocationSettingsOf copies SharesCredits from old, the stored assignment that a replaces. It also copies old's
+// choice of whether allocated shares are reserved (Guarantee), unless a makes that choice itself.
 func (a *Assignment) KeepAllocationSettingsOf(old *Assignment) {
 	a.SharesCredits = old.SharesCredits
 	if old.HasGuaranteeSetting() && !a.HasGuaranteeSetting() {

@@ -12,14 +12,14 @@ type BackfillState int
 
 // The states of a backfill, in the order in which a new budget passes through them.
 const (
-	// BackfillNone means that the budget counts no earlier usage, or was created before cluster version 13.
+	// BackfillNone means that the budget counts no usage from before its creation, or predates cluster version 13.
 	BackfillNone BackfillState = iota
-	// BackfillDue means that the budget's calls must wait until the earlier usage has been summed.
+	// BackfillDue means that calls must wait until the usage from before the budget's creation has been summed.
 	BackfillDue
-	// BackfillRunning means that summing the earlier usage takes longer than a call may wait. The budget limits only
-	// new usage while the leader finishes the sum.
+	// BackfillRunning means that summing the usage from before the budget's creation takes longer than a call may wait.
+	// The budget limits only new usage while the leader finishes the sum.
 	BackfillRunning
-	// BackfillDone means that the budget includes the earlier usage.
+	// BackfillDone means that the budget includes the usage from before its creation.
 	BackfillDone
 )
 
@@ -43,15 +43,16 @@ type BackfillSum struct {
 	Start      int64  `msgpack:"s"`
 	End        int64  `msgpack:"n"`
 	Amount     int64  `msgpack:"a"`
-	// Within restricts the sum to ledger lines that are also charged to this entity. Empty means no restriction.
+	// Within is the ID of an entity to which a ledger line must be charged to count in the sum. Empty means any entity.
 	Within  string   `msgpack:"w,omitempty"`
 	Subject string   `msgpack:"u,omitempty"`
 	Models  Models   `msgpack:"m,omitempty"`
 	Scope   []string `msgpack:"p,omitempty"`
 
-	// From is nonzero if the sum needed ledger lines that no longer exist. Amount then covers only usage since From.
+	// From is zero unless some of the ledger lines to sum no longer exist. From is then a time in Unix milliseconds,
+	// and Amount covers only the usage since that time.
 	From int64 `msgpack:"f,omitempty"`
-	// Unfinished is true if the proposing node ran out of time while summing. Amount is then meaningless.
+	// Unfinished is true if the node that summed the ledger lines ran out of time. Amount is then meaningless.
 	Unfinished bool `msgpack:"x,omitempty"`
 }
 
@@ -109,7 +110,7 @@ type BackfillKey struct {
 // SealedLines carries data from sealed ledger lines inside a command. Sealed lines have moved from the store to segment
 // files, which the state machine never reads while it applies a command.
 type SealedLines struct {
-	// Through is the sequence number of the last ledger line that the proposing node examined.
+	// Through is the sequence number of the last ledger line that a node read to prepare the command.
 	Through uint64 `msgpack:"t"`
 	// Lines holds the ledger lines that the command needs, in their stored encoding.
 	Lines [][]byte      `msgpack:"l,omitempty"`
@@ -134,8 +135,8 @@ func (e *Event) EachSpender(withSubjects bool, visit func(Spender)) {
 	}
 }
 
-// CountedSubjects returns the event's tags, member and provider in the "name:value" format of Spender.Subject. A call
-// is tagged with its provider only while providers have budgets, so the provider is otherwise taken from the metadata.
+// CountedSubjects returns the event's tags, member and provider, each as "name:value". If the event has no provider
+// tag, which is added only while providers have budgets, the provider comes from the event's metadata.
 func (e *Event) CountedSubjects() (all []string) {
 	for pair := range e.Subjects.Pairs() {
 		all = append(all, NormalSubject(string(pair)))

@@ -12,7 +12,7 @@ import (
 // Meter identifies what an assignment measures, regardless of the entity. Meters are comparable with ==.
 type Meter struct {
 	capability string
-	// scope holds the IDs of the scope's entities, each followed by a NUL byte.
+	// scope holds the entity IDs of Assignment.Scope, each followed by a NUL byte.
 	scope   string
 	cadence Cadence
 	policy  string
@@ -101,8 +101,8 @@ func (a *Assignment) Exceeds(ceiling *Assignment) bool {
 	return !a.Leased() || limit > ceiling.Limit || a.CarryMax > ceiling.CarryMax || forgetsDebt
 }
 
-// IsLifetime reports whether the budget never resets. It returns false if the budget's time zone is unknown, so that
-// validation still sees the zone and refuses the budget.
+// IsLifetime reports whether the budget never resets and has a valid time zone. An invalid zone gives false, so that
+// DropZone does not replace the zone before validation can refuse it.
 func (a *Assignment) IsLifetime() bool {
 	if a.Cadence.Every != EveryNever {
 		return false
@@ -111,24 +111,24 @@ func (a *Assignment) IsLifetime() bool {
 	return err == nil
 }
 
-// DiffersAtMostInZone reports whether another budget never resets and counts the same capability, scope and models as
-// this budget. The caller must already know that this budget never resets.
+// DiffersAtMostInZone reports whether two budgets that never reset have the same capability, scope and models. It
+// returns false if other resets. It does not check whether a resets; the caller must do that.
 func (a *Assignment) DiffersAtMostInZone(other *Assignment) bool {
 	return other.Cadence.Every == EveryNever && a.Capability == other.Capability && slices.Equal(a.Scope, other.Scope) && slices.Equal(a.Models, other.Models)
 }
 
-// DropZone replaces the time zone of a budget that never resets, because a zone is meaningless there but is part of the
-// budget's identity. The budget takes the zone of the stored budget that it will replace, or UTC if there is no such
-// budget. The groups of stored budgets are searched in order. fsm.DropZones does the same for a list of budgets.
+// DropZone sets the time zone of a budget that never resets to that of the stored budget that it will replace, or else
+// to UTC. The zone does not affect such a budget, but is part of its identity, so a different zone would create a
+// duplicate. The lists in stored are searched in order. fsm.DropZones applies this rule to a list of budgets.
 func (a *Assignment) DropZone(stored ...[]*Assignment) {
 	if a.IsLifetime() && !slices.ContainsFunc(stored, a.takeZone) {
 		a.Cadence.Timezone = "UTC"
 	}
 }
 
-// takeZone copies the time zone from the first stored budget that differs from this budget at most in the zone, and
-// reports whether such a budget exists. If one of those stored budgets already has the same zone, the zone is kept, so
-// that each of several such budgets can still be edited.
+// takeZone reports whether a stored budget matches a in everything but perhaps the time zone (DiffersAtMostInZone). If
+// so, a takes the first match's zone, so that writing a replaces that match. If a match already has a's reset schedule
+// and zone, a is left unchanged.
 func (a *Assignment) takeZone(stored []*Assignment) bool {
 	stored = slices.DeleteFunc(slices.Clone(stored), func(o *Assignment) bool { return !a.DiffersAtMostInZone(o) })
 	if len(stored) > 0 && !slices.ContainsFunc(stored, func(o *Assignment) bool { return o.Cadence == a.Cadence }) {
@@ -144,9 +144,9 @@ func (a *Assignment) DiffersAtMostInDay(b *Assignment) bool {
 	return countsSame && plan.SameLength(a.Cadence.Normal(), b.Cadence.Normal())
 }
 
-// TakesBillingDay reports whether the budget resets on the customer's billing day, as a monthly budget without a fixed
-// start does. The argument lists all budgets of the same default or policy. Two budgets in that list that differ only
-// in their reset day keep their own days, because the two would otherwise become identical.
+// TakesBillingDay reports whether the budget should reset on the customer's billing day. That holds for a monthly
+// budget without a fixed start, unless a budget in all differs from it only in when the periods start: one billing day
+// would make the two identical. all lists the budgets of the default or policy that the budget belongs to.
 func (a *Assignment) TakesBillingDay(all []Assignment) bool {
 	if a.Cadence.Every != EveryMonth || a.Cadence.Anchored {
 		return false

@@ -66,8 +66,8 @@ func (m Models) ListsAt(v Version) func(model string, c *Conditions) bool {
 	}
 }
 
-// covers is like Has, but also matches the name of a related model that only supplies a fallback price. Cluster version
-// 7 matched models in this way.
+// covers reports whether the list matches a model's name. Unlike Has, it accepts the name of a related model that only
+// supplies a call's fallback price, as cluster version 7 did.
 func (m Models) covers(name string) bool {
 	if _, ok := modelname.Tool(name); ok {
 		return m.match(name)
@@ -126,7 +126,7 @@ func WithoutProvider(name string) string { return name[strings.LastIndexByte(nam
 func (e *Event) Share(capability string, listed func(model string, c *Conditions) bool) (sum int64) {
 	own, rest := e.AsPart(), AmountOf(e.Usage, capability)
 	if parts := e.Parts(); len(parts) > 0 && parts[0].Model == own.Model {
-		// JoinParts moved the top-level model's alternative names to the first part, and matching needs them.
+		// Matching the event's model needs its alternative names (Conditions), which JoinParts moved to parts[0].
 		own.Conditions = parts[0].Conditions
 	}
 	for _, p := range e.Parts() {

@@ -28,7 +28,7 @@ type Raise struct {
 	Request   string `msgpack:"q,omitempty"`
 	CreatedAt int64  `msgpack:"c"`
 
-	// Unasked is true if an approver granted the raise without a request.
+	// Unasked is true if someone who may approve budget requests granted the raise although nobody had requested it.
 	Unasked bool `msgpack:"n,omitempty"`
 	// OfView is true if a customer of the account made the raise, through a view embedded in the account's product.
 	OfView bool `msgpack:"v,omitempty"`
@@ -95,8 +95,8 @@ func (a *Assignment) MovedUsage(start int64) int64 {
 	return 0
 }
 
-// LimitWithoutMoves returns a period's limit as the member sees the limit: without the deduction for usage that the
-// member brought from other teams.
+// LimitWithoutMoves returns the limit of the period b as it is shown to a member. The stored limit is lowered by what
+// the member used in other teams before moving to this team; the result adds that amount back.
 func (a *Assignment) LimitWithoutMoves(b *lease.Budget) int64 {
 	if moved := a.MovedUsage(b.Key.Start); moved > 0 {
 		return lease.Ceiling(a.Limit, saturate.Add(b.Raised, moved), b.Carried)

@@ -9,7 +9,7 @@ import (
 // record, which every event rewrites. A CreditRow outlives its assignment, because the accounting of past months must
 // not change.
 type CreditRow struct {
-	// Num is the assignment's number. Zero means that the assignment was deleted.
+	// Num is the Assignment.Num of the budget that the credits belong to. Zero means that the budget was deleted.
 	Num        uint64         `msgpack:"n,omitempty"`
 	Assignment string         `msgpack:"i"`
 	Entity     string         `msgpack:"e"`
@@ -36,14 +36,14 @@ type LeftBudget struct {
 	Used       int64   `msgpack:"u"`
 }
 
-// IsPeriodOf reports whether the recorded period ends at the given time, and counted the same usage at the same cadence
-// as the given assignment.
+// IsPeriodOf reports whether l records a period that ends at end, of a deleted budget with the same capability, models
+// and reset schedule as a. It returns false if a has a Scope.
 func (l *LeftBudget) IsPeriodOf(a *Assignment, end int64) bool {
 	return l.End == end && a.Alike(&Assignment{Capability: l.Capability, Cadence: l.Cadence, Models: l.Models})
 }
 
-// ResumedUsage is the usage with which an assignment began, in the period that begins at Start. No ledger line charged
-// this usage to the assignment, so the verifier needs this record to recompute the budget.
+// ResumedUsage is the earlier usage with which a new budget started, in the period that begins at Start. The ledger
+// does not show this usage as charged to the budget, so a check of the budget against the ledger must add it.
 type ResumedUsage struct {
 	Start int64 `msgpack:"s"`
 	Used  int64 `msgpack:"u"`
@@ -53,6 +53,6 @@ type ResumedUsage struct {
 // that is charged to a replaced period counts in the new period, To. A Succession is never modified.
 type Succession struct {
 	To lease.BudgetKey `msgpack:"t"`
-	// From lists the replaced periods, oldest first.
+	// From lists the budget periods that the period To replaced, oldest first.
 	From []lease.BudgetKey `msgpack:"f"`
 }

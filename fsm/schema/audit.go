@@ -81,8 +81,8 @@ func (e *AuditEntry) Follows(end TrailEnd, text []byte) bool {
 	if e.Account == "" {
 		return e.AccountSeq == 0
 	}
-	// The first release kept no chain per account. Its entries stay unchained until an upgrade adds them
-	// (chainLegacyAudit in fsm), which is valid only while the account's chain is empty.
+	// Entries written by Bursar's first release are in no account's hash chain until an upgrade adds them
+	// (chainLegacyAudit in fsm). Such an unchained entry is valid only while the account's chain is empty.
 	if e.Legacy() && e.AccountSeq == 0 {
 		return end.Seq == 0
 	}
@@ -95,7 +95,7 @@ func (e *AuditEntry) Changes(targets []string, mentions [][]byte) bool {
 	if e.Outcome() == OutcomeRefused {
 		return false
 	}
-	// The erasure of a person's data does not list the resources that it changed, so it counts as changing them all.
+	// An erasure of a person's data does not list the resources that it changed, so assume that it changed a target.
 	if e.Action == ActionErase {
 		return true
 	}
@@ -129,8 +129,8 @@ func (e *AuditEntry) LegacyHash(before [32]byte) [32]byte {
 	return sha256.Sum256(AppendNumber(AppendText(AppendText(b, e.From), e.To), e.Index))
 }
 
-// InCurrentFormat returns the audit entry in today's format, which the API shows and the account's hash chain covers.
-// An entry of the first release gets a count of 1, and loses the needless escapes in its JSON documents.
+// InCurrentFormat returns the audit entry as the API shows it and the account's hash chain covers it. Only an entry
+// written by Bursar's first release changes: Count becomes 1, and needless JSON escapes are removed from From and To.
 func (e AuditEntry) InCurrentFormat() AuditEntry {
 	if e.Legacy() {
 		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
@@ -232,18 +232,18 @@ type Actor struct {
 	Operates bool `msgpack:"o,omitempty"`
 }
 
-// Revision names the resources that an edit read and the log index of the read, so that a concurrent change is
-// detected.
+// Revision names the resources that a request read in order to edit them, and the Raft log index at that moment. It
+// lets the state machine refuse the edit if one of the resources has changed since.
 type Revision struct {
-	// Index is the last log index that had been applied before the edit began to read.
+	// Index is the last Raft log index that had been applied before a request read the resources that it edits.
 	Index uint64 `msgpack:"i"`
 	// Account is the account that owns the resources. It is empty if the resources belong to the cluster.
 	Account string `msgpack:"a,omitempty"`
 	// Targets lists the IDs of the resources, as AuditEntry.Target records them.
 	Targets []string `msgpack:"t,omitempty"`
 
-	// Mentions lists further IDs to watch. The edit is stale if a change in the account after Index has one of these
-	// IDs in its audit entry's From or To document, whatever the entry's Target. For example, a customer's sign-up for
-	// a policy has the customer as its Target, and the policy's ID only in a document.
+	// Mentions lists IDs to look for inside audit entries. The edit is refused if a change in the account after Index
+	// has one of these IDs in its From or To document. For example, a customer's sign-up for a policy has the customer
+	// as its Target, so only a document holds the policy's ID.
 	Mentions []string `msgpack:"m,omitempty"`
 }

@@ -240,7 +240,8 @@ type RestoreDocument struct {
 	ID    string `json:"id"`
 	At    string `json:"at"`
 	Nodes int    `json:"nodes"`
-	// InDoubt says what the restore did with the leases that the nodes of the old cluster held.
+	// InDoubt says what the restore did with the amounts that the old cluster's nodes had leased, and may have spent:
+	// free them after a wait, free them at once, or charge them as usage.
 	InDoubt    string `json:"in_doubt,omitempty"`
 	DoubtUntil string `json:"doubt_until,omitempty"`
 }
@@ -266,7 +267,8 @@ func list[T any](l []T) []T {
 // masks the URL before the audit trail stores the document.
 type SecretURL struct {
 	URL string
-	// Sealed is the encrypted full URL, if URL is already masked. Sealed is used only to detect that the URL changed.
+	// Sealed is the full URL in encrypted form, set when the field URL is already masked. It only serves to detect that
+	// the full URL changed.
 	Sealed string
 }
 

@@ -28,8 +28,8 @@ type Capability struct {
 	// price. In a command, nil keeps the stored prices.
 	Features *FeaturePrices `msgpack:"features,omitempty"`
 
-	// FormerSlice is the size of an unrequested lease (SliceSize) before the capability last changed. SliceSize never
-	// returns less. A command never sets this field.
+	// FormerSlice is what SliceSize, the base size of the leases that nodes get without asking, returned before the
+	// capability last changed. SliceSize never returns less. Only the state machine sets this field.
 	FormerSlice int64 `msgpack:"former_slice,omitempty"`
 }
 
@@ -106,21 +106,24 @@ func (c *Capability) AdmittedAt(at int64) *Capability {
 
 // The sizes of a slice, which is the lease that a node gets without asking.
 const (
-	// sliceUSD is $5. One call with 128,000 output tokens at $25 a million costs at most $3.20.
+	// sliceUSD is the base size, in nano-dollars, of a lease that a node gets without asking. $5 covers a large call:
+	// 128,000 output tokens at $25 a million cost $3.20.
 	sliceUSD = 5_000_000_000
-	// sliceTokens is twice the longest context of a model.
+	// sliceTokens is the base size of an unrequested lease of tokens or characters: two contexts of a million tokens.
 	sliceTokens = 2_000_000
 	// SliceUnits is the size of an unrequested lease, in whole units, for a capability without a size of its own.
 	SliceUnits = 100
-	// sliceUses is how many whole units of the most expensive feature an unrequested lease pays for.
+	// sliceUses sizes the lease that a node gets without asking, for a capability in which features such as images have
+	// prices. The lease's base size pays for at least this many units of the most expensive feature.
 	sliceUses = 10
-	// SliceMS is how long an unrequested lease lasts at the pace that would spend the budget's whole limit. A node's
-	// own requests for leases look equally far ahead (rule N11).
+	// SliceMS sizes the lease that a node gets without asking, for a large budget: the lease is the share of the limit
+	// that falls on this many milliseconds of the period. Requested leases look as far ahead (enforcer/LEASES.md, N11).
 	SliceMS = 4_000
 )
 
-// SliceSize returns the amount of the capability that a few large calls use, which sizes the leases that nodes get
-// without asking. The amount never falls, because nodes may already have spent leases of the earlier size.
+// SliceSize returns the base size of a slice, the lease that a node gets without asking. The size is enough for a few
+// large calls, such as $5 for usd. Changing the capability never lowers the size, because nodes may already have spent
+// slices of the earlier size.
 func (c *Capability) SliceSize() int64 {
 	var amount int64
 	switch {

@@ -17,7 +17,7 @@ import (
 
 // Limits on capabilities that are derived from cost.
 const (
-	// MaxDerived is the most derived capabilities in a cluster. The limit is low because every check computes them all.
+	// MaxDerived limits a cluster's capabilities that are computed from cost, because each adds work to a budget check.
 	MaxDerived = 8
 	// MaxRateExceptions is the most exceptions that a derived capability's rate per dollar can have.
 	MaxRateExceptions = 64
@@ -69,7 +69,7 @@ type Derivation struct {
 	Rate CostRate `msgpack:"r"`
 	// Exceptions gives some models other rates. The first exception that lists a model applies.
 	Exceptions []RateException `msgpack:"e,omitempty"`
-	// End is true only in a command, where it asks to stop computing the capability from cost.
+	// End asks to stop computing the capability from cost. It is set only in a command, never in a stored capability.
 	End bool `msgpack:"x,omitempty"`
 }
 
@@ -79,7 +79,8 @@ type RateException struct {
 	Rate   CostRate `msgpack:"r"`
 }
 
-// RateOf returns the rate per dollar for a model. listed reports whether a list of models includes that model.
+// RateOf returns a model's rate per dollar: that of the first exception that lists the model, or else the usual rate.
+// The caller identifies the model through listed, which must report whether a list of models includes it.
 func (d *Derivation) RateOf(listed func(Models) bool) CostRate {
 	for _, x := range d.Exceptions {
 		if listed(x.Models) {
@@ -101,12 +102,13 @@ func (d *Derivation) String() string {
 	return strings.Join(all, "; ")
 }
 
-// LineRates holds, as text, the rates that converted a ledger line's cost to one capability, such as credits. It has
-// one element for the whole call, or else the rate for cost outside the call's parts, followed by each part's rate.
+// LineRates holds, as text, the rates that converted a ledger line's cost to a capability such as credits. A single
+// element applies to the whole call. Otherwise the call has separately priced parts, such as several models: element 0
+// is the rate for cost outside the parts, and element i+1 is the rate of part i.
 type LineRates []string
 
-// Text returns the recorded rates of one part of a call, or "" if there are none. Part -1 is the usage outside all
-// parts.
+// Text returns the recorded rates of the separately priced part of a call with the given index, or "" if there are
+// none. Index -1 selects the usage that belongs to no part.
 func (l LineRates) Text(part int) string {
 	if len(l) == 1 {
 		return l[0]
@@ -117,12 +119,12 @@ func (l LineRates) Text(part int) string {
 	return l[part+1]
 }
 
-// At returns the rate per dollar of one part of a call, or false if there is none. Part -1 is the usage outside all
-// parts.
+// At returns the rate per dollar of the separately priced part of a call with the given index, or false if there is
+// none. Index -1 selects the usage that belongs to no part.
 func (l LineRates) At(part int) (CostRate, bool) { return ParseCostRate(l.Text(part)) }
 
-// IsGiven reports whether the caller reported the amount for one part of a call, so that no rate computed the amount.
-// Part -1 is the usage outside all parts.
+// IsGiven reports whether the caller, rather than a rate, supplied the amount for the separately priced part of a call
+// with the given index. Index -1 selects the usage that belongs to no part.
 func (l LineRates) IsGiven(part int) bool {
 	return l.Text(part) == "" || strings.HasSuffix(l.Text(part), FeaturePriceSeparator)
 }
@@ -164,7 +166,7 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 	if len(parts) > 0 {
 		b := *e.Billing
 		if b.Parts, e.Billing = parts, &b; parts[0].Model == own.Model {
-			// JoinParts moved the top-level model's alternative names to the first part, and rateOf needs them.
+			// The rate of the event's model depends on its alternative names, which JoinParts moved to parts[0].
 			own.Conditions = parts[0].Conditions
 		}
 	}

@@ -35,7 +35,7 @@ type FeatureRate struct {
 	Feature string `msgpack:"f"`
 	// Rate is the price of one whole unit of the feature.
 	Rate CostRate `msgpack:"r"`
-	// Decimals is the number of decimals in the feature's amounts. The state machine fills it in; a command does not.
+	// Decimals is the number of decimal places in the feature's amounts. The state machine sets it, not the command.
 	Decimals uint8 `msgpack:"d,omitempty"`
 }
 
@@ -44,7 +44,7 @@ type FeatureRate struct {
 func (f FeatureRate) Of(amount int64, decimals uint8) int64 {
 	hi, lo := bits.Mul64(uint64(max(0, amount)), uint64(f.Rate))
 	shift := rateDigits + int(f.Decimals) - int(decimals)
-	// Rounding up after each digit gives the same result as rounding up once.
+	// Divide by 10^shift, one digit at a time. Rounding up at each step equals rounding up once at the end.
 	for ; shift > 0; shift-- {
 		var rest, carry uint64
 		lo, rest = bits.Div64(hi%10, lo, 10)
@@ -203,7 +203,7 @@ func (e *Event) priceFeatures(features FeatureRates, c *Capability) {
 	if len(parts) == 0 {
 		e.Usage, rates[0] = features.charge(e.Usage, c)
 	} else {
-		// JoinParts moved all usage of features into the call's parts, so the parts' prices add up to the whole price.
+		// The call has separately priced parts, which hold all its usage of features (see JoinParts). Sum their prices.
 		var sum int64
 		for i := range parts {
 			parts[i].Usage, rates[i+1] = features.charge(parts[i].Usage, c)

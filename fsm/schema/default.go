@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// These constants bound default budgets, and give the values of Default.Max and Default.IdleDays where those are unset.
-// MaxDefaults limits the number of defaults under one entity.
+// Limits on default budgets, such as MaxDefaults, the most defaults under one entity. DefaultMaxValues and
+// DefaultIdleDays apply where Default.Max and Default.IdleDays are unset.
 const (
 	MaxDefaults       = 1_000
 	MaxDefaultBudgets = 16
@@ -28,7 +28,7 @@ type Default struct {
 	Subject string `msgpack:"subject,omitempty"`
 	// Budgets holds the assignments that each spender gets, with the entity and the ID left empty.
 	Budgets []Assignment `msgpack:"budgets"`
-	// Max is the largest number of tag values that get budgets.
+	// Max limits how many distinct values of the tag Subject, such as end users, get budgets from this default.
 	Max int `msgpack:"max,omitempty"`
 	// IdleDays is the number of days without a call after which a tag value is forgotten.
 	IdleDays  int   `msgpack:"idle_days,omitempty"`
@@ -82,9 +82,9 @@ func (d *Default) Equal(other *Default) bool {
 			func(a, b Assignment) bool { return a.MeasuresSame(&b) && a.HasSameTerms(&b) })
 }
 
-// HadHardLimitLike reports whether the stored default d, which next replaces, applies to the same entities or tag and
-// already has a hard limit on the same usage as budget. If budget's limit is zero, the stored limit must be zero too.
-// The receiver may be nil.
+// HadHardLimitLike reports whether budget, a budget of the new default next, already had a hard limit in d, the stored
+// default that next replaces. Both defaults must apply to the same entities or tag, and both budgets must measure the
+// same usage. If budget's limit is zero, the stored limit must be zero too. d may be nil.
 func (d *Default) HadHardLimitLike(next *Default, budget *Assignment) bool {
 	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
 		return false
@@ -105,7 +105,7 @@ func (d *Default) CheckCustomerManaged(f *Faults) {
 		f.Add("customer_managed", "The customer manages this default budget, so it cannot have team limits or an approval limit for team leads. Remove those settings.")
 	}
 	for i := range d.Budgets {
-		// Credits could be granted to a budget that never resets, and only the vendor may control credits.
+		// A budget that never resets can hold prepaid credits, which the account's customers must not control.
 		if d.Budgets[i].IsLifetime() {
 			f.Add(ItemField("budgets", i)+".cadence",
 				"A default budget that the customer manages must reset. Choose a period, such as a month.")

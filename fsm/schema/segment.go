@@ -39,16 +39,16 @@ func SegmentKey(account string, through uint64) []byte {
 	return binary.BigEndian.AppendUint64(AccountPrefix(TableSegment, account), through)
 }
 
-// StatementDigest saves the progress of hashing one month's ledger lines, up to the end of a segment. With the digest,
-// the month's statement can be hashed without reading the segment's file; see fsm/ledger/segment_digest.go.
+// StatementDigest saves the progress of hashing one month's ledger lines, up to the end of a segment (a file of old
+// lines). The month's statement can then be hashed without reading the file; see fsm/ledger/segment_digest.go.
 type StatementDigest struct {
 	// From is the start of the statement's month, in Unix milliseconds.
 	From int64 `msgpack:"f"`
-	// Lines is how many of the segment's lines belong to the statement.
+	// Lines counts the ledger lines in the segment's file that belong to the month's statement.
 	Lines uint64 `msgpack:"n"`
 	// Before is the SHA-256 of the hash function's internal state before the segment's lines were added.
 	Before [32]byte `msgpack:"b"`
-	// After is the hash function's internal state after the segment's lines, as crypto/sha256 marshals it.
+	// After is the marshaled internal state of the SHA-256 of a statement's lines, once this segment's lines are added.
 	After []byte `msgpack:"a"`
 }
 
@@ -62,7 +62,8 @@ type RowFile struct {
 	Last   []byte `msgpack:"b"`
 }
 
-// RowFileKey returns the start of the key under which the store lists a RowFile, given the last key in the file.
+// RowFileKey returns the prefix of the store key of a RowFile, a file of old audit entries or usage sums. last is the
+// key of the last row in the file.
 func RowFileKey(last []byte) []byte { return append([]byte{TableAging, 'f'}, last...) }
 
 // IsSealable reports whether a key belongs to a table whose old rows may move to files: audit entries or usage sums.

@@ -28,7 +28,8 @@ func (sp Spender) MemberEmail() (email string, isMember bool) {
 	return strings.CutPrefix(sp.Subject, SubjectMember+":")
 }
 
-// Folded returns the spender with its tag value in canonical form, so that all spellings of the value compare equal.
+// Folded returns the spender with its tag value in lower case if the value is a member's or an end user's email
+// address. Other spenders are returned unchanged.
 func (sp Spender) Folded() Spender { return Spender{sp.Entity, FoldedSubject(sp.Subject)} }
 
 // Pool returns the spender's entity and tag name, which together identify all values of that tag at that entity.
@@ -64,8 +65,9 @@ const (
 	SubjectUnknownCustomer = "unknown_customer"
 )
 
-// SharedUnknownName is the tag value that unknown entity names share when they cannot have budgets of their own,
-// because a name is invalid or the tag has too many values. This value is admitted even beyond the limit on values.
+// SharedUnknownName is the tag value for calls that name a nonexistent entity, if that name cannot have budgets of its
+// own because it is invalid or the tag has reached Default.Max values. These calls share the budgets of this one value,
+// which is accepted even beyond Default.Max.
 const SharedUnknownName = "*"
 
 // IsUnknownSubject reports whether a tag is one of the built-in tags whose values are names of entities that do not

@@ -125,7 +125,7 @@ type StatementLines struct {
 	// First and Last are the sequence numbers of the statement's first and last ledger line. Zero means no lines.
 	First uint64 `msgpack:"f"`
 	Last  uint64 `msgpack:"l"`
-	// Late counts the ledger lines of the month's own usage that were settled after the month had ended.
+	// Late counts the ledger lines for usage in the statement's month that were written after the month had ended.
 	Late uint64 `msgpack:"t"`
 	// Hash is the SHA-256 of the hashes of the statement's ledger lines, in the order of their sequence numbers.
 	Hash [32]byte `msgpack:"h"`
@@ -246,7 +246,7 @@ type StatementPart struct {
 	// Name is the name that the entity had when the statement was made.
 	Name  string `msgpack:"n,omitempty"`
 	Lines uint64 `msgpack:"l,omitempty"`
-	// Late counts the ledger lines of the month's own usage that were settled after the month had ended.
+	// Late counts the entity's ledger lines for usage in the statement's month that were written after the month ended.
 	Late        uint64         `msgpack:"t,omitempty"`
 	Usage       []StatementRow `msgpack:"u,omitempty"`
 	Adjustments []StatementRow `msgpack:"a,omitempty"`

@@ -45,7 +45,7 @@ func (r *Rollup) AddRow(row *StatementRow) {
 	}
 }
 
-// RemoveAndCompare removes a capability's sum from the rollup, and reports whether the sum equals amount. A missing sum
+// RemoveAndCompare removes a capability's total from r, and reports whether that total equaled amount. A missing total
 // counts as 0.
 func (r *Rollup) RemoveAndCompare(capability string, amount int64) bool {
 	for i := range r.Sums {

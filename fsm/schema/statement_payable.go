@@ -10,8 +10,8 @@ import (
 // Rate is a ratio in millionths, such as a markup, a tax rate or an exchange rate. The value 150,000 means 15%.
 type Rate int64
 
-// WholeRate is a rate of 100%. The other constants limit a markup, the number of markups in one account, and an
-// exchange rate.
+// WholeRate is a rate of 100%. MaxMarkup and MaxExchangeRate are the highest rates allowed, and MaxMarkups limits the
+// number of markups in one account.
 const (
 	WholeRate  Rate = 1_000_000
 	MaxMarkup       = 100 * WholeRate
@@ -101,7 +101,7 @@ type Payable struct {
 	Due      int64 `msgpack:"d" json:"due"`
 }
 
-// billed converts an exact amount of the billed capability to the invoice's currency, and rounds the result once.
+// billed converts n, an exact cost, to the invoice's currency, and rounds the result to a multiple of p.Step.
 func (p *Payable) billed(n *big.Int) *big.Int {
 	return scaled(n, cmp.Or(p.ExchangeRate, WholeRate), p.Step)
 }
