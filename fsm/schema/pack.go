@@ -238,7 +238,7 @@ func (t *near) take(u *Unpacker) string {
 	}
 	s := u.cut(int(head >> 1))
 	if _, found := t.find(s); found {
-		// The input is damaged, because a packer writes every remembered string as a back-reference.
+		// A string that was already read appears in full again. A packer would have written a back-reference.
 		u.fail()
 		return ""
 	}

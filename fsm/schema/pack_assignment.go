@@ -12,9 +12,9 @@ type FastDecoder struct {
 	msgpackScanner
 	// Words holds the strings that the decoded values share. It must not be nil.
 	Words InternedWords
-	// kept allocates the strings that live as long as their entity.
+	// kept allocates the strings that live as long as a decoded entity, such as the entity's ID and name.
 	kept texts
-	// passed allocates the strings that are mostly replaced soon after loading, such as the IDs of parents.
+	// passed allocates the IDs of entities' parents. Most are garbage soon after loading, so they get separate memory.
 	passed texts
 
 	// strange is set if the value has a field that FastDecoder does not know, so that DecodeValue must decode the value.

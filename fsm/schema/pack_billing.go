@@ -19,8 +19,8 @@ const (
 	billingRequested
 )
 
-// The flags in the first byte of packed Conditions. conditionTexts is the first of five flags, one for each string
-// field.
+// The flags in the first byte of packed Conditions, which say which fields are written. The five string fields use the
+// bit conditionTexts and the four bits above it.
 const (
 	conditionNames byte = 1 << iota
 	conditionFactor

@@ -19,8 +19,8 @@ const (
 	budgetAllowed
 )
 
-// The flags in a packed budget's second flag byte. Each flag says that a nonzero amount follows: Budget.Unrelieved or
-// Budget.Booked. Bit 0 of the byte holds Budget.Asked.
+// The flags in a packed budget's second flag byte. Each says that the Budget field of the same name is not zero and
+// follows. Bit 0 of the byte, which has no constant, holds Budget.Asked.
 const (
 	budgetUnrelieved = 2
 	budgetBooked     = 4
@@ -88,7 +88,7 @@ func AppendBudget(dst []byte, b *lease.Budget) []byte {
 	if b.Alerts != nil {
 		dst = appendAlertState(dst, b.Alerts)
 	}
-	// The flag byte has no bit left for the fields below, so a reader expects them only if unread bytes remain.
+	// No flag announces the fields below, because the first flag byte is full. A reader expects them if bytes remain.
 	if b.Held != 0 || b.TightAt != 0 || HasVersion5Fields(b) {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, b.Held), b.TightAt)
 	}
@@ -115,8 +115,8 @@ func AppendBudget(dst []byte, b *lease.Budget) []byte {
 	return dst
 }
 
-// HasVersion5Fields reports whether a budget uses any field of the last optional section of its packed form, which was
-// added in cluster version 5.
+// HasVersion5Fields reports whether a budget needs the last, optional section of its packed encoding. Cluster version 5
+// added that section.
 func HasVersion5Fields(b *lease.Budget) bool {
 	return b.CarriedOut != 0 || b.Round != 0 || len(b.Awaited) > 0 || b.Asked || b.Unrelieved != 0 || b.Booked != 0
 }

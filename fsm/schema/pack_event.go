@@ -54,7 +54,8 @@ const (
 	drewNothing = 0
 	// drewAllHere means that every charge was fully covered by the lease of the node that accepted the event.
 	drewAllHere = 1
-	// drewAdmitted is like drewEach, but each charge also states when its call was admitted.
+	// drewAdmitted means that each charge states how much of it had been set aside, on which node's lease, and when its
+	// call was admitted.
 	drewAdmitted = 2
 	// drewEach means that each charge states how much of it had been set aside, and on which node's lease.
 	drewEach = 3
@@ -111,7 +112,7 @@ type EventPacker struct {
 	// start is the period start of the budget that was last written. Outside a block, the next budget's period start is
 	// written as a difference from it.
 	start int64
-	// received is the previous event's ReceivedAt. The next event's time is written as a difference from it.
+	// received is the ReceivedAt of the last event written. The next ReceivedAt is written as a difference from it.
 	received int64
 	names    []string
 
@@ -309,8 +310,9 @@ type blockTables struct {
 	textRank []uint32
 	// textNext is the index in textRefs of the next string reference to write.
 	textNext int
-	// budgets lists the block's distinct budgets, and budgetOf maps each budget to its index there. budgeted lists
-	// every use of a budget, rank gives the positions in the sorted table, and next is the next use to write.
+	// budgets lists the block's distinct budgets, and budgetOf maps each budget to its index in budgets. budgeted holds
+	// that index for each charge, in the order of writing. rank maps the index to the budget's position in the sorted
+	// table. next is the position in budgeted of the next charge to write.
 	budgets  []lease.BudgetKey
 	budgetOf map[lease.BudgetKey]uint32
 	budgeted []uint32
@@ -439,8 +441,8 @@ func (t *blockTables) appendTables(b []byte) []byte {
 	return b
 }
 
-// number sorts the indexes 0 to n-1 by compare, and stores the sorted indexes in t.order. It returns the position of
-// each index after sorting, and reuses the memory of rank for the result.
+// number computes the sorted order of a table of n items, whose indexes compare compares. It stores the indexes in
+// sorted order in t.order, and returns each item's position in that order. The result reuses the memory of rank.
 func (t *blockTables) number(rank []uint32, n int, compare func(x, y uint32) int) []uint32 {
 	t.order, rank = t.order[:0], slices.Grow(rank[:0], n)[:n]
 	for i := range n {

@@ -44,7 +44,7 @@ type eventUnpacker struct {
 
 	// tabled is true when reading a block, whose events refer to shared tables of strings and budgets.
 	tabled bool
-	// near resolves the back-references to strings in a single event, which has no tables.
+	// near lists the strings read so far, to resolve back-references. It serves only an event that is outside a block.
 	near     *near
 	start    int64
 	received int64
@@ -212,8 +212,8 @@ func (x *eventUnpacker) metadata() map[string]string {
 			m[name] = value
 		}
 	}
-	// Only the events of a block can share a metadata map. Outside a block, strings are written as back-references, so
-	// equal bytes may stand for different metadata.
+	// Remember the map, so that the block's next event can share it if its metadata has equal bytes. Outside a block,
+	// equal bytes may stand for different metadata, because back-references differ from event to event.
 	if x.tabled {
 		x.metadataBefore = m
 		x.packedBefore = x.Input[from:x.Pos]

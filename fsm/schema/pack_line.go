@@ -2,7 +2,7 @@ package schema
 
 import "encoding/binary"
 
-// The flags of a packed ledger line. lineOfKind says that Line.Kind is written, which is omitted for ordinary usage.
+// The flags of a packed ledger line. lineOfKind says that Line.Kind is written; ordinary usage omits the kind.
 // lineCorrect says that the fields of a correction are written: the corrected line, the correction's ID and the reason.
 const (
 	lineOverage byte = 1 << iota

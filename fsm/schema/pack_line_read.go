@@ -64,8 +64,8 @@ func (l *LineReader) readPacked(value []byte) error {
 	return nil
 }
 
-// Add counts the ledger line last read toward a new assignment's earlier usage. If the line's time lies in the target's
-// period, Add adds the line's amount to used[target.Change].
+// Add adds the amount of the ledger line last read to used[target.Change], if the line's time lies in the target's
+// period. The total is the usage with which a new assignment (a configured limit) starts.
 func (l *LineReader) Add(target BackfillTarget, used map[int]int64) {
 	if l.At < target.Start || l.At >= target.End {
 		return
@@ -103,15 +103,15 @@ func (p *LineDecoder) Decode(value []byte) (*Line, error) {
 // BackfillTarget describes a new assignment (a configured limit) that does not start at zero, but counts the usage that
 // the ledger has already recorded in the assignment's current period.
 type BackfillTarget struct {
-	// Change is the assignment's index in the list of changes that the command makes.
+	// Change is the index of the new assignment among the assignments that one command changes.
 	Change     int
 	Capability string
 	Start, End int64
 }
 
-// UsedBy returns each new assignment's earlier usage in the ledger lines that have moved to segment files, keyed by
-// BackfillTarget.Change. The node that proposed the command has computed these sums. fits is false if some target has
-// no sum, for example because a new period has begun since the sums were computed.
+// UsedBy returns the usage with which each new assignment (a configured limit) starts, keyed by BackfillTarget.Change.
+// It covers only ledger lines that have moved to segment files, which the proposing node has summed in advance. fits is
+// false if some target has no sum, for example because a new period has begun since the sums were computed.
 func (h *SealedLines) UsedBy(targets map[string][]BackfillTarget) (used map[int]int64, fits bool) {
 	if h == nil {
 		return nil, false
@@ -133,8 +133,8 @@ func (h *SealedLines) UsedBy(targets map[string][]BackfillTarget) (used map[int]
 	return used, true
 }
 
-// IsBackfilledByDefault reports whether the assignment was generated from a default budget, and began with the usage
-// that its period already had. That starting usage is stored as a ResumedUsage.
+// IsBackfilledByDefault reports whether the assignment (a configured limit) was generated from a default budget and
+// started with the usage already recorded in its period. That starting usage is stored as a ResumedUsage.
 func (a *Assignment) IsBackfilledByDefault() bool {
 	return a.Backfill && a.ID == GeneratedAssignmentID(a.CreatedAt, a.Num)
 }

@@ -9,21 +9,21 @@ type Part struct {
 	// Boot identifies the run of the node's process that sent the part. If the node has restarted since, the part's
 	// requests about leases and reservations are ignored. The part's events still count, unless Fenced is set.
 	Boot uint64 `msgpack:"b"`
-	// ReleaseFloor confirms that the node has seen every Release of its own with a lower Seq applied.
+	// ReleaseFloor tells the cluster that the node has seen all its Release messages with Seq < ReleaseFloor applied.
 	ReleaseFloor uint64    `msgpack:"f"`
 	Events       []Event   `msgpack:"e,omitempty"`
 	Releases     []Release `msgpack:"r,omitempty"`
 	Asks         []Ask     `msgpack:"a,omitempty"`
-	// Exits are sent only by old versions of Bursar, and appear only when their log entries are replayed.
+	// Exits appear only in the log entries of old releases. Each Exit ends one node's exclusive lease on a budget.
 	Exits []Exit `msgpack:"x,omitempty"`
 	Holds []Hold `msgpack:"h,omitempty"`
 
-	// Fenced is true if some of the events are not on the node's disk. After a restart, the node would not know how
-	// much those events have spent of its leases, so the events count only if the node has not restarted.
+	// Fenced is true if some of the events are not on the sending node's disk. The events then count only if the node
+	// has not restarted since, because a restarted node would not know how much of its leases they have spent.
 	Fenced bool `msgpack:"-"`
 }
 
-// Empty reports whether the part carries no work, and so serves only as the node's heartbeat.
+// Empty reports whether a node's Part has no events and no requests, and so serves only as the node's heartbeat.
 func (p *Part) Empty() bool {
 	return len(p.Events)+len(p.Releases)+len(p.Asks)+len(p.Exits)+len(p.Holds) == 0
 }
@@ -37,8 +37,8 @@ type Release struct {
 	// Final reports that the sender has replicated all its reservations on the budget. A budget that has just changed
 	// to a hard limit waits for this report from every live node; see fsm/lease/awaited.go.
 	Final bool `msgpack:"f,omitempty"`
-	// Gen says which of the budget's waits for Final reports (Budget.Round) this message answers, so that an answer to
-	// an earlier wait is ignored.
+	// Gen repeats Budget.Round, which numbers the times that a budget has waited for all nodes to replicate their
+	// reservations. A node's report (Final) is ignored if it answers an earlier wait.
 	Gen uint32 `msgpack:"g,omitempty"`
 
 	// Ends is the ID of the reservation to end. A node may end its own reservations, and any replicated reservation.
@@ -49,8 +49,8 @@ type Release struct {
 	// Expired is the reservation's expiry time as the sender knew it, if the sender ends the reservation because that
 	// time has passed. A reservation that has since been extended stays live. With 0, the reservation ends regardless.
 	Expired int64 `msgpack:"x,omitempty"`
-	// Lapses is true if the reservation is charged on expiry. The reservation is then marked as Lapsed, and keeps its
-	// amounts until that charge is settled.
+	// Lapses is true if the expired reservation is to be charged. The reservation then does not end yet: it is marked
+	// as Lapsed, and keeps its amounts until the charge is settled.
 	Lapses bool `msgpack:"l,omitempty"`
 }
 
@@ -71,8 +71,8 @@ type Keep struct {
 	Amount int64           `msgpack:"a"`
 }
 
-// Exit appears only in old logs, in which a single node leased all that remained of a low budget. That node sent an
-// Exit to let the other nodes have leases again.
+// Exit is a message that appears only in old Raft logs. In those releases, one node could lease all that remained of a
+// nearly spent budget. That node sent an Exit to let the other nodes have leases again.
 type Exit struct {
 	Budget lease.BudgetKey `msgpack:"b"`
 	Gen    uint32          `msgpack:"g"`

@@ -54,7 +54,7 @@ type PricesDocument struct {
 	EffectiveAt *string `json:"effective_at"`
 	Digest      string  `json:"digest"`
 	Models      int     `json:"models"`
-	// Changes compares the import with the imported prices that were in force at that time.
+	// Changes lists how this import differs from the imported prices that were in force at EffectiveAt.
 	Changes *PricesChanges `json:"changes,omitempty"`
 }
 
@@ -111,8 +111,8 @@ type PriceEdition struct {
 	// Revision is the number of the latest price revision. It is zero while old log entries are replayed, from a
 	// cluster version that had only imported prices (replay.NoPriceRevisions).
 	Revision uint64
-	// From and Until bound the span [From, Until), in Unix milliseconds. A price revision applies to the span if the
-	// revision is effective at From.
+	// From and Until bound the span [From, Until) in which these prices are in force, in Unix milliseconds. A price
+	// revision is included if it has taken effect by From.
 	From, Until int64
 }
 
@@ -138,15 +138,15 @@ type PriceRevision struct {
 	// Setting is non-nil if the revision changes a setting. Catalog, Model and Override are then unset.
 	Setting *PriceSetting `msgpack:"s,omitempty"`
 
-	// ExactNames is true if, while this revision is the latest, an imported price does not hide a built-in price that
-	// one of the call's preferred model names finds; see price.Book.ExactNamesFirst. It is false only in revisions from
-	// older releases.
+	// ExactNames is true if a built-in price wins over an imported price when the built-in price matches an earlier
+	// name in the call's list of model names; see price.Book.ExactNamesFirst. Only the latest revision's value counts.
+	// It is false only in revisions from older releases.
 	ExactNames bool `msgpack:"x,omitempty"`
-	// VendorRules is true if the AI vendors' pricing rules that are written in code apply while this revision is the
-	// latest; see price.Book.WithVendorRules. The rules apply only together with a built-in catalog.
+	// VendorRules is true if the pricing rules of AI vendors that are written in code apply; see
+	// price.Book.WithVendorRules. Only the latest revision's value counts, and the rules also need a built-in catalog.
 	VendorRules bool `msgpack:"v,omitempty"`
-	// AllVendorRules is true if the full set of the vendors' pricing rules applies. It is false in revisions from
-	// cluster version 12, which apply only the smaller set of price.Book.WithFewerVendorRules.
+	// AllVendorRules is true if all the AI vendors' pricing rules that are written in code apply. It is false in price
+	// revisions from cluster version 12, which apply only the smaller set of price.Book.WithFewerVendorRules.
 	AllVendorRules bool `msgpack:"w,omitempty"`
 }
 
@@ -162,8 +162,8 @@ type revisionDocument struct {
 	Models      int             `json:"models,omitempty"`
 }
 
-// Document returns the price revision as the audit trail records it. Document returns nil if the revision is nil, or if
-// the revision removes an override, the catalog or a setting.
+// Document returns the price revision as the audit trail records it. It returns nil if the revision is nil, or if the
+// revision removes a model's price override, the built-in catalog or a price setting.
 func (r *PriceRevision) Document() any {
 	if r != nil && r.Setting != nil {
 		return r.Setting.document()
@@ -200,7 +200,7 @@ type PriceSetting struct {
 	// RefreshURL points to the URL of a price map that the leader merges daily. An empty URL turns the refresh off.
 	RefreshURL *string `msgpack:"u,omitempty"`
 
-	// Now forces a new price revision even if RefreshURL is unchanged. The new revision starts a refresh of the prices.
+	// Now requests an immediate refresh of the prices, by forcing a new price revision even if RefreshURL is unchanged.
 	Now bool `msgpack:"n,omitempty"`
 }
 

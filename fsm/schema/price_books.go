@@ -10,8 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// PriceBooks caches the most recently used price books. Layers holds single imports and catalogs. Editions holds
-// complete books, which are stacked from those shared layers and the overrides.
+// PriceBooks caches the most recently used price books. Layers holds books of one source: a price import or a built-in
+// catalog. Editions holds complete books, each of which combines an import, a catalog and the price overrides.
 type PriceBooks struct {
 	Layers, Editions bookCache
 }

@@ -12,8 +12,8 @@ const (
 	pseudonymMark = '~'
 	// maxPseudonymDigits keeps a pseudonym's number far from overflow. A longer number is treated as ordinary text.
 	maxPseudonymDigits = 15
-	// SubjectText is used in place of a tag's name, such as end_user, for an email address or an apparent pseudonym
-	// that is found in free text and so belongs to no tag.
+	// SubjectText is a stand-in for a tag's name, such as end_user. It is used for an email address or a pseudonym that
+	// is found in free text, and so belongs to no tag.
 	SubjectText = "@"
 )
 
@@ -25,8 +25,8 @@ const ErasedText = "[erased]"
 type Pseudonyms struct {
 	// Subjects lists the names of the tags whose values get pseudonyms, in ascending order.
 	Subjects []string `msgpack:"s,omitempty"`
-	// Mixed is true if the setting replaced another setting, or was made after the account already had ledger lines.
-	// The same name may then be stored both as plain text and as a pseudonym.
+	// Mixed is true if a person's name may be stored both as plain text and as a pseudonym. That is so if this
+	// pseudonym setting replaced an earlier setting, or was made after the account already had ledger lines.
 	Mixed bool `msgpack:"m,omitempty"`
 }
 
@@ -54,8 +54,8 @@ func PseudonymNumber(value string) uint64 {
 	return number
 }
 
-// NormalValue returns the canonical spelling of a tag's value. Email addresses of members and names found in free text
-// are converted to lower case, and other values are unchanged.
+// NormalValue returns the canonical spelling of a tag's value. It converts ASCII letters to lower case if the tag is
+// the member, or if the value was found in free text (SubjectText). Other values are unchanged.
 func NormalValue(subject, value string) string {
 	if subject == SubjectMember || subject == SubjectText {
 		return modelname.Fold(value)

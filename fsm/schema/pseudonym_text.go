@@ -46,7 +46,7 @@ func (r *NameRewriter) MayHaveName(text string) bool {
 		func(subject string) bool { return strings.Contains(text, subject+":") })
 }
 
-// Text returns a free text with each person's name replaced.
+// Text returns text with each person's name in it replaced by the result of r.Replace.
 func (r *NameRewriter) Text(text string) string {
 	if !r.MayHaveName(text) {
 		return text
@@ -65,7 +65,8 @@ func (r *NameRewriter) Text(text string) string {
 	})
 }
 
-// pair replaces the name in a whole "tag:value" string, where the value may contain any character.
+// pair replaces the person's name in a string that is a single "tag:value", whose value may contain any character. If
+// the tag is not in r.Subjects, the string is treated as free text.
 func (r *NameRewriter) pair(pair string) string {
 	if subject, value, _ := strings.Cut(pair, ":"); value != "" && slices.Contains(r.Subjects, subject) {
 		return subject + ":" + r.Replace(subject, value)
@@ -105,7 +106,8 @@ func (r *NameRewriter) Alert(a *Alert) *Alert {
 // that holds the enclosing object. Both names are empty if the string is itself a field name. Unchanged strings keep
 // their exact bytes.
 func MapStrings(doc []byte, replace func(parent, field, text string) string) (mapped []byte) {
-	// fields is a stack with the latest field name of each open object. Two empty names pad the bottom of the stack.
+	// fields is a stack with the latest field name of each open JSON object. It starts with two empty names, so that
+	// the top two elements always exist.
 	fields := []string{"", ""}
 	for i := 0; i < len(doc); i++ {
 		switch c := doc[i]; {

@@ -23,16 +23,16 @@ type Hold struct {
 	// grow the reservation. Both are copied to the stored Reservation.
 	Caller string `msgpack:"c,omitempty"`
 	Step   uint32 `msgpack:"s,omitempty"`
-	// Change is a random ID of this change to the reservation. If Change is 0, the Hold can create the stored
-	// reservation, but cannot change it.
+	// Change is a random ID of the change that this request makes to the reservation. A request whose Change is 0 can
+	// create the stored reservation, but cannot change it.
 	Change uint64 `msgpack:"h,omitempty"`
-	// After is the ID of the reservation's latest change when the sender computed this Hold. Comparing the ID keeps one
-	// of two concurrent changes from overwriting the other (invariant INV8 in docs/contributing/glossary.md).
+	// After is the ID of the reservation's latest change that the sender knew of when it built this request. The ID
+	// keeps concurrent changes from overwriting each other (invariant INV8 in docs/contributing/glossary.md).
 	After uint64 `msgpack:"f,omitempty"`
-	// Undoes is the ID of a change to take back, because the client was told that the change had failed. The failed
-	// change was computed from the state that After names, and may not have been applied yet. Amounts then lists the
-	// amounts from before the failed change, which may be lower than the stored amounts. A Hold that lowers the amounts
-	// only because its call needs less sets Undoes to its own Change.
+	// Undoes is the ID of an earlier change to the reservation that this request takes back, because the client was
+	// told that the change had failed. That change may not have been applied yet. After then names the state before
+	// that change, and Amounts lists that state's amounts, which may be lower than the stored amounts. A request that
+	// only lowers the amounts, because its call needs less, sets Undoes to its own Change.
 	Undoes uint64 `msgpack:"u,omitempty"`
 }
 
@@ -64,8 +64,8 @@ type HoldAmount struct {
 	Budget lease.BudgetKey `msgpack:"b"`
 	// Total is the whole amount that the reservation should set aside, and not an increase.
 	Total int64 `msgpack:"t"`
-	// Own is the part of Total that the sender has already reserved on its lease. That part moves out of the lease when
-	// the reservation is first stored, and is ignored afterwards.
+	// Own is the part of Total that the sending node has already set aside from its own lease. The amount moves from
+	// the lease to the reservation when the reservation is first stored. Own is ignored in later requests.
 	Own int64 `msgpack:"o,omitempty"`
 }
 
@@ -75,7 +75,7 @@ type Reservation struct {
 	// ID and Account identify the reservation.
 	ID      string `msgpack:"i"`
 	Account string `msgpack:"a"`
-	// Node is the node whose Hold created the stored reservation.
+	// Node is the node that first asked, with a Hold, to put the reservation into the replicated state.
 	Node lease.NodeNum `msgpack:"n"`
 	// Expires is when the reservation expires, in Unix milliseconds.
 	Expires int64 `msgpack:"x"`
@@ -90,7 +90,7 @@ type Reservation struct {
 	Step uint32 `msgpack:"s,omitempty"`
 	// Change is the ID of the latest change that a Hold has applied to the reservation.
 	Change uint64 `msgpack:"g,omitempty"`
-	// Lapsed is true if the reservation has expired, but keeps its amounts until the charge for the expiry is settled.
+	// Lapsed is true if the reservation has expired and is to be charged. It keeps its amounts until it is settled.
 	Lapsed bool `msgpack:"l,omitempty"`
 
 	// Admitted is when the call was admitted, in Unix milliseconds. That time decides which credit grants pay for the

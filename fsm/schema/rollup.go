@@ -31,8 +31,8 @@ type Rollup struct {
 	// Events is the number of events that were summed.
 	Events int64
 	Sums   []RollupSum
-	// Last is the time of the latest event, in Unix milliseconds. It is 0 except in rollups of lines whose cost is in
-	// doubt or unpriced, and in the rows that record a key's or a member's latest call.
+	// Last is the time of the latest summed event, in Unix milliseconds. Only two kinds of rollup set it: sums of
+	// events with an uncertain cost or no price, and records of an API key's or a member's latest call.
 	Last int64
 
 	// isScratch is true if the rollup does not copy the metric names (capabilities) of the usage that is added to it,

@@ -20,8 +20,9 @@ import (
 // for the lost lines that LedgerMark.Gap records. The first line that is added to the breakdowns sets BrokenDown, and
 // fsm.BreakDownLines lowers BrokenDown by adding earlier lines (fsm/ledger_rollup_rebuild.go).
 
-// The bytes in a rollup's key that say how a breakdown divides usage, such as by provider. The key goes on to name the
-// entity or member whose usage is divided, then an escaped NUL, and then the provider or other item.
+// The dimensions of breakdowns, which are usage sums within one entity or member, such as a team's usage by provider.
+// Each constant is the byte that stands for the dimension in a rollup's key. Later in the key come the entity or
+// member, an escaped NUL, and the item, such as the provider.
 const (
 	DimProvider  = 'p'
 	DimMemberIn  = 'n'
@@ -41,8 +42,8 @@ const KeyIDPrefix = "key_"
 // member, the provider, the API key and the session.
 type RollupOrigin struct{ Member, Provider, SharedKey, ChildKey, Session string }
 
-// RollupOriginOf returns the properties of an event by which usage is subdivided. ChildKey is the event's API key if
-// that key is not among the entities in Event.Chain. Session is set only for an event with a member.
+// RollupOriginOf returns the properties of an event by which reports subdivide usage. The result's ChildKey is the
+// event's API key, unless that key is in Event.Chain. The result's Session is set only for an event with a member.
 func RollupOriginOf(e *Event) RollupOrigin {
 	o := RollupOrigin{Member: e.Member, Provider: e.Metadata[MetadataProvider], SharedKey: e.SharedKey()}
 	if !slices.Contains(e.Chain, e.Key) {
@@ -54,9 +55,9 @@ func RollupOriginOf(e *Event) RollupOrigin {
 	return o
 }
 
-// EachBreakdown calls f with the name of each rollup that subdivides an event's usage: by session within the member,
-// and by provider, member or shared key within each entity of chain that is not an API key. chain lists the event's
-// entities and their ancestors.
+// EachBreakdown calls f with the name of each breakdown (a sum such as a team's usage by provider) that an event adds
+// to. A member's usage is divided by session. An entity's usage is divided by provider, by SharedKey and, except at the
+// account's root, by member. chain lists the event's entities and their ancestors; its API keys are skipped.
 func (o RollupOrigin) EachBreakdown(account string, chain []string, model string, f func(RollupName)) {
 	if o.Session != "" {
 		f(RollupName{DimSessionOf, o.Member, o.Session, model})
@@ -74,7 +75,8 @@ func (o RollupOrigin) EachBreakdown(account string, chain []string, model string
 	})
 }
 
-// EachPlace calls f once with each distinct entity in chain, except API keys, whose usage is not subdivided.
+// EachPlace calls f once with each distinct entity in chain that is not an API key. Reports subdivide the usage of
+// these entities, for example by provider.
 func EachPlace(chain []string, f func(place string)) {
 	for i, id := range chain {
 		if HasBreakdowns(id) && slices.Index(chain, id) == i {

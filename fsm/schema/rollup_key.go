@@ -29,7 +29,7 @@ const (
 // MinuteMS is one minute in milliseconds.
 const MinuteMS = 60_000
 
-// Buckets lists the lengths of time by which stored rollups sum usage. Code stands for the length in a rollup's key.
+// Buckets lists the lengths of time by which stored usage is summed. Code is a length's byte in a rollup's key.
 var Buckets = [...]struct {
 	Bucket Bucket
 	Code   byte
@@ -64,7 +64,8 @@ func BucketCode(bucket Bucket) (byte, error) {
 	return 0, Invalid("bucket", "Usage cannot be summed by %q. Choose hour, day or month.", bucket)
 }
 
-// The dimensions by which usage is summed, as bytes in a rollup's key.
+// The dimensions of rollups. A dimension is a property by which usage is grouped and summed, such as the member. Each
+// constant is the byte that stands for the dimension in a rollup's key.
 const (
 	DimEntity  = 'e'
 	DimType    = 't'

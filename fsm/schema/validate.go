@@ -41,8 +41,8 @@ const (
 	// MaxWrittenBudgets is the most budgets that users may create for one entity, or for one value of a tag. Budgets
 	// that defaults and policies generate do not count. Imported or already stored data may exceed this limit.
 	MaxWrittenBudgets = 1_000
-	// DefaultShares is the default of Settings.Shares. That setting is the number of nodes for which leases are sized,
-	// whatever the cluster's real size.
+	// DefaultShares is the default of Settings.Shares, the number of nodes that the cluster assumes when it computes
+	// the size of a lease. The setting does not follow the cluster's real size.
 	DefaultShares = 5
 )
 
@@ -60,8 +60,8 @@ const (
 	// MinReserveTTL and MaxReserveTTL bound the time to live of a reservation.
 	MinReserveTTL = time.Second
 	MaxReserveTTL = 48 * time.Hour
-	// MaxLeasedTTL bounds the time to live of a reservation that is not replicated, so that only its own node knows it.
-	// Only old releases (replay.NoRows) kept such reservations for that long; today's bound is MaxLocalTTL.
+	// MaxLeasedTTL is the longest time to live that any release has allowed for a reservation that is not replicated.
+	// Recovery from lost data assumes this bound. New reservations of that kind have the lower bound MaxLocalTTL.
 	MaxLeasedTTL = time.Hour
 )
 
@@ -172,7 +172,7 @@ func (f *Faults) Err() *Error {
 		return nil
 	}
 	var e *Error
-	// These messages skip the first argument, the field's name. It is passed because old releases' wording uses it.
+	// The formats below do not print first.Field. It is passed because the wording of old releases prints it.
 	first := f.fields[0]
 	switch others := len(f.fields) - 1 + f.more; others {
 	case 0:

@@ -15,12 +15,12 @@ const (
 	Version4          // added replicated reservations, budgets that stop leasing when low, batches and imported keys
 	Version5          // let any node manage a replicated reservation
 	Version6          // added the write-off of lost ledger segments, and strict policies
-	Version7          // let members be moved, and recorded who bound a policy
+	Version7          // let members be moved, and recorded who attached a policy
 	Version8          // added presets, fallback prices, smaller leases and the replacement of nodes
 	Version9          // adopted release 2026f of the time zone database
 	Version10         // added prices with dates, and credits that are charged by a call's estimated cost
-	Version11         // added reservations up to an output limit, and the price of cached audio
-	Version12         // made tokens, roles and keys end together with whatever granted them
+	Version11         // added reservations that cover a call's output limit, and the price of cached audio
+	Version12         // made access end with its source: a token with its owner, a key with its member's role
 	Version13         // gave every account safe defaults
 	Version14         // has the same formats as version 13 so far
 

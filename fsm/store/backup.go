@@ -54,7 +54,7 @@ func (b *BackupWriter) WriteState(source SnapshotSource) (index uint64, err erro
 func (b *BackupWriter) WriteSegments(ctx context.Context, segments *segment.Dir) error {
 	for i := range b.files {
 		err := segments.Export(ctx, &b.files[i], b.compressor)
-		// Export writes no byte of a lost file, so the marker can take the file's place.
+		// If the segment file is lost, Export has written nothing, so write lostMarker where the file would be.
 		if errors.Is(err, segment.ErrLost) {
 			_, err = io.WriteString(b.compressor, lostMarker)
 		}
@@ -78,8 +78,9 @@ type BackupOrigin struct {
 	Stored []string
 }
 
-// note records the cluster's identity or the location of a scheduled backup, if one key and value of a snapshot hold
-// the cluster's settings or a relevant audit entry. It relies on receiving the audit entries oldest first.
+// note inspects one key and value of a snapshot. From the cluster's settings it records the cluster's identity, and
+// from the audit entries the locations of scheduled backups since the last restore. Audit entries must come oldest
+// first.
 func (o *BackupOrigin) note(key, value []byte) error {
 	if bytes.Equal(key, schema.KeySettings) {
 		var s schema.Settings
@@ -270,7 +271,8 @@ func newCompressor(w io.Writer) (*zstd.Encoder, error) {
 // segmentList collects the segment files that a snapshot lists, which are the files that follow it in a backup.
 type segmentList []segment.File
 
-// note adds a file to the list if the key and value describe a segment that was not written off as lost for good.
+// note adds a segment's file to the list if key and value are the segment's record in a snapshot. It skips a segment
+// that was written off as permanently lost.
 func (l *segmentList) note(key, value []byte) error {
 	if len(key) == 0 || key[0] != schema.TableSegment {
 		return nil

@@ -89,7 +89,7 @@ func debris(name string) bool {
 // NextName returns the name of the store that follows the named store, such as store-000002 for store-000001.
 func NextName(name string) string {
 	var n int
-	// The scan cannot fail, because readCurrent has validated the store's name.
+	// Sscanf cannot fail, because readCurrent has validated the store's name.
 	_, _ = fmt.Sscanf(name, storePattern, &n)
 	return fmt.Sprintf(storePattern, n+1)
 }

@@ -55,13 +55,13 @@ type AppliedMark struct {
 	Index, Term uint64
 	// Sum is the running checksum of the state after the last applied entry.
 	Sum uint64
-	// Now is the time of the replicated log's clock, in Unix milliseconds.
+	// Now is the cluster's time as of the last applied log entry, in Unix milliseconds.
 	Now int64
 }
 
 const appliedMarkSize = 32
 
-// Value encodes the mark as the value for schema.KeyApplied.
+// Value encodes the store's position in the Raft log, for storing under schema.KeyApplied.
 func (a AppliedMark) Value() []byte {
 	v := make([]byte, 0, appliedMarkSize)
 	for _, n := range []uint64{a.Index, a.Term, a.Sum, uint64(a.Now)} {

@@ -155,7 +155,7 @@ func (s *Store) UnlessFailed(work func() error) error {
 	if err := s.fail.Err(); !errors.Is(err, ErrClosed) {
 		return err
 	}
-	// The wait ended because the state machine was closed. The store has not failed, so work will still return.
+	// fail.Ended fired because the state machine was closed, not because the store failed. So work will still return.
 	return <-done
 }
 
