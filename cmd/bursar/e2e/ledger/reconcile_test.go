@@ -100,7 +100,7 @@ func billedEvents(now time.Time, zones []*time.Location) (all []client.Event) {
 func TestReconcileIsExactInEveryTimeZone(t *testing.T) {
 	e2e.NotShort(t)
 	t.Parallel()
-	c := e2e.StartCluster(t, 1, nil)
+	c := e2e.StartCluster(t, 1, e2e.WithPrices)
 	c.Put(0, "/v1/entity-types", client.EntityTypes{EntityTypes: []client.EntityType{{ID: "team"}}})
 	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme", Timezone: "Asia/Kathmandu"})
 	c.Put(0, "/v1/accounts/"+e2e.Account+"/entities", client.Entities{Entities: []client.Entity{{ID: "team", Type: "team"}}})

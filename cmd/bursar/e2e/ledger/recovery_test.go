@@ -61,6 +61,7 @@ func (r *recovery) start(t *testing.T, masterKey byte, restore ...string) (said 
 	}
 	r.gateway = e2e.Loopback(e2e.FreePorts(t, 1))
 	r.Cluster = e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.NeedsPrices = true
 		n.ExtraArgs = []string{"--master-key-file", keyFile, "--gateway-addr", r.gateway, "--outbound-allow", "127.0.0.1/32", "--smtp-url", r.smtp, "--mail-from", "bursar@acme.test"}
 		if restore != nil {
 			said = (&e2e.Cluster{T: t}).Must(append([]string{"restore", "--node-id", n.Name, "--data-dir", n.Dir, "--in-doubt", "free"}, restore...)...)

@@ -66,7 +66,7 @@ func startNginx(c *e2e.Cluster, token, behind string) string {
 func TestNginxAsksBeforeItPassesARequestOn(t *testing.T) {
 	e2e.NotShort(t)
 	t.Parallel()
-	c := e2e.StartCluster(t, 3, nil)
+	c := e2e.StartCluster(t, 3, e2e.WithPrices)
 	c.MakeTeam("team", 1_000_000)
 	var passed atomic.Int64
 	var seen atomic.Value // what stands behind nginx saw last

@@ -65,7 +65,7 @@ func examplesIn(t *testing.T, language string) (all []example) {
 func TestEveryExampleStopsAtADollarBudgetAndRecordsWhatItUsed(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
-	cluster := e2e.StartCluster(t, 1, nil)
+	cluster := e2e.StartCluster(t, 1, e2e.WithPrices)
 	cluster.MustBursar(0, "prices", "set", "gpt-4o", "--in", "2.5", "--out", "10")
 	setup := client.Setup{Account: "acme", AccountName: "Acme", Email: "olga@acme.test", Password: "correct horse battery staple"}
 	if err := cluster.Insist(http.MethodPost, "http://"+cluster.Nodes[0].Admin+"/v1/setup", setup, nil); err != nil {

@@ -16,7 +16,7 @@ import (
 func TestAFixedPriceReachesTheLedger(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
-	cluster := e2e.StartCluster(t, 1, nil)
+	cluster := e2e.StartCluster(t, 1, e2e.WithPrices)
 	cluster.MustBursar(0, "prices", "set", "gpt-4o", "--in", "2.5", "--out", "10")
 	cluster.MustBursar(0, "metric", "set", "credits", "--unit", "credit", "--per-usd", "1000")
 	cluster.MustBursar(0, "metric", "set", "points", "--unit", "point")
