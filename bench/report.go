@@ -3,10 +3,10 @@ package bench
 import (
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"text/tabwriter"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Report is what a replay came to.
@@ -76,7 +76,7 @@ func writeBehind(w io.Writer, behind time.Duration) {
 	}
 }
 
-func sortedKeys(m map[string]int) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys(m map[string]int) []string { return sorting.Keys(m) }
 
 func (p *Proof) writeText(w io.Writer) {
 	fmt.Fprint(w, "\nproof\ttrace\tledger\tbalances\t\n")

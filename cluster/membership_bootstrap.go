@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: two clusters, each sure to be the only one. Raft prevents that once every node agrees
@@ -44,7 +45,7 @@ func (n *Node) tryForm(found []*introduction, asked int) {
 	for _, m := range mates {
 		names = append(names, m.Name)
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	n.join.mu.Lock()
 	n.join.sees = names
 	n.join.mu.Unlock()
@@ -179,7 +180,7 @@ func (n *Node) promise(from peer.Caller, r *formRequest) error {
 	for _, s := range r.Servers {
 		names = append(names, s.Name)
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	switch {
 	case !n.fresh():
 		return errors.New("this node has raft state")

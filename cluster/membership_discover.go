@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -274,7 +275,7 @@ func (n *Node) addresses() []string {
 		all = append(all, addr)
 	}
 	n.join.mu.Unlock()
-	slices.Sort(all)
+	sorting.Strings(all)
 	all = slices.Compact(all)
 	return slices.DeleteFunc(all, func(a string) bool { return a == "" || a == n.port.Advertise || a == n.cfg.PeerAddr })
 }

@@ -129,7 +129,9 @@ func (s *scrub) complete(step ScrubStep) (finished bool) {
 		if err == nil || s.node.ctx.Err() != nil {
 			return err == nil
 		}
-		overtaken := func() bool { return time.Since(began) >= scrubPatience && s.node.readScrubs().Requested > s.through }
+		overtaken := func() bool {
+			return time.Since(began) >= scrubPatience && s.node.readScrubs().Requested > s.through
+		}
 		if time.Since(began) >= maxScrubRetry || overtaken() {
 			s.node.log.Warn("deleted data is still on this node's disk", "in", step.Files, "error", err)
 		}

@@ -3,7 +3,6 @@ package enforcer
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // This file keeps INV5 of package fsm: no call of a spender that is behind its defaults is decided.
@@ -142,7 +142,7 @@ func (errBehind) Error() string { return "default budgets are still to be set up
 // awaitDefaultsOf is awaitDefaults for events. It reports whether all their spenders were seen to.
 func (e *Enforcer) awaitDefaultsOf(ctx context.Context, spenders map[string][]schema.Spender) bool {
 	var batches []*spenderBatch
-	for _, account := range slices.Sorted(maps.Keys(spenders)) {
+	for _, account := range sorting.Keys(spenders) {
 		batches = append(batches, e.applyDefaults(account, spenders[account])...)
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.c.CheckWait)

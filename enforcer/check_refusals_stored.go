@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -106,7 +107,7 @@ func (x *Refusal) places() []string {
 	if x.DeniedBy != nil {
 		all = append(all, x.DeniedBy.Assignment.Entity)
 	}
-	slices.Sort(all)
+	sorting.Strings(all)
 	return slices.DeleteFunc(slices.Compact(all), func(id string) bool { return id == "" })
 }
 

@@ -98,7 +98,8 @@ func (sc *scratch) spelling(e *Enforcer, ap *accountPlans, name string) (id stri
 	lower := string(sc.name)
 	e.m.View(func(v *fsm.View) {
 		id = v.Spelling(ap.id, lower)
-		lookUpOrAdd(ap.spellings, lower, nil).Store(new(id)) // under the view, so that a later forgetEntity cannot come first
+		// Store under the view, so that a later forgetEntity cannot come first.
+		lookUpOrAdd(ap.spellings, lower, nil).Store(new(id))
 	})
 	return id
 }

@@ -6,12 +6,12 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // CanonicalHash identifies the content of an event as its sender sent it. Two events with the same
@@ -44,7 +44,7 @@ func CanonicalHash(ev *schema.Event, given bool) [32]byte {
 	for name := range ev.Metadata {
 		names = append(names, name)
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	for _, k := range names {
 		b = appendSized(b, k)
 		b = appendSized(b, ev.Metadata[k])

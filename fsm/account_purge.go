@@ -120,7 +120,9 @@ func sift[T any](p *Purge, skip int, lower, upper []byte, forget func(p *Purge, 
 }
 
 // siftAny is the part of sift that is compiled only once.
-func (p *Purge) siftAny(skip int, lower, upper []byte, newRow func() any, forget func(key string, row any) bool) (finished bool) {
+func (p *Purge) siftAny(
+	skip int, lower, upper []byte, newRow func() any, forget func(key string, row any) bool,
+) (finished bool) {
 	if p.deletion.After != nil {
 		lower = schema.KeyAfter(p.deletion.After)
 	}

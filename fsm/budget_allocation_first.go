@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A pool's first allocation turns its guarantee on. A pool that has allocations has either Guarantee or NoGuarantee, and
@@ -104,7 +105,7 @@ func (t *txn) guaranteeNewPools(tn *accountState, entity string) {
 
 // markUnguaranteedPools has the stored pools that have allocations and no guarantee stay without one.
 func (t *txn) markUnguaranteedPools() {
-	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
+	for _, account := range sorting.Keys(t.s.accounts) {
 		tn, meters := t.s.accounts[account], map[schema.Meter]bool{}
 		if tn.purging {
 			continue

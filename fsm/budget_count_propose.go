@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // How long the proposer of a command counts. The leader finishes what is left.
@@ -169,7 +170,7 @@ func (v *View) Uncounted(from uint64, upTo schema.BackfillState) (all []ApplyDef
 		sum := v.s.backfillOf(r)
 		byAccount[r.account()][sum.Spender()] = true
 	}
-	for _, account := range slices.Sorted(maps.Keys(byAccount)) {
+	for _, account := range sorting.Keys(byAccount) {
 		all = append(all, ApplyDefaults{Account: account, Spenders: slices.SortedFunc(maps.Keys(byAccount[account]), compareSpenders)})
 	}
 	return all

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // PutDefault creates or replaces a default.
@@ -219,7 +220,7 @@ func (tn *accountState) fewValues(k schema.PoolKey) (all []schema.Spender, areFe
 	if len(values) > schema.MaxBulk {
 		return nil, false
 	}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
+	for _, key := range sorting.Keys(values) {
 		all = append(all, schema.Spender{Entity: k.Entity, Subject: values[key].subject})
 	}
 	return all, true

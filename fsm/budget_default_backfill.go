@@ -1,12 +1,12 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A default with Backfill gives budgets that count their period; see budget_count.go. This file says which of them do, and
@@ -30,9 +30,9 @@ func (s *state) backfills(d *schema.Default, b *schema.Assignment) bool {
 // backfillSubjectDefaults gives Backfill to the stored defaults of subjects, which could not have it. Their stored budgets
 // keep their counts.
 func (t *txn) backfillSubjectDefaults() {
-	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
+	for _, account := range sorting.Keys(t.s.accounts) {
 		tn := t.s.accounts[account]
-		for _, id := range slices.Sorted(maps.Keys(tn.defaults.byID)) {
+		for _, id := range sorting.Keys(tn.defaults.byID) {
 			old := tn.defaults.byID[id]
 			if old.Subject == "" {
 				continue

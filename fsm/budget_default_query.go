@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/store"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // changeLog says below which entities the latest entries may have left spenders behind. It is not replicated.
@@ -75,10 +76,10 @@ func (m *Machine) TidyBelow(account string, tops []string, now int64, commit fun
 		return m.Tidy(account, now, commit)
 	}
 	var entities []string
-	for _, top := range slices.Compact(slices.Sorted(slices.Values(tops))) {
+	for _, top := range slices.Compact(sorting.Collect(slices.Values(tops))) {
 		entities = append(entities, m.Subtree(account, top)...)
 	}
-	slices.Sort(entities)
+	sorting.Strings(entities)
 	for some := range slices.Chunk(slices.Compact(entities), MaxSpenders) {
 		var behind []schema.Spender
 		var withValues []string

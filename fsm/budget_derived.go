@@ -2,13 +2,13 @@ package fsm
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // checkDerivations also gives each item the derivation that it is to have: one that says nothing keeps its own.
@@ -70,7 +70,7 @@ func (t *txn) followCost(x *correction) {
 	}
 	e := x.event
 	metadata := t.withMissingRates(&e.line.Event)
-	for _, name := range slices.Sorted(maps.Keys(metadata)) {
+	for _, name := range sorting.Keys(metadata) {
 		id, derived := strings.CutPrefix(name, schema.MetadataRate)
 		c := t.s.caps[id]
 		if !derived || c == nil || c.Builtin || x.c.Kind == schema.KindVoid || schema.HasCapability(x.c.Usage, id) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // MaxFeatureRates bounds the features that have a price in one capability.
@@ -54,7 +55,7 @@ func (t *txn) checkFeatures(f *schema.Faults, items []schema.Capability, put map
 		}
 	}
 	withPrices := 0
-	for _, id := range slices.Sorted(maps.Keys(after)) {
+	for _, id := range sorting.Keys(after) {
 		rates := after[id].Features.Now()
 		withPrices += min(len(rates), 1)
 		for _, rate := range rates {

@@ -1,13 +1,13 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A provider's budget is that of one value of SubjectProvider. It decides where calls go, so only an account's root has one.
@@ -51,7 +51,7 @@ func (x *Txn) DeleteProviderBudgets(account, id string, hasNamesake func(account
 	t := x.t
 	accounts := []string{account}
 	if account == "" {
-		accounts = slices.Sorted(maps.Keys(t.s.accounts))
+		accounts = sorting.Keys(t.s.accounts)
 	}
 	for _, name := range accounts {
 		tn := t.s.accounts[name]
@@ -143,9 +143,9 @@ func (t *txn) checkRelievesNoOperator(x *correction) *schema.Error {
 
 // markOperatorsCaps gives the operator those caps at shared providers that a token of all accounts has written last.
 func (t *txn) markOperatorsCaps() {
-	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
+	for _, account := range sorting.Keys(t.s.accounts) {
 		tn := t.s.accounts[account]
-		for _, subject := range slices.Sorted(maps.Keys(tn.pools[schema.PoolKey{Entity: account, Name: schema.SubjectProvider}])) {
+		for _, subject := range sorting.Keys(tn.pools[schema.PoolKey{Entity: account, Name: schema.SubjectProvider}]) {
 			for r := range tn.records(schema.Spender{Entity: account, Subject: subject}) {
 				a := t.s.assignment(r)
 				if a.Default != "" || !t.s.isAtSharedProvider(a) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A value of a subject exists while it has assignments. One that is idle is forgotten.
@@ -239,7 +240,7 @@ func (v *View) SubjectNames(account, entity string) (names []string) {
 			names = append(names, d.Subject)
 		}
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	return slices.Compact(names)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a budget that moves to another billing day is replaced by one with a new number. Lines, running calls and events
@@ -135,7 +136,7 @@ func (t *txn) moveRows(from lease.BudgetKey, to *cachedBudget) {
 			ids = append(ids, id)
 		}
 	}
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	for _, id := range ids {
 		row := new(*t.s.reservations[id])
 		amount := row.Of(from)

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a budget that a member has at a team stops applying when they leave it. So what was set there for them
@@ -54,7 +55,7 @@ func (t *txn) carryBudgets(tn *accountState, m *MemberMove, from []string) *sche
 			r.gained = gained
 		}
 	}
-	slices.Sort(left)
+	sorting.Strings(left)
 	r.left = r.budgetsAt(slices.Compact(left)...)
 	if err := r.plan(); err != nil {
 		return err

@@ -3,11 +3,11 @@ package fsm
 import (
 	"cmp"
 	"hash/fnv"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a sync is many writes, of which each depends on those before it, and a rejection must leave nothing. So
@@ -92,7 +92,7 @@ func (tn *accountState) syncDigest(c *SyncEntities) uint64 {
 			}
 			line = line[:0]
 			add(e.ID, e.Parent, e.Name, e.ArchivedBy)
-			for _, key := range slices.Sorted(maps.Keys(e.Metadata)) {
+			for _, key := range sorting.Keys(e.Metadata) {
 				add(key, e.Metadata[key])
 			}
 			hash.Write(line)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Sync states the tree below an entity. See client.Sync.
@@ -193,7 +194,7 @@ func (p *syncPlanner) compare(plan *SyncPlan) {
 		}
 	}
 	for _, ids := range [][]string{plan.Created, plan.Updated, plan.Moved, plan.Restored} {
-		slices.Sort(ids)
+		sorting.Strings(ids)
 	}
 }
 
@@ -274,7 +275,7 @@ func (p *syncPlanner) findMissing(plan *SyncPlan) {
 			return true
 		})
 	}
-	slices.Sort(plan.Missing)
+	sorting.Strings(plan.Missing)
 	plan.Missing = slices.Compact(plan.Missing) // one taken entity may be below another
 	for _, id := range plan.Missing {
 		_, goesAlong := slices.BinarySearch(plan.Missing, p.stored(id).Parent)

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: if Ann@x.test and ann@x.test were two end users, a change of case would get a fresh budget.
@@ -30,7 +31,7 @@ func (c *capitalized) set(subject string, hasBudgets bool) {
 	all := slices.DeleteFunc((*c)[folded], func(other string) bool { return other == subject })
 	if hasBudgets {
 		all = append(all, subject)
-		slices.Sort(all)
+		sorting.Strings(all)
 	}
 	switch {
 	case len(all) == 0:
@@ -103,7 +104,7 @@ func (x *Erasure) spellingsToErase(tn *accountState) []string {
 		}
 	}
 	follow(nil)
-	slices.Sort(all)
+	sorting.Strings(all)
 	all = slices.Compact(all)
 	slices.Reverse(all) // capitals sort first
 	return all

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The state has the IDs of recent events. Older IDs leave it (ForgetEvents), and are found in the segments.
@@ -140,7 +141,7 @@ func (m *Machine) NextForget(ctx context.Context, account string, now, windowMS 
 			return nil
 		})
 		if err == nil {
-			slices.Sort(c.IDs)
+			sorting.Strings(c.IDs)
 			due = c
 		}
 		return err

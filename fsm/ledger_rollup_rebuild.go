@@ -3,12 +3,11 @@ package fsm
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Lines that were written under replay.NoBreakdowns are in no breakdown. The leader adds them up, the newest first, and proposes the sums
@@ -122,7 +121,7 @@ func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines ui
 	if err != nil {
 		return nil, err
 	}
-	for _, key := range slices.Sorted(maps.Keys(p.open)) {
+	for _, key := range sorting.Keys(p.open) {
 		s := p.open[key]
 		s.Rollup = s.sum.Append(nil)
 		p.Sums = append(p.Sums, s.SumOfHour)

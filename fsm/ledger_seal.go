@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Sealing moves an account's lines out of the replicated state into segment files, in two steps:
@@ -126,7 +125,7 @@ func (t *txn) deleteIndexRows(tn *accountState, after, through uint64) error {
 			})
 			return true, nil
 		})
-	for _, row := range slices.Sorted(maps.Keys(rows)) {
+	for _, row := range sorting.Keys(rows) {
 		t.del([]byte(row))
 	}
 	return err

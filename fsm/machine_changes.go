@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Observer is told what a batch of log entries changed. The apply goroutine calls it after the
@@ -147,7 +148,7 @@ func (p *pending) dropOutdated() {
 func (p *pending) finish(index uint64) *Changes {
 	c := &p.c
 	c.Index = index
-	slices.Sort(c.Config)
+	sorting.Strings(c.Config)
 	c.Config = slices.Compact(c.Config)
 	slices.SortFunc(c.Tree, func(a, b schema.EntityID) int {
 		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID))

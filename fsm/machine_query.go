@@ -2,11 +2,11 @@ package fsm
 
 import (
 	"encoding/binary"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Queries read the store page by page, in key order. Each page is one consistent point. after is
@@ -83,7 +83,7 @@ func (m *Machine) ListCapabilities(after string, limit int) (items []schema.Capa
 		return nil, "", err
 	}
 	limit = ledger.PageSize(limit)
-	for _, id := range slices.Sorted(maps.Keys(caps)) {
+	for _, id := range sorting.Keys(caps) {
 		if id <= after {
 			continue
 		}

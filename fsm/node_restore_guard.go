@@ -1,10 +1,10 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a backup has the intentions of its day. An account was undeleted since, or a retention lengthened, and the
@@ -37,7 +37,7 @@ func (t *txn) applyGuardRestore(c GuardRestore) *schema.Error {
 		t.discardSecrets()
 	}
 	t.restartGracePeriods()
-	for _, id := range slices.Sorted(maps.Keys(t.s.retained)) {
+	for _, id := range sorting.Keys(t.s.retained) {
 		tn := t.s.accounts[id]
 		paused := tn.mark.Retention
 		paused.Paused = true
@@ -61,7 +61,7 @@ func (t *txn) restartGracePeriods() {
 // PausedRetentions returns the accounts whose retention a restore has paused, in order.
 func (v *View) PausedRetentions() []string {
 	all := slices.DeleteFunc(v.RetentionDue(), func(id string) bool { return !v.s.accounts[id].mark.Retention.Paused })
-	slices.Sort(all)
+	sorting.Strings(all)
 	return all
 }
 

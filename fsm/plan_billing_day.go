@@ -1,12 +1,12 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A customer has one billing day. A monthly budget without an anchor that a default or a policy gives
@@ -181,9 +181,9 @@ func (t *txn) changeDay(tn *accountState, top string, from schema.Cadence, at in
 // spendersAt returns an entity and the values of its subjects.
 func (tn *accountState) spendersAt(entity string) []schema.Spender {
 	all := []schema.Spender{{Entity: entity}}
-	for _, name := range slices.Sorted(slices.Values(tn.poolNames[entity])) {
+	for _, name := range sorting.Collect(slices.Values(tn.poolNames[entity])) {
 		values := tn.pools[schema.Spender{Entity: entity, Subject: name + ":"}.Pool()]
-		for _, key := range slices.Sorted(maps.Keys(values)) {
+		for _, key := range sorting.Keys(values) {
 			all = append(all, schema.Spender{Entity: entity, Subject: values[key].subject})
 		}
 	}

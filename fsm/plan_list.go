@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/credit"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/store"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // An account's closed periods have an index in the order of closing, from which a vendor catches up on lost webhooks.
@@ -24,7 +24,7 @@ const maxListedPerEntry = 2_000
 // listOlderPeriods adds the rows of replay.PeriodsCloseAtOnce to the index, from a key on, and notes where to go on.
 func (t *txn) listOlderPeriods(from []byte) {
 	read, next := 0, ""
-	for _, account := range slices.Sorted(maps.Keys(t.s.accounts)) {
+	for _, account := range sorting.Keys(t.s.accounts) {
 		prefix, upper := schema.PrefixRange(schema.AllClosedPeriodsPrefix(account))
 		lower := slices.MaxFunc([][]byte{prefix, from}, bytes.Compare)
 		if next != "" || bytes.Compare(lower, upper) >= 0 || t.s.accounts[account].purging {

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/store"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Erase removes a name from everything that can change, in one entry: the rows of its pseudonym, its budgets, and
@@ -236,7 +237,7 @@ var ErrCallsUnderWay = schema.Conflict("This person still has calls in progress.
 
 func (x *Erasure) planBudgets(tn *accountState, value string) *schema.Error {
 	held, pair := x.s.heldAssignments(), x.Subject+":"+value
-	for _, entity := range slices.Sorted(maps.Keys(tn.poolNames)) {
+	for _, entity := range sorting.Keys(tn.poolNames) {
 		for r := range tn.records(schema.Spender{Entity: entity, Subject: pair}) {
 			if held[r.num] {
 				return ErrCallsUnderWay
@@ -323,7 +324,7 @@ func (x *Erasure) planRaises(tn *accountState) {
 }
 
 func (x *Erasure) planTokens() {
-	for _, id := range slices.Sorted(maps.Keys(x.s.tokenIDs)) {
+	for _, id := range sorting.Keys(x.s.tokenIDs) {
 		if k := *x.s.tokenIDs[id]; k.Account == x.Account && x.Mentions(k.Name) {
 			x.Remove("tokens", func(t *Txn) {
 				k.Name = x.Redact(k.Name)

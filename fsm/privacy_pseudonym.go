@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: ledger lines and audit entries are hashed, sealed and archived, so a name in them can never be removed.
@@ -54,7 +55,7 @@ func (c *Pseudonymize) next(present *schema.Pseudonyms, hasLines bool) *schema.P
 	if c == nil {
 		return present
 	}
-	subjects := slices.Compact(slices.Sorted(slices.Values(c.Subjects)))
+	subjects := slices.Compact(sorting.Collect(slices.Values(c.Subjects)))
 	if slices.Equal(subjects, present.Covered()) {
 		return present
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // An entity's part of a final statement has the statement's lines that are charged to the entity, on the
@@ -33,7 +34,7 @@ func (v *View) BilledEntities(account string, buyers schema.Buyers) (ids []strin
 			ids = append(ids, id)
 		}
 	}
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	for _, b := range slices.Backward(buyers) {
 		ids = slices.Insert(ids, 0, b.Entity)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The formats that are recognized by their columns. In these, "a|b" is the first of the two that a
@@ -97,7 +98,7 @@ func detect(h *header) (*Mapping, error) {
 	if pivotOf(h) != nil {
 		return costExplorer, nil
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })
 	return nil, message.New("This file has the columns %s, which match %w. Export the bill by day and model in one of these formats: %s. Or, to use this file, enter a column mapping such as date=Day,model=Model,cost=Amount.",
 		listed(h.names), ErrUnknownFormat, strings.Join(names, ", "))

@@ -3,10 +3,10 @@ package bill
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxCells bounds a Sheet: about 100 MB.
@@ -269,7 +269,7 @@ func (s *Sheet) Lines(allowed *Tolerance) (lines []Line, totals []Total) {
 	for i, c := range s.order {
 		place[c], totals[i].Capability = i, c
 	}
-	keys := slices.SortedFunc(maps.Keys(s.cells), func(a, b cellKey) int {
+	keys := sorting.CollectBy(maps.Keys(s.cells), func(a, b cellKey) int {
 		return cmp.Or(cmp.Compare(a.day, b.day), cmp.Compare(a.model, b.model), cmp.Compare(place[a.capability], place[b.capability]))
 	})
 	lines = make([]Line, len(keys))
@@ -279,7 +279,7 @@ func (s *Sheet) Lines(allowed *Tolerance) (lines []Line, totals []Total) {
 		*l = Line{
 			Day: k.day, End: end, Model: k.model, Capability: k.capability,
 			Ours: c.ours, Theirs: c.theirs, Difference: difference(&c.ours, &c.theirs),
-			Guessed: c.guessed, OnlyOurs: !c.has[1], OnlyTheirs: !c.has[0], OurNames: slices.Sorted(maps.Keys(s.ours[k.dayModel])),
+			Guessed: c.guessed, OnlyOurs: !c.has[1], OnlyTheirs: !c.has[0], OurNames: sorting.Keys(s.ours[k.dayModel]),
 		}
 		if l.Within = l.Difference.Within(allowed.of(k.capability)); !l.Within {
 			t.Beyond++

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A call asks for gpt-4o, and the bill says gpt-4o-2024-08-06. So a name without a date that only one
@@ -58,7 +59,7 @@ func (s *Sheet) joinedNames() map[string]string {
 		families[family(k.model)] = [2]bool{f[0] || c.has[0], f[1] || c.has[1]}
 	}
 	into := map[string]string{}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	for _, name := range sorting.Keys(names) {
 		f, sides := family(name), names[name]
 		if _, taken := into[f]; !taken && modelname.Undated(name) == name && sides[0] != sides[1] && families[f] == [2]bool{true, true} {
 			into[f] = name

@@ -3,13 +3,13 @@ package bill
 import (
 	"cmp"
 	"io"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // vendors bill by person, and their files are booked.
@@ -54,7 +54,7 @@ func IsVendor(name string) bool { return vendors[name].Member != "" }
 // VendorOf returns the vendor whose headings a file has.
 func VendorOf(in io.Reader, o *Options) (vendor string, err error) {
 	fits := func(h *header) error {
-		for _, vendor = range slices.Sorted(maps.Keys(vendors)) {
+		for _, vendor = range sorting.Keys(vendors) {
 			if vendors[vendor].in(h).missing(h) == "" {
 				return nil
 			}

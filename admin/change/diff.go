@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Scope is what a resource does not say of itself. The zero value is ready.
@@ -87,7 +89,7 @@ func (f Field) missing() Field {
 }
 
 func unionOfKeys[T any](a, b map[string]T) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)))))
+	return slices.Compact(sorting.Collect(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)))))
 }
 
 // fields returns a resource's fields by their paths.

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Budget is the identity of a budget: whose it is, what it counts, and over which periods.
@@ -24,7 +25,7 @@ type Budget struct {
 func BudgetOf(o Object) Budget {
 	b := Budget{
 		Entity: Text(o["entity"]), Subject: schema.FoldedSubject(Text(o["subject"])), Capability: Text(o["capability"]),
-		Models: schema.NewModels(Texts(o["models"])), Scope: slices.Compact(slices.Sorted(slices.Values(Texts(o["scope"])))),
+		Models: schema.NewModels(Texts(o["models"])), Scope: slices.Compact(sorting.Collect(slices.Values(Texts(o["scope"])))),
 	}
 	_ = json.Unmarshal(Encode(o["cadence"]), &b.Cadence) // the write refuses a wrong one
 	return b

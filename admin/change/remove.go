@@ -3,13 +3,13 @@ package change
 import (
 	"encoding/json"
 	"errors"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // ErrNotSet says that a resource lacks the field that was to be removed.
@@ -121,7 +121,7 @@ func (s *Setting) removeItem(o Object, item string) error {
 	}
 	if entries, isMap := o[s.Name].(Object); isMap {
 		if _, exists := entries[item]; !exists {
-			return noSuchItem(slices.Sorted(maps.Keys(entries)))
+			return noSuchItem(sorting.Keys(entries))
 		}
 		delete(entries, item)
 		return nil

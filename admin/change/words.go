@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Unlimited is how people write that there is no limit.
@@ -154,7 +154,7 @@ func (c Scope) Words(f Field) string {
 // objectWords writes an object in a list: (from gpt-5, to gpt-5-mini).
 func (c Scope) objectWords(s *Setting, o Object) string {
 	var parts []string
-	for _, name := range slices.Sorted(maps.Keys(o)) {
+	for _, name := range sorting.Keys(o) {
 		if f := s.fieldOf(name, o[name]); f.Says(o[name]) {
 			parts = append(parts, f.Label()+" "+c.Words(Field{Setting: f, Value: o[name]}))
 		}

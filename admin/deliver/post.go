@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxMailAlerts is how many alerts one mail lists. It says how many more there are.
@@ -52,7 +53,7 @@ func sortLetter(letters map[string]*letter, d *notice.Delivery, mayWrite func(to
 
 // mail sends a letter and returns how each of its deliveries ended.
 func (r *run) mail(l *letter) (outcomes []notice.Outcome, ok bool) {
-	slices.SortFunc(l.about, func(a, b *notice.Delivery) int {
+	sorting.By(l.about, func(a, b *notice.Delivery) int {
 		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.Alert.Seq, b.Alert.Seq), a.ID.Compare(b.ID))
 	})
 	began := time.Now()

@@ -2,7 +2,6 @@ package insight
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The factors of a model's spend, in the order in which they are replaced. Another order would give other drivers.
@@ -94,7 +94,7 @@ func explain(base, now Period, reference map[string]rates) client.UsageChange {
 	is, calls := now.factors(reference)
 	addUnused(was, is, baseCalls)
 	addUnused(is, was, calls)
-	models := slices.Sorted(maps.Keys(was)) // so that every node rounds alike
+	models := sorting.Keys(was) // so that every node rounds alike
 	left := saturate.Sub(out.USD, out.BaseUSD)
 	for i, id := range driverIDs {
 		var moved float64
@@ -136,7 +136,7 @@ func addUnused(mine, other map[string]*factors, calls float64) {
 func Notable(drivers []client.SpendDriver) []client.SpendDriver {
 	const halfCent = 5_000_000
 	shown := slices.DeleteFunc(slices.Clone(drivers), func(d client.SpendDriver) bool { return max(d.USD, -d.USD) < halfCent })
-	slices.SortStableFunc(shown, func(a, b client.SpendDriver) int { return cmp.Compare(b.USD, a.USD) })
+	sorting.StablyBy(shown, func(a, b client.SpendDriver) int { return cmp.Compare(b.USD, a.USD) })
 	return shown
 }
 

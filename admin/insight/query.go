@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 	"github.com/bursar-dev/bursar/internal/syncmap"
 )
 
@@ -204,7 +205,7 @@ func costliest(groups map[string]*amounts, limit int) []string {
 	for id, sum := range groups {
 		all = append(all, ranked{id, sum[excess], sum[judged]})
 	}
-	slices.SortFunc(all, func(a, b ranked) int {
+	sorting.By(all, func(a, b ranked) int {
 		if order := cmp.Or(cmp.Compare(b.excess, a.excess), cmp.Compare(b.judged, a.judged)); order != 0 {
 			return order
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A thread is judged hour by hour. A call that follows all others of its hour is simply added. After a late event or a
@@ -56,7 +57,7 @@ func (u *update) eachCall(f ledger.Filter, after uint64, visit func(threadID, ca
 func (u *update) apply(rows *bbolt.Bucket) error {
 	u.rows = rows
 	byFirstLine := func(a, b threadID) int { return cmp.Compare(u.threads[a][0].seq, u.threads[b][0].seq) }
-	for _, id := range slices.SortedFunc(maps.Keys(u.threads), byFirstLine) { // neighbors share a price book
+	for _, id := range sorting.CollectBy(maps.Keys(u.threads), byFirstLine) { // neighbors share a price book
 		if err := u.judgeThread(id, u.threads[id]); err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (u *update) apply(rows *bbolt.Bucket) error {
 		}
 	}
 	u.changed[keyProgress] = encode(u.progress)
-	for _, key := range slices.Sorted(maps.Keys(u.changed)) { // in any other order, bbolt moves a page's keys for each
+	for _, key := range sorting.Keys(u.changed) { // in any other order, bbolt moves a page's keys for each
 		var err error
 		if value := u.changed[key]; value == nil {
 			err = rows.Delete([]byte(key))
@@ -85,7 +86,7 @@ func (u *update) apply(rows *bbolt.Bucket) error {
 func byTime(a, b call) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) }
 
 func (u *update) judgeThread(id threadID, calls []call) error {
-	slices.SortFunc(calls, byTime)
+	sorting.By(calls, byTime)
 	session, fresh := calls[0].session, map[int64][]call{}
 	for _, c := range calls {
 		hour, _ := schema.BucketHour.Period(u.ledger.Zone(), c.at)
@@ -148,7 +149,7 @@ func (u *update) readHour(id threadID, session string, hour int64) (calls []call
 			calls = append(calls, c)
 		}
 	})
-	slices.SortFunc(calls, byTime)
+	sorting.By(calls, byTime)
 	return calls, err
 }
 

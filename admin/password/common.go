@@ -7,12 +7,14 @@ import (
 	"unicode"
 
 	"github.com/trustelem/zxcvbn/frequency"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // commonPasswords are the 30,000 commonest passwords of public leaks, in lower case. Only the library's list is used: its
 // estimator can take many seconds for a long password.
 var commonPasswords = sync.OnceValue(func() []string {
-	return slices.Sorted(slices.Values(frequency.FrequencyLists["passwords"]))
+	return sorting.Collect(slices.Values(frequency.FrequencyLists["passwords"]))
 })
 
 // keyRows are what people type in one sweep, forwards or backwards.

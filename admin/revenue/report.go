@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The groupings of grants. Any other is one of calls.
@@ -149,7 +150,7 @@ func Group(customers []*Customer, by string) (rows []*Row, total *Row) {
 			c.eachFeature(add)
 		}
 	}
-	slices.SortFunc(rows, func(a, b *Row) int {
+	sorting.By(rows, func(a, b *Row) int {
 		return cmp.Or(cmp.Compare(a.totalMargin(), b.totalMargin()), cmp.Compare(a.Customer, b.Customer), cmp.Compare(a.ID, b.ID))
 	})
 	return rows, total
@@ -194,7 +195,7 @@ func (c *Customer) eachFeature(add func(Key, *Row)) {
 	}
 	uses[""] = Use{Credits: uses[""].Credits + max(0, withoutCall), NanoUSD: uses[""].NanoUSD}
 
-	names := slices.Sorted(maps.Keys(uses))
+	names := sorting.Keys(uses)
 	credits := func(name string) int64 { return uses[name].Credits }
 	earned := split(all.Money.Earned, names, credits)
 	free, unpriced := split(all.usedFree, names, credits), split(all.usedUnpriced, names, credits)

@@ -1,10 +1,10 @@
 package scim
 
 import (
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Kinds of operations.
@@ -55,7 +55,7 @@ func (t *ResourceType) operations(r *http.Request) (ops []Operation, err error) 
 		case !isObject:
 			return nil, badRequest(InvalidValue, "The operation %s needs a path, or an object as its value.", op)
 		}
-		for _, key := range slices.Sorted(maps.Keys(changes)) {
+		for _, key := range sorting.Keys(changes) {
 			p, err := ParsePath(key)
 			if err != nil && o.Path != "" {
 				return nil, err

@@ -8,8 +8,9 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // MaxBodyBytes bounds a request that is not about groups. The caller of ServeHTTP refuses more.
@@ -50,7 +51,7 @@ type endpoint func(r *http.Request) (Resource, error)
 type methods map[string]endpoint
 
 func (s *Server) route(path string, m methods) {
-	allow := strings.Join(slices.Sorted(maps.Keys(m)), ", ")
+	allow := strings.Join(sorting.Keys(m), ", ")
 	s.mux.HandleFunc(s.prefix+path, func(w http.ResponseWriter, r *http.Request) {
 		if m[r.Method] == nil {
 			w.Header().Set("Allow", allow)

@@ -3,7 +3,6 @@ package statement
 import (
 	"encoding/csv"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // csvHeader has the names of the columns. Several months can be put below one another. section is
@@ -83,7 +83,7 @@ type csvKey struct {
 }
 
 func (c *csvTable) rows(section string, k csvKey, usage map[string]int64, events, lines string) {
-	for _, capability := range slices.Sorted(maps.Keys(usage)) {
+	for _, capability := range sorting.Keys(usage) {
 		c.row(section, k, capability, usage[capability], events, lines)
 	}
 }

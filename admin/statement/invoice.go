@@ -3,13 +3,13 @@ package statement
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math/big"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // invoice is a statement as its buyer reads it: whole cents and plain words. Unless the seller shows them, nothing
@@ -224,7 +224,7 @@ func (p *printer) quantities(usage map[string]int64) string {
 		hidden = append(hidden, "tokens")
 	}
 	var parts []string
-	for _, capability := range slices.Sorted(maps.Keys(usage)) {
+	for _, capability := range sorting.Keys(usage) {
 		if usage[capability] == 0 || slices.Contains(hidden, capability) {
 			continue
 		}

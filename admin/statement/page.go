@@ -3,14 +3,13 @@ package statement
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // page is a statement as text: what HTML and PDF show, in their order.
@@ -98,7 +97,7 @@ func (p *printer) money(usage map[string]int64) string {
 // rest writes everything else that a row has.
 func (p *printer) rest(usage map[string]int64) string {
 	var parts []string
-	for _, capability := range slices.Sorted(maps.Keys(usage)) {
+	for _, capability := range sorting.Keys(usage) {
 		if capability != p.s.Invoice.Capability {
 			parts = append(parts, p.amount(capability, usage[capability])+" "+capability)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Bounds of a History.
@@ -139,7 +140,7 @@ func (h *History) Stopped(limit int64) []Stopped {
 			bySpender[k.spender] = Stopped{Spender: k.spender, Periods: s.Periods + 1, Max: max(s.Max, amount), Excess: saturate.Add(s.Excess, amount-limit)}
 		}
 	}
-	return slices.SortedFunc(maps.Values(bySpender), func(a, b Stopped) int {
+	return sorting.CollectBy(maps.Values(bySpender), func(a, b Stopped) int {
 		return cmp.Or(cmp.Compare(b.Periods, a.Periods), cmp.Compare(b.Excess, a.Excess), cmp.Compare(a.Spender, b.Spender))
 	})
 }

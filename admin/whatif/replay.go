@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Replay is calls on their way through a proposal.
@@ -191,7 +192,7 @@ func (r *Replay) Refused() []Refused {
 	for _, g := range r.groups {
 		out = append(out, *g)
 	}
-	slices.SortFunc(out, func(a, b Refused) int {
+	sorting.By(out, func(a, b Refused) int {
 		return cmp.Or(cmp.Compare(b.Calls, a.Calls), cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.BoundTo, b.BoundTo), cmp.Compare(a.Policy, b.Policy), cmp.Compare(a.Capability, b.Capability))
 	})
 	return out

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The company's providers and models.
@@ -144,7 +145,7 @@ func (c *Company) Events(keys Keys, from, to time.Time) []client.Event {
 			events = append(events, e)
 		}
 	}
-	slices.SortFunc(events, func(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
+	sorting.By(events, func(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	return events
 }
 

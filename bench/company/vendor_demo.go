@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The demo's vendor and its enterprise customer.
@@ -180,6 +180,6 @@ func DemoVendorEvents(now time.Time) (events []client.Event) {
 			events = append(events, e)
 		}
 	}
-	slices.SortFunc(events, func(a, b client.Event) int { return a.At.Compare(b.At) })
+	sorting.By(events, func(a, b client.Event) int { return a.At.Compare(b.At) })
 	return events
 }

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: all backups share one copy of a segment, so damage of that copy reaches every one of them. The job
@@ -97,7 +99,7 @@ func (j *Job) readChecksums(ctx context.Context, byName map[string]*sharedFile, 
 			records = append(records, name)
 		}
 	})
-	slices.Sort(records)
+	sorting.Strings(records)
 	for _, record := range slices.Backward(records) {
 		if err != nil || wanted == 0 {
 			break

@@ -19,6 +19,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/fsm/store"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The ledger's segments never change, so all backups in a store share one copy of each:
@@ -44,7 +45,7 @@ func (j *Job) segmentFolder() string {
 	for _, r := range j.Recipients {
 		keys = append(keys, fmt.Sprint(r))
 	}
-	slices.Sort(keys)
+	sorting.Strings(keys)
 	hash := sha256.Sum256([]byte(strings.Join(keys, "\n")))
 	return fmt.Sprintf("segments-%x/", hash[:4])
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // configFile is the --config flag: the path of a YAML file whose keys are flag
@@ -122,7 +122,7 @@ func commandPath(n *kong.Node) []*kong.Node {
 // below it, nor a command directly below it.
 func unknownKeys(n *kong.Node, keys map[string]any, prefix string) []string {
 	var unknown []string
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
+	for _, key := range sorting.Keys(keys) {
 		if below, ok := keys[key].(map[string]any); ok {
 			if child := childCommand(n, key); child != nil {
 				unknown = append(unknown, unknownKeys(child, below, prefix+key+".")...)

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/demo"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/seller"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A prompt goes only to a provider that somebody chose for its model. So a shared provider without a list of models gets no
@@ -155,7 +155,7 @@ func (p *Provider) validateAliases(bad func(field, format string, a ...any)) {
 	if len(p.Aliases) == 0 {
 		bad("aliases", "A provider that serves only aliases needs at least one alias.")
 	}
-	for _, alias := range slices.Sorted(maps.Keys(p.Aliases)) {
+	for _, alias := range sorting.Keys(p.Aliases) {
 		prefix, isPattern := strings.CutSuffix(alias, "*")
 		switch stars := strings.Count(p.Aliases[alias], "*"); {
 		case alias == "" || strings.Contains(prefix, "*"):

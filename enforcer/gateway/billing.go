@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/header"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Limits of a provider's settings.
@@ -56,7 +56,7 @@ func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 		bad("price_as", "The provider lists %d models that use another model's price. List at most %d.", len(p.PriceAs), maxPriceAs)
 		return
 	}
-	for _, model := range slices.Sorted(maps.Keys(p.PriceAs)) {
+	for _, model := range sorting.Keys(p.PriceAs) {
 		if entry := p.PriceAs[model]; model == "" || entry == "" || max(len(model), len(entry)) > maxPriceName || strings.ContainsFunc(entry, isControl) {
 			bad("price_as", "The entry that prices %.64q as another model is not valid. Enter both your model's name and the name of the model in the price book whose price applies. Each name must have 1 to %d bytes.", model, maxPriceName)
 		}
@@ -71,7 +71,7 @@ func CheckHeaders(headers map[string]string) error {
 	if err := header.Check(headers); err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(headers)) {
+	for _, name := range sorting.Keys(headers) {
 		if canonical := http.CanonicalHeaderKey(name); slices.Contains(ownHeaders, canonical) {
 			return fmt.Errorf("%s is set by the gateway. Leave it out", canonical)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -61,7 +62,7 @@ func (g *Gateway) names(r *http.Request, d provider.Dialect, account string) (al
 			said = append(said, g.namesAt(r, p, account)...)
 		}
 	}
-	slices.Sort(said)
+	sorting.Strings(said)
 	for _, s := range slices.Compact(said) {
 		for _, to := range candidates(providers, conversing(r), s) {
 			if to.Translate || to.speaks(d) {

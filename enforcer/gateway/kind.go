@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/modelcall/secretscan"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The kinds of providers that are clouds.
@@ -60,7 +61,7 @@ var kinds = map[string]kind{
 }
 
 // Kinds returns the names of the kinds of providers, in ascending order.
-func Kinds() []string { return slices.Sorted(maps.Keys(kinds)) }
+func Kinds() []string { return sorting.Keys(kinds) }
 
 // hop is a request on its way from a client to a provider.
 type hop struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The vendors' lists of models name no API, and leave out what a cloud serves. A program that configures an agent
@@ -34,7 +35,7 @@ func (g *Gateway) serveModelAPIs(w http.ResponseWriter, r *http.Request, who cli
 	for i := range providers {
 		models = append(models, g.likelyModels(list, providers, &providers[i], who.Account)...)
 	}
-	slices.Sort(models)
+	sorting.Strings(models)
 	models = slices.Compact(models)
 	models = models[:min(len(models), maxListedModels)]
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // googleModelsPath has Vertex's part of the path, if any, and the id of one model.
@@ -76,7 +77,7 @@ func (g *Gateway) googleNames(r *http.Request, e *provider.Endpoint, account str
 			said = slices.Concat(said, g.namesAt(r, p, account), g.soldByGoogle(r, p, account))
 		}
 	}
-	slices.Sort(said)
+	sorting.Strings(said)
 	for _, s := range slices.Compact(said) {
 		for _, to := range routes(providers, e, s) {
 			all = append(all, name{s, to.billing()})

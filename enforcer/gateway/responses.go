@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A provider knows only the credential, which accounts share. So the cluster keeps which account made
@@ -188,7 +189,7 @@ func (rs *responses) look(ctx context.Context, who owner, refs []provider.Refere
 		}
 	}
 	rs.mu.Unlock()
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	for some := range slices.Chunk(slices.Compact(ids), responsesAtOnce) {
 		found, err := nodeapi.Of(rs.client).Objects(ctx, nodeapi.ObjectQuery{Account: account, Key: who.key, IDs: some})
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Bounds of a response that is translated in one piece.
@@ -35,7 +36,7 @@ func (a *providerAttempt) describeChanges(h http.Header) {
 		h.Set(client.HeaderTranslated, string(a.reply.To))
 		h.Del(client.HeaderDropped)
 		dropped = slices.Concat(a.reply.Dropped, a.dropped)
-		slices.Sort(dropped)
+		sorting.Strings(dropped)
 		dropped = slices.Compact(dropped)
 	}
 	if len(dropped) > 0 {

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"cmp"
-	"maps"
 	"net/url"
 	"path"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/translate"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The values of Provider.APIs.
@@ -53,7 +53,7 @@ func (p *Provider) validateQuirks(bad func(field, format string, a ...any)) {
 	if onlyLimitField := namesLimit && len(p.Quirks) == 1; len(p.Quirks) > 0 && !onlyLimitField && !p.Translate {
 		bad("quirks", "The provider's quirks (compatibility settings), except %s, apply only when translation is on. Turn translation on, or remove those quirks.", quirkLimitField)
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.Quirks)) {
+	for _, name := range sorting.Keys(p.Quirks) {
 		if err := translate.CheckQuirk(name, p.Quirks[name]); err != nil {
 			bad("quirks", "One of the provider's quirks (compatibility settings) is not valid: %v.", err)
 			return

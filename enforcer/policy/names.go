@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // MaxGlobs bounds the patterns of one list with a star that is not at the end, because these are
@@ -40,7 +41,7 @@ func newNames(list []string, keepCase bool) (n Names) {
 			n.globs = append(n.globs, x)
 		}
 	}
-	slices.Sort(n.prefixes)
+	sorting.Strings(n.prefixes)
 	kept := n.prefixes[:0]
 	for _, p := range n.prefixes {
 		if len(kept) == 0 || !strings.HasPrefix(p, kept[len(kept)-1]) {

@@ -4,7 +4,6 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const pathDocument = "/openapi.json"
@@ -79,7 +79,7 @@ var document = sync.OnceValue(func() []byte {
 	for _, s := range d["components"].(map[string]any)["schemas"].(map[string]any) {
 		schema := s.(map[string]any)
 		if codes, ok := schema["x-enumDescriptions"].(map[string]any); ok {
-			schema["enum"] = slices.Sorted(maps.Keys(codes))
+			schema["enum"] = sorting.Keys(codes)
 		}
 	}
 	text, err := json.Marshal(d)

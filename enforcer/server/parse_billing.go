@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // sentBilling is what an event says about its bill, while it is being read.
@@ -91,7 +92,7 @@ func (p *requestParser) uncertain(f value) (reasons []string) {
 	f.items(func(i int, item value) {
 		reasons = append(reasons, string(p.text(indexed("uncertain", i), item, client.MaxProviderNameBytes)))
 	})
-	slices.Sort(reasons)
+	sorting.Strings(reasons)
 	return slices.Compact(reasons)
 }
 

@@ -1,14 +1,13 @@
 package access
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A program begins a login with a device code, and a person approves it by its user code (RFC 8628).
@@ -117,7 +116,7 @@ func (c RequestLogin) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.
 		return p, conflict("Too many logins are waiting for approval. Retry in a few minutes.")
 	}
 	p.Do = func(t *fsm.Txn) {
-		for _, code := range slices.Sorted(maps.Keys(s.requests)) {
+		for _, code := range sorting.Keys(s.requests) {
 			if old := s.requests[code]; !old.live(r.CreatedAt) {
 				s.dropRequest(t, old)
 			}

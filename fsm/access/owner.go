@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A member's own keys stop with the member. Child keys need no mark: they stop with any key above them.
@@ -142,7 +143,7 @@ func isPlacedByTrust(v fsm.ModuleView, k *Key) bool {
 
 // alertOwnersLeft raises one alert in each account, with the ids of some of its keys.
 func alertOwnersLeft(t *fsm.Txn, keys map[string][]string) {
-	for _, account := range slices.Sorted(maps.Keys(keys)) {
+	for _, account := range sorting.Keys(keys) {
 		ids := keys[account]
 		t.Alert(schema.Alert{Event: schema.EventKeyOwnerLeft, Account: account},
 			ownerLeftDetails{len(ids), ids[:min(len(ids), maxAlertedKeys)]})

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Policy is a set of rules as stored. All parts are optional. A Policy is never changed in
@@ -216,13 +217,13 @@ func (s *State) BindingsNear(v *fsm.View, account, policy string, part fsm.Subtr
 		near = append(near, Chain(v, account, root)...)
 	}
 	near = slices.DeleteFunc(near, func(id string) bool { return !all[id] })
-	slices.Sort(near)
+	sorting.Strings(near)
 	return slices.Values(slices.Compact(near))
 }
 
 // Bindings returns the entities that a policy is bound to, in ascending order.
 func (s *State) Bindings(account, policy string) []string {
-	return slices.Sorted(maps.Keys(s.bindings[schema.EntityID{Account: account, ID: policy}]))
+	return sorting.Keys(s.bindings[schema.EntityID{Account: account, ID: policy}])
 }
 
 // IsBound reports whether a policy is bound to anything.

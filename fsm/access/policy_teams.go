@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // ExemptsFromModels reports whether the policy's lists of models pass over the calls of a team.
@@ -80,7 +81,7 @@ func (s *State) RestrictedElsewhere(v fsm.ModuleView, account string, now int64)
 			}
 		}
 	}
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	return ids
 }
 
@@ -95,7 +96,7 @@ func checkModelsExcept(f *schema.Faults, p *Policy, v fsm.ModuleView) {
 			f.Add(fmt.Sprintf("models_except[%d]", i), "There is no team or customer with the ID %q to exempt. Check the ID.", id)
 		}
 	}
-	p.ModelsExcept = slices.Compact(slices.Sorted(slices.Values(p.ModelsExcept)))
+	p.ModelsExcept = slices.Compact(sorting.Collect(slices.Values(p.ModelsExcept)))
 }
 
 var _ fsm.TeamListener = (*State)(nil)

@@ -1,12 +1,12 @@
 package access
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // spread plans the budgets that policies bring to the entities they are bound to. These budgets are
@@ -35,13 +35,13 @@ func (w *spread) change(old, next *Policy) {
 	if next != nil {
 		after = w.s.targets(next)
 	}
-	for _, e := range slices.Sorted(maps.Keys(before)) {
+	for _, e := range sorting.Keys(before) {
 		if !after[e] {
 			w.clear(old, e)
 		}
 	}
 	if next != nil {
-		next.Deferred = w.setOrDefer(next, slices.Sorted(maps.Keys(after)))
+		next.Deferred = w.setOrDefer(next, sorting.Keys(after))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // HostedMCP stands in a policy's lists of tools for every MCP server that a provider calls by itself.
@@ -64,6 +65,6 @@ func (s *State) NamingGuardrail(account, guardrail string) (policies []string) {
 			policies = append(policies, id.ID)
 		}
 	}
-	slices.Sort(policies)
+	sorting.Strings(policies)
 	return policies
 }

@@ -2,11 +2,10 @@ package costreport
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The ledger alone says what a vendor's bill has booked. An import reads those lines, and writes what differs, in steps.
@@ -76,7 +75,7 @@ func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *schema.E
 	return fsm.Plan{Account: name.Account, Bookings: x.Lines, Do: func(t *fsm.Txn) {
 		next.ImportedAt = t.Now()
 		s.storeBill(t, next)
-		for _, id := range slices.Sorted(maps.Keys(x.Logins)) {
+		for _, id := range sorting.Keys(x.Logins) {
 			s.storeLogin(t, &login{Name{name.Account, id}, x.Logins[id]})
 		}
 		if x.Audit != nil {
@@ -160,7 +159,7 @@ func (s *State) Bills(account string) (all []*Bill) {
 			all = append(all, b)
 		}
 	}
-	slices.SortFunc(all, func(a, b *Bill) int { return cmp.Compare(a.Name.ID, b.Name.ID) })
+	sorting.By(all, func(a, b *Bill) int { return cmp.Compare(a.Name.ID, b.Name.ID) })
 	return all
 }
 
@@ -170,7 +169,7 @@ func (s *State) MemberOfLogin(account, login string) string { return s.logins[ac
 // PlanErasure implements fsm.Eraser. Package people has planned before it, and has found the member.
 func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 	logins := s.logins[x.Account]
-	for _, id := range slices.Sorted(maps.Keys(logins)) {
+	for _, id := range sorting.Keys(logins) {
 		if logins[id] == x.Member || x.Is(id) {
 			x.Remove("vendor_logins", func(t *fsm.Txn) { s.storeLogin(t, &login{Name: Name{x.Account, id}}) })
 		}

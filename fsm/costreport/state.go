@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // ID is the module's number in the log and in the store.
@@ -181,7 +182,7 @@ func (s *State) Reports(account string) (all []*Report) {
 			all = append(all, r)
 		}
 	}
-	slices.SortFunc(all, func(a, b *Report) int { return cmp.Compare(a.Settings.ID, b.Settings.ID) })
+	sorting.By(all, func(a, b *Report) int { return cmp.Compare(a.Settings.ID, b.Settings.ID) })
 	return all
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // ID is the module's number in the log and in the store.
@@ -300,7 +301,7 @@ func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *schema.Erro
 		return fsm.Plan{}, err
 	}
 	old := s.origins[c.Account]
-	list := slices.Compact(slices.Sorted(slices.Values(c.List)))
+	list := slices.Compact(sorting.Collect(slices.Values(c.List)))
 	if slices.Equal(old, list) {
 		return fsm.Plan{}, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Limits of MCP servers and guardrails. The counts are those of one account, or of the whole cluster's own.
@@ -100,7 +101,7 @@ func (s *State) HasGuardrail(account, id string) bool { return s.Guardrail(accou
 
 // ToolPrices returns prices by tool in the form of MCPServer.Prices.
 func ToolPrices(byTool map[string]int64) (all []ToolPrice) {
-	for _, tool := range slices.Sorted(maps.Keys(byTool)) {
+	for _, tool := range sorting.Keys(byTool) {
 		all = append(all, ToolPrice{tool, byTool[tool]})
 	}
 	return all

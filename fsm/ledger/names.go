@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxKnownNames bounds the cache of translated pseudonyms in one Names.
@@ -111,7 +112,7 @@ func (n *Names) StoredForms(subject, value string) []string {
 			all = append(all, name)
 		}
 	}
-	slices.Sort(all)
+	sorting.Strings(all)
 	return slices.Compact(all)
 }
 

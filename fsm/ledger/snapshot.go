@@ -2,14 +2,13 @@ package ledger
 
 import (
 	"bytes"
-	"maps"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/internal/kv"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/fsm/store"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Snapshot is a view of the store at one log index, together with some accounts' sum buffers at that index. The methods
@@ -54,7 +53,7 @@ func (s *Snapshot) EachReplicatedRow(visit func(key, value []byte) error) error 
 	if err := store.Scan(s, nil, buffers, false, f); err != nil {
 		return err
 	}
-	for _, account := range slices.Sorted(maps.Keys(s.buffers)) {
+	for _, account := range sorting.Keys(s.buffers) {
 		lower, upper := schema.PrefixRange(schema.AccountPrefix(schema.TableRollup, account))
 		if err := store.Scan(s, from, lower, false, f); err != nil {
 			return err

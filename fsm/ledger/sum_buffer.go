@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/internal/namegroup"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/store"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: one customer's call belongs to 16 stored sums (rollups) that no other customer's call shares. Reading and
@@ -387,7 +387,7 @@ func (c *SumBuffers) writeDeltas(w SumWrite) error {
 	if len(c.deltas) == 0 || c.err != nil {
 		return c.err
 	}
-	keys := slices.Sorted(maps.Keys(c.deltas))
+	keys := sorting.Keys(c.deltas)
 	stored, err := w.Stored.NewIter(kv.IterOptions{
 		LowerBound: []byte(keys[0]), UpperBound: schema.KeyAfter([]byte(keys[len(keys)-1])),
 	})

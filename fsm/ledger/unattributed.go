@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // UnattributedPage adds up one page of an account's unattributed events, with their corrections. An event is
@@ -55,7 +56,7 @@ func (r *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, 
 			if len(named) == 0 {
 				named = append(named, "")
 			}
-			slices.Sort(named)
+			sorting.Strings(named)
 			for _, id := range slices.Compact(named) {
 				if entities[id] == nil {
 					entities[id] = &schema.Rollup{}

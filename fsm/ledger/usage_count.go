@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // BackfillSlack is how far an event's time can lie after the time at which its ledger line was written, in
@@ -190,7 +191,7 @@ func (r *groupReading) storedRange() (stored SumRange, isExact bool, err error) 
 			stored.Values = append(stored.Values, stored.Prefix+form)
 		}
 	}
-	slices.Sort(stored.Values)
+	sorting.Strings(stored.Values)
 	stored.Values = slices.Compact(stored.Values)
 	return stored, isExact, err
 }

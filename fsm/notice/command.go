@@ -3,8 +3,6 @@ package notice
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Command changes the module. Exactly one of its pointers is set.
@@ -163,11 +162,11 @@ func (s *State) WasReported(a *schema.Alert, now int64) bool {
 
 // remember adds times to those that a table has, and deletes those that are as old as old.
 func remember(t *fsm.Txn, table map[string]int64, row string, fresh map[string]int64, old int64) {
-	for _, key := range slices.Sorted(maps.Keys(fresh)) {
+	for _, key := range sorting.Keys(fresh) {
 		table[key] = fresh[key]
 		t.Put(row+key, fresh[key])
 	}
-	for _, key := range slices.Sorted(maps.Keys(table)) {
+	for _, key := range sorting.Keys(table) {
 		if table[key] <= old {
 			delete(table, key)
 			t.Delete(row + key)

@@ -1,11 +1,11 @@
 package notice
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 var _ fsm.Eraser = (*State)(nil)
@@ -28,7 +28,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *schema.Error {
 			x.Remove("deliveries", func(t *fsm.Txn) { s.line(d.Account, d.Channel).storeDelivery(t, d) })
 		}
 	})
-	for _, address := range slices.Sorted(maps.Keys(s.mailed)) {
+	for _, address := range sorting.Keys(s.mailed) {
 		if x.Is(address) {
 			x.Forget(func(t *fsm.Txn) { // another account may have mailed it, which this one must not learn
 				delete(s.mailed, address)

@@ -2,13 +2,13 @@ package notice
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a channel outlives the access of the person whom it reaches.
@@ -112,7 +112,7 @@ func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	if !from.Old(replay.AlertsOutliveAccess) || v.Old(replay.AlertsOutliveAccess) {
 		return
 	}
-	for _, account := range slices.Sorted(maps.Keys(s.accounts)) {
+	for _, account := range sorting.Keys(s.accounts) {
 		for _, l := range s.accounts[account] {
 			c := *l.channel
 			c.noteReaders(v, nil)

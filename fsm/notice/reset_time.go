@@ -1,15 +1,15 @@
 package notice
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // TimeWasReset implements fsm.TimeListener. Alerts from ahead would wait for their time, and hold later ones back.
 func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
-	for _, account := range slices.Sorted(maps.Keys(s.accounts)) {
+	for _, account := range sorting.Keys(s.accounts) {
 		for _, l := range s.accounts[account] {
 			for _, was := range slices.Clone(l.due) {
 				if d := *was; d.NextAt > now {
@@ -24,7 +24,7 @@ func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
 }
 
 func forgetAhead(t *fsm.Txn, table map[string]int64, row string, now int64) {
-	for _, key := range slices.Sorted(maps.Keys(table)) {
+	for _, key := range sorting.Keys(table) {
 		if table[key] > now {
 			delete(table, key)
 			t.Delete(row + key)

@@ -1,11 +1,11 @@
 package people
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/fold"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const membersPerFilter = 128
@@ -21,7 +21,7 @@ func (s *State) indexOf(a *account) *memberIndex {
 	if x := a.index.Load(); x != nil {
 		return x
 	}
-	x := &memberIndex{ids: slices.Sorted(maps.Keys(a.members)), filters: make([]fold.Filter, len(a.members)/membersPerFilter+1)}
+	x := &memberIndex{ids: sorting.Keys(a.members), filters: make([]fold.Filter, len(a.members)/membersPerFilter+1)}
 	for i, id := range x.ids {
 		if p := s.persons[a.members[id].Person]; p != nil {
 			x.filters[i/membersPerFilter].Add(s.Address(a.members[id]), s.NameOf(a.members[id]))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // TimeWasReset implements fsm.TimeListener. Signing a member out ends what is older than that moment.
@@ -26,7 +27,7 @@ func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
 	for _, digest := range slices.SortedFunc(maps.Keys(owners), func(a, b [32]byte) int { return bytes.Compare(a[:], b[:]) }) {
 		s.end(t, owners[digest], digest)
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.ids)) {
+	for _, id := range sorting.Keys(s.ids) {
 		if m := *s.ids[id]; m.SignedOutAt > now {
 			m.SignedOutAt = now
 			m.KeysRevokedAt = min(m.KeysRevokedAt, now)

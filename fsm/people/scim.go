@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A company's directory of people can keep the members of an account, by SCIM. It says who belongs to it, and
@@ -120,7 +121,9 @@ func (x textIndex) remove(text, id string) {
 	}
 }
 
-func (x textIndex) find(text string) []string { return slices.Sorted(slices.Values(x[indexKey(text)])) }
+func (x textIndex) find(text string) []string {
+	return sorting.Collect(slices.Values(x[indexKey(text)]))
+}
 
 func newDirectories() directories {
 	return directories{byDigest: map[[32]byte]string{}, accounts: map[string]*listing{}}
@@ -185,7 +188,7 @@ func (s *State) MembersWithEmail(account, email string) []string {
 	ids := l.byEmail.find(email)
 	if m := s.MemberByAnyAddress(account, email); m != nil && l.members[m.ID] == nil {
 		ids = append(ids, m.ID)
-		slices.Sort(ids)
+		sorting.Strings(ids)
 	}
 	return ids
 }
@@ -226,7 +229,7 @@ func (s *State) GroupMembers(account, group string) []string {
 			ids = append(ids, id)
 		}
 	}
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	return ids
 }
 

@@ -3,12 +3,12 @@ package period
 import (
 	"cmp"
 	"iter"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Rules says which releases of the time zone database a cluster has adopted, and when: "2026f@1798761600000", in Unix
@@ -18,7 +18,7 @@ type Rules string
 
 // Newest returns the rules of a cluster that has begun with this program's newest release.
 var Newest = sync.OnceValue(func() (r Rules) {
-	for _, release := range slices.Sorted(maps.Keys(published))[1:] {
+	for _, release := range sorting.Keys(published)[1:] {
 		r = r.Adopt(release, 0)
 	}
 	return r

@@ -1,11 +1,11 @@
 package price
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // folded has a book's names in lower case. It is made at the first use.
@@ -50,7 +50,7 @@ func (b *layer) known(name string) (names []string, provider string) {
 }
 
 func (b *layer) fold() {
-	of, sorted := map[*Model][]string{}, slices.Sorted(maps.Keys(b.names))
+	of, sorted := map[*Model][]string{}, sorting.Keys(b.names)
 	for _, name := range sorted {
 		of[b.names[name]] = append(of[b.names[name]], strings.ToLower(name))
 	}
@@ -62,7 +62,7 @@ func (b *layer) fold() {
 		}
 		b.folded.names[n] = all
 	}
-	b.folded.sorted = slices.Sorted(maps.Keys(b.folded.names))
+	b.folded.sorted = sorting.Keys(b.folded.names)
 	for _, g := range b.globs {
 		b.folded.globs = append(b.folded.globs, foldedGlob{strings.ToLower(g.Name), strings.ToLower(g.entry.Provider)})
 	}
@@ -73,7 +73,7 @@ func (b *Book) Beginning(prefix string) (names []string) {
 	for _, l := range b.stack() {
 		names = append(names, l.beginning(prefix)...)
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	return slices.Compact(names)
 }
 

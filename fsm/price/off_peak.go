@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // fieldOffPeak is LiteLLM's key for prices by the hour: https://docs.litellm.ai/docs/proxy/off_peak_pricing
@@ -96,7 +97,7 @@ func parseOffPeak(text []byte) *OffPeak {
 	var windows []window
 	var zone string
 	o := new(OffPeak)
-	for _, key := range slices.Sorted(maps.Keys(object)) {
+	for _, key := range sorting.Keys(object) {
 		var err error
 		switch text := object[key]; key {
 		case "hours_utc":

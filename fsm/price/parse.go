@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxFaults bounds the faults that are reported for one map.
@@ -137,7 +137,7 @@ func ParseEntry(name string, data []byte) (Entry, error) {
 	if field := nullTokenPrice(value{text: data}); field != "" {
 		r.faults.add(name, field, "A price cannot be null. Give a number, which may be 0.")
 	}
-	for _, key := range slices.Sorted(maps.Keys(r.ignored)) {
+	for _, key := range sorting.Keys(r.ignored) {
 		if !KnownGap(key) {
 			r.faults.add(name, key, "Bursar does not recognize this price field. Check its spelling. Common fields are input_cost_per_token and output_cost_per_token.")
 		}
@@ -152,7 +152,7 @@ func ParseEntry(name string, data []byte) (Entry, error) {
 }
 
 func listIgnored(models map[string]int) (list []Ignored) {
-	for _, field := range slices.Sorted(maps.Keys(models)) {
+	for _, field := range sorting.Keys(models) {
 		list = append(list, Ignored{Field: field, Models: models[field]})
 	}
 	return list
@@ -207,7 +207,7 @@ func (r *reader) entry(name string, v value) Entry {
 		r.gap(&e, fieldTiered)
 	}
 	slices.SortFunc(e.Prices, func(a, b Price) int { return cmp.Compare(a.Field, b.Field) })
-	slices.Sort(e.Gaps)
+	sorting.Strings(e.Gaps)
 	e.Gaps = slices.Compact(e.Gaps)
 	e.Gaps = e.Gaps[:min(len(e.Gaps), maxGaps)]
 	if e.SearchUnit == "" && e.searchesByPrompt() {

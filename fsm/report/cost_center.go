@@ -2,11 +2,10 @@ package report
 
 import (
 	"iter"
-	"maps"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // nearestFirst yields the chain of an event with the account last, so that the account's cost center
@@ -66,7 +65,7 @@ func (c *costCenters) of(e *schema.Event) string {
 
 // used lists the entities that have decided an event's cost center.
 func (c *costCenters) used() (list []schema.CostCenter) {
-	for _, id := range slices.Sorted(maps.Keys(c.values)) {
+	for _, id := range sorting.Keys(c.values) {
 		if value := c.values[id]; value != "" {
 			list = append(list, schema.CostCenter{Entity: id, Value: value})
 		}

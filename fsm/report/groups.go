@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The groups that one query may hold in memory. Callers choose the values of a subject, so there may be millions.
@@ -76,7 +77,7 @@ func (s sumsByKey) rows(account string, q ledger.UsageQuery) ([]ledger.UsageRow,
 	if err := p.plan.group(); err != nil {
 		return nil, err
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(s), ledger.SumKey.Compare) {
+	for _, k := range sorting.CollectBy(maps.Keys(s), ledger.SumKey.Compare) {
 		p.at, p.sum = k, s[k]
 		if err := p.endGroup(); err != nil {
 			return nil, err
@@ -94,7 +95,7 @@ func (s sumsByKey) page(
 	if err := p.plan.group(); err != nil {
 		return nil, "", err
 	}
-	next, err = p.read(&tableSums{s, slices.SortedFunc(maps.Keys(s), ledger.SumKey.Compare)}, from)
+	next, err = p.read(&tableSums{s, sorting.CollectBy(maps.Keys(s), ledger.SumKey.Compare)}, from)
 	return p.rows, next, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Stored sums have pseudonyms, and queries have names. A query's value is translated once, and each group's value is
@@ -75,7 +76,7 @@ func (p *page) name(names *ledger.Names) {
 		r.Member = modelname.Fold(names.Name(schema.SubjectMember, r.Member))
 		r.Subject = schema.FoldedValue(subject, names.Name(subject, r.Subject))
 	}
-	slices.SortStableFunc(p.rows, func(a, b ledger.UsageRow) int {
+	sorting.StablyBy(p.rows, func(a, b ledger.UsageRow) int {
 		return cmp.Or(cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Member, b.Member), cmp.Compare(a.Subject, b.Subject))
 	})
 }

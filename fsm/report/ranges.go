@@ -4,13 +4,13 @@ import (
 	"context"
 	"maps"
 	"math"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: each customer's period begins at a moment of its own, so the edges of all of them are the whole ledger.
@@ -238,7 +238,7 @@ func addHours(l *ledger.Reader, ranges []EntityRange, whole, ofEdgeHours []ledge
 		}
 	}
 	for s, ids := range entities {
-		slices.Sort(ids)
+		sorting.Strings(ids)
 		stored := ledger.SumRange{Bucket: s.Bucket, From: s.From, To: s.To, Dimension: ledger.SumByEntity, Values: ids}
 		into := whole
 		if s.isEdge() {

@@ -2,10 +2,10 @@ package report
 
 import (
 	"context"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxDayRows bounds the rows of StatementDays.
@@ -30,7 +30,7 @@ func StatementDays(ctx context.Context, m *fsm.Machine, s *schema.Statement) (ro
 		}
 		rows = append(rows, row)
 	}
-	slices.SortFunc(rows, compareRows)
+	sorting.By(rows, compareRows)
 	return rows, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxStatementAmounts bounds the amounts in the rows of a statement while it is being added up. An
@@ -328,8 +329,8 @@ func (s *StatementSum) finish(opening []schema.StatementTotal) (*schema.Statemen
 		out.Adjustments = append(out.Adjustments, row)
 		adjustments.Merge(&sum.Sum)
 	}
-	slices.SortFunc(out.Usage, compareRows)
-	slices.SortFunc(out.Adjustments, compareRows)
+	sorting.By(out.Usage, compareRows)
+	sorting.By(out.Adjustments, compareRows)
 	before := s.opening
 	for i := range opening {
 		before.Add(&schema.Event{Usage: []schema.Quantity{{

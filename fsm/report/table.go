@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxTableSums bounds a table, to about 100 MB.
@@ -202,7 +203,7 @@ func (t *table) spenderOf(e *schema.Event) string {
 
 func (t *table) sums(d ledger.SumDimension) sums {
 	if t.order[d] == nil {
-		t.order[d] = slices.SortedFunc(maps.Keys(t.rows[d]), ledger.SumKey.Compare)
+		t.order[d] = sorting.CollectBy(maps.Keys(t.rows[d]), ledger.SumKey.Compare)
 	}
 	return &tableSums{t.rows[d], t.order[d]}
 }

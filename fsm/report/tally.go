@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Tally has the groups of a query over some time, in about 150 bytes each. So a ranking of 200,000 customers builds rows
@@ -181,14 +182,14 @@ func (t *Tally) Keep(keep func(ledger.UsageRow) bool) {
 
 // rows returns the groups as the rows of a Source.
 func (t *Tally) rows() (rows []ledger.UsageRow) {
-	slices.SortFunc(t.groups, func(a, b *Group) int { return a.key.compare(b.key) })
+	sorting.By(t.groups, func(a, b *Group) int { return a.key.compare(b.key) })
 	for _, g := range t.groups {
 		row := g.Labels()
 		row.Events = g.Events
 		for capability, amount := range g.Amounts() {
 			row.Usage = append(row.Usage, schema.Quantity{Capability: capability, Amount: amount})
 		}
-		slices.SortFunc(row.Usage,
+		sorting.By(row.Usage,
 			func(a, b schema.Quantity) int { return strings.Compare(a.Capability, b.Capability) })
 		if t.page.q.Capability == "" || len(row.Usage) > 0 {
 			rows = append(rows, row)

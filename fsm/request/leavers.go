@@ -2,13 +2,13 @@ package request
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 var (
@@ -32,7 +32,7 @@ func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	if !from.Old(replay.LeaversKeepRequests) || v.Old(replay.LeaversKeepRequests) {
 		return
 	}
-	for _, account := range slices.Sorted(maps.Keys(s.accounts)) {
+	for _, account := range sorting.Keys(s.accounts) {
 		s.withdrawForRemoved(t, v, account)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // MaxModels limits the number of model patterns in one budget, and MaxModelPatternBytes limits the length of a pattern.
@@ -25,7 +26,7 @@ func NewModels(list []string) (m Models) {
 	for _, pattern := range list {
 		m = append(m, modelname.Fold(pattern))
 	}
-	slices.Sort(m)
+	sorting.Strings(m)
 	return slices.Compact(m)
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A feature is a capability that a vendor defines, such as images, and that has a price in another capability, such as
@@ -228,7 +229,7 @@ func (e *Event) PricedFeatures() (features []string) {
 			}
 		}
 	}
-	slices.Sort(features)
+	sorting.Strings(features)
 	return slices.Compact(features)
 }
 

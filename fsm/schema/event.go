@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Event records what one call used, from the time that a node accepts the report until the ledger stores it. An event
@@ -89,7 +90,7 @@ func (e *Event) callers() []string {
 	if e.Key != "" {
 		names = append(names, e.Key)
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	return slices.Compact(names)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // One call may be billed for several models and tools. The call is still one event and one ledger line, whose Usage is
@@ -195,7 +196,7 @@ func (e *Event) SetUncertainFor(reason string, applies bool) {
 	b.Uncertain = slices.DeleteFunc(slices.Clone(b.Uncertain), func(other string) bool { return other == reason })
 	if applies {
 		b.Uncertain = append(b.Uncertain, reason)
-		slices.Sort(b.Uncertain)
+		sorting.Strings(b.Uncertain)
 	}
 	e.Billing = b.OrNil()
 }
@@ -253,7 +254,7 @@ func (e *Event) ToLedgerForm() {
 		b = *e.Billing
 	}
 	if e.Pricing != nil && len(e.Pricing.Doubts) > 0 {
-		b.Uncertain = slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.Uncertain, e.Pricing.Doubts))))
+		b.Uncertain = slices.Compact(sorting.Collect(slices.Values(slices.Concat(b.Uncertain, e.Pricing.Doubts))))
 	}
 	uncertain, asked := len(b.Uncertain) > 0, e.Model
 	if !uncertain {

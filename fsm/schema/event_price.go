@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Pricing records how the cost of an event, or of one part of its call, was computed. If an event has parts, the
@@ -107,7 +108,7 @@ func (r *Pricer) Price(e *Event) error {
 		*doubts = append(*doubts, DoubtTurns)
 	}
 	if doubts != nil && e.Pricing != nil && len(*doubts) > 0 {
-		slices.Sort(*doubts)
+		sorting.Strings(*doubts)
 		all := slices.Compact(*doubts)
 		e.Pricing.Doubts = all[:min(len(all), maxDoubts)]
 	}

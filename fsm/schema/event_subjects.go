@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -12,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Limits on the number and size of a call's subjects (its tags).
@@ -54,7 +54,7 @@ type Subjects []byte
 // NewSubjects builds Subjects from a map of names to values. An invalid subject yields an *Error for the field
 // subjects.NAME.
 func NewSubjects(values map[string]string) (s Subjects, err error) {
-	for _, name := range slices.Sorted(maps.Keys(values)) {
+	for _, name := range sorting.Keys(values) {
 		if s, err = s.With([]byte(name), []byte(values[name])); err != nil {
 			return nil, Invalid(fmt.Sprintf("subjects.%.64s", name), "%v", err)
 		}

@@ -5,7 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"math"
-	"slices"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The lines of an account's ledger form a hash chain: each line's hash covers the line and the previous line's hash. A
@@ -142,7 +143,7 @@ func (s *ChainScratch) appendMetadata(b []byte, metadata map[string]string) []by
 	for name := range metadata {
 		s.names = append(s.names, name)
 	}
-	slices.Sort(s.names)
+	sorting.Strings(s.names)
 	for _, name := range s.names {
 		b = AppendText(b, name)
 		b = AppendText(b, metadata[name])

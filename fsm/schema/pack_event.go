@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // This file writes packed events, alone or in blocks. The package comment draws both layouts.
@@ -247,7 +248,7 @@ func (p *EventPacker) metadata(b []byte, m map[string]string) []byte {
 // sortedNames returns the keys of a metadata map in ascending order. It reuses the memory of names.
 func sortedNames(names []string, m map[string]string) []string {
 	names = slices.AppendSeq(names[:0], maps.Keys(m))
-	slices.Sort(names)
+	sorting.Strings(names)
 	return names
 }
 

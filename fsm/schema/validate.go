@@ -3,8 +3,6 @@ package schema
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The limits on the sizes of requests and resources. Commands are validated against these limits, so no replica stores
@@ -231,7 +230,7 @@ func (f *Faults) Metadata(field string, m map[string]string) {
 		return
 	}
 	total := 0
-	for _, k := range slices.Sorted(maps.Keys(m)) {
+	for _, k := range sorting.Keys(m) {
 		total += len(k) + len(m[k])
 		switch fault := cmp.Or(TextFault("key", k), TextFault("value", m[k])); {
 		case k == "":

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/internal/durable"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // RemoveAccounts deletes all files of some accounts, with their folders. It deletes nothing during a Hold.
@@ -17,7 +18,7 @@ func (d *Dir) RemoveAccounts(accounts []string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	slices.Sort(folders)
+	sorting.Strings(folders)
 	for _, account := range accounts {
 		if _, there := slices.BinarySearch(folders, Folder(account)); there {
 			err = errors.Join(err, d.removeFolder(d.folder(account)))

@@ -2,7 +2,6 @@ package trust
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a public issuer signs tokens for anybody who has an account there, with any audience. Most claims,
@@ -104,7 +104,7 @@ func (x *Trust) Unsafe() string {
 		return ""
 	}
 	return fmt.Sprintf("Anybody can get a token from %[2]s, so the trust needs a claim that says whose tokens to accept, such as %[1]s. Put the full name or ID of your organization or user, before any wildcard (*), in one of these claims: %[3]s.",
-		issuer.example, x.Issuer, strings.Join(slices.Sorted(maps.Keys(issuer.owners)), ", "))
+		issuer.example, x.Issuer, strings.Join(sorting.Keys(issuer.owners), ", "))
 }
 
 // CheckOwner refuses an unsafe trust.
@@ -126,7 +126,7 @@ func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from schema.Version) {
 	if !areFound && !areStopped {
 		return
 	}
-	for _, account := range slices.Sorted(maps.Keys(s.byAccount)) {
+	for _, account := range sorting.Keys(s.byAccount) {
 		for _, x := range s.byAccount[account] {
 			if x.Unsafe() == "" {
 				continue

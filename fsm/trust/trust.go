@@ -2,7 +2,6 @@ package trust
 
 import (
 	"encoding/json"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Limits of trusts.
@@ -48,7 +48,7 @@ type Pair struct {
 
 // Pairs returns the entries of a map, ascending by name.
 func Pairs(m map[string]string) (pairs []Pair) {
-	for _, name := range slices.Sorted(maps.Keys(m)) {
+	for _, name := range sorting.Keys(m) {
 		pairs = append(pairs, Pair{name, m[name]})
 	}
 	return pairs

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // budgetCheck recomputes the used amount of each budget. A budget is one period of an assignment, which is a configured
@@ -211,7 +212,7 @@ func (c *budgetCheck) compare() error {
 			return err
 		}
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(c.used), lease.BudgetKey.Compare) {
+	for _, k := range sorting.CollectBy(maps.Keys(c.used), lease.BudgetKey.Compare) {
 		if want := c.used[k]; want.used != 0 && k.Start > v.unsureBudgets() && k.Start >= c.assignments[k.Assignment].pruned {
 			v.fault(Fault{
 				Kind: FaultBudget, Where: c.assignments[k.Assignment].name(k.Start),

@@ -3,13 +3,13 @@ package verify
 import (
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // historyCheck checks the rows that map event IDs and correction IDs to ledger lines. These rows make each event and
@@ -163,7 +163,7 @@ func (c *doubleCheck) compare() error {
 		}
 		return nil
 	})
-	for _, id := range slices.Sorted(maps.Keys(counting)) {
+	for _, id := range sorting.Keys(counting) {
 		if lines := counting[id]; len(lines) > 1 && lines[0] <= c.v.mark.Forgotten {
 			c.v.fault(Fault{
 				Kind: FaultDuplicateEvent, Seq: lines[1], EventID: id,

@@ -3,13 +3,13 @@ package verify
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxEntitiesKnown limits the cache of entity types and creation times. A full cache is emptied.
@@ -325,7 +325,7 @@ func (c *sumCheck) compare() error {
 	if err != nil || c.overflowed {
 		return err
 	}
-	for _, key := range slices.Sorted(maps.Keys(c.rows)) {
+	for _, key := range sorting.Keys(c.rows) {
 		if start, _, _, ok := schema.SplitRollupRow([]byte(key)[n:]); ok && start > v.lostUntil {
 			v.fault(Fault{Kind: FaultSum, Where: c.name([]byte(key)), Want: c.rows[key].String(), Found: "no row"})
 		}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A field that is null counts as left out. In a list or a map of numbers nothing can be left out, and the decoders
@@ -49,7 +49,7 @@ func (t *typer) nullNumber(value any, as reflect.Type) (path string, found bool)
 			}
 		}
 	case map[string]any:
-		for _, name := range slices.Sorted(maps.Keys(value)) {
+		for _, name := range sorting.Keys(value) {
 			if as.Kind() == reflect.Map {
 				path, found = item(value[name])
 			} else if as.Kind() == reflect.Struct && t.fieldsOf(as)[strings.ToLower(name)] != nil { // JSON's decoder ignores case

@@ -1,6 +1,6 @@
 package topn
 
-import "slices"
+import "sort"
 
 // List holds at most twice its size. An item that cannot be among the first costs one comparison.
 type List[T any] struct {
@@ -38,11 +38,7 @@ func (l *List[T]) Full() bool { return len(l.items) >= l.size }
 
 // Sorted returns the first items in order. They are valid until the next Offer.
 func (l *List[T]) Sorted() []T {
-	var pair [2]T
-	slices.SortFunc(l.items, func(a, b T) int {
-		pair = [2]T{a, b}
-		return l.compare(&pair[0], &pair[1])
-	})
+	sort.Slice(l.items, func(i, j int) bool { return l.compare(&l.items[i], &l.items[j]) < 0 })
 	if l.Full() {
 		l.items, l.trimmed = l.items[:l.size], true
 	}

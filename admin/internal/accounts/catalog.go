@@ -3,7 +3,6 @@ package accounts
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The catalog is what all accounts share: entity types and capabilities.
@@ -176,7 +176,7 @@ func (h *Handlers) domainFeatures(i int, given *map[string]string) (*schema.Feat
 	}
 	texts := *given
 	var rates schema.FeatureRates
-	for _, feature := range slices.Sorted(maps.Keys(texts)) {
+	for _, feature := range sorting.Keys(texts) {
 		if texts[feature] == "" {
 			continue
 		}

@@ -3,13 +3,13 @@ package accounts
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxSyncBytes bounds the body of a sync. Its command repeats the names of some fields, and must fit schema.MaxCommandBytes.
@@ -157,5 +157,5 @@ func (h *Handlers) backfillSynced(ctx context.Context, plan *fsm.SyncPlan) {
 			placed[id] = true
 		}
 	}
-	h.budgets.BackfillDefaults(ctx, plan.Command.Account, slices.Sorted(maps.Keys(placed)))
+	h.budgets.BackfillDefaults(ctx, plan.Command.Account, sorting.Keys(placed))
 }

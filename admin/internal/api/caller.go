@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // identityKey is the context key of the caller's identity.
@@ -156,7 +157,7 @@ func (i Identity) Accounts() (all []string) {
 	for _, r := range i.rights {
 		all = append(all, r.Account)
 	}
-	slices.Sort(all)
+	sorting.Strings(all)
 	return all
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Namer finds names within one view. Each method returns the zero Name for what the caller may not see.
@@ -32,7 +33,7 @@ func NewNamer(ctx context.Context, v *fsm.View, account string) *Namer {
 		for _, p := range people.Permissions {
 			n.places = append(n.places, people.Of(v).Places(v, rights, p)...)
 		}
-		n.places = slices.Compact(slices.Sorted(slices.Values(n.places)))
+		n.places = slices.Compact(sorting.Collect(slices.Values(n.places)))
 	}
 	return n
 }

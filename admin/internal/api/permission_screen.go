@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays, or to whom. So
@@ -64,7 +65,7 @@ func (s *Screen) Named() []string {
 	if s == nil {
 		return nil
 	}
-	return slices.Compact(slices.Sorted(slices.Values(s.named)))
+	return slices.Compact(sorting.Collect(slices.Values(s.named)))
 }
 
 // HidesCosts reports whether the caller must learn no cost, no price and no provider.

@@ -2,13 +2,13 @@ package api
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // An alias belongs to one provider, and may be what keeps prompts in a region. So it never fails over by itself.
@@ -34,7 +34,7 @@ func (s *SpareSearch) Of(id string) (found []client.AliasWithoutSpare) {
 	if p == nil || p.AliasesOnly { // that setting is there to keep the names from others
 		return nil
 	}
-	for _, alias := range slices.Sorted(maps.Keys(p.Aliases)) {
+	for _, alias := range sorting.Keys(p.Aliases) {
 		s.comparisons += len(s.Providers)
 		if len(found) == maxAliasesWithoutSpare || s.comparisons > maxSpareComparisons {
 			break

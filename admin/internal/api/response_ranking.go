@@ -32,8 +32,8 @@ type Ranking[T any] struct {
 	CursorAfter func(last *T) string
 }
 
-// RankedPage returns the request's rows, and the next cursor, which is empty at the end. The rows may be a minute old, so
-// a handler that adds present values to them must see to it that the caller may still know those.
+// RankedPage returns the request's rows, and the next cursor, which is empty at the end. The rows may be a minute old,
+// so a handler that adds present values to them must see to it that the caller may still know those.
 func RankedPage[T any](ctx context.Context, a *API, r Ranking[T]) (rows []T, next string, err error) {
 	kept := a.rankings.take(readerAt(ctx, r.After))
 	rows, isKept := kept.rows.([]T)

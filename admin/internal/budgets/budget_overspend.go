@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A budget's overspend is read from the latest of its ledger lines.
@@ -58,7 +59,7 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 	if sum.unexplained > 0 {
 		sum.of(enforcer.OverspentOtherwise).Passed += sum.unexplained
 	}
-	slices.SortStableFunc(sum.Causes, func(x, y client.OverspendCause) int {
+	sorting.StablyBy(sum.Causes, func(x, y client.OverspendCause) int {
 		return cmp.Or(cmp.Compare(y.Passed, x.Passed), cmp.Compare(y.Overrun, x.Overrun))
 	})
 	return &api.Response[client.Overspend]{Index: index, Body: sum.Overspend}, nil

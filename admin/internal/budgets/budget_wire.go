@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func wireAssignment(x *schema.Assignment) client.Assignment {
@@ -40,7 +41,7 @@ func DomainAssignment(account, id string, x *client.Assignment) schema.Assignmen
 	d := schema.Assignment{
 		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: api.DomainCadence(x.Cadence),
 		Unlimited: x.Limit == nil, Enforcement: schema.Enforcement(x.Enforcement), Mode: schema.Mode(x.Mode),
-		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
+		Scope:  slices.Compact(sorting.Collect(slices.Values(x.Scope))),
 		Models: schema.NewModels(x.Models), Subject: schema.NormalSubject(x.Subject), Default: x.Default, LowBalance: x.LowBalance,
 		Thresholds: slices.Compact(slices.Sorted(slices.Values(x.AlertThresholds))),
 	}

@@ -3,7 +3,6 @@ package budgets
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) defaultRoutes() {
@@ -124,7 +124,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	if who := api.Caller(ctx); who.IsView() {
 		d.Under, d.CustomerManaged = cmp.Or(x.Under, who.In(in.Account).Within), true
 	}
-	for _, capability := range slices.Sorted(maps.Keys(x.ApprovalLimits)) {
+	for _, capability := range sorting.Keys(x.ApprovalLimits) {
 		d.ApprovalLimits = append(d.ApprovalLimits, schema.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
 	}
 	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, cmp.Or(old, &d), "assignment:write")); err != nil {
@@ -327,7 +327,7 @@ func (h *Handlers) withReaddressed(in *listValuesInput, d *schema.Default, page 
 			}
 		}
 	})
-	slices.SortFunc(page, func(a, b schema.Spender) int { return cmp.Compare(a.Subject, b.Subject) })
+	sorting.By(page, func(a, b schema.Spender) int { return cmp.Compare(a.Subject, b.Subject) })
 	page = slices.Compact(page)
 	if len(page) > in.Limit {
 		return page[:in.Limit], page[in.Limit-1].Subject

@@ -2,7 +2,6 @@ package budgets
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sort"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // What an entity can spend of a metric is the largest amount that a check allows, if it names only that entity and that
@@ -190,7 +190,7 @@ func (r *limitReader) all(spender int) (all []client.MetricSpending) {
 	for _, g := range r.spenders[spender].gates {
 		metrics[g.Capability] = true
 	}
-	for _, capability := range slices.Sorted(maps.Keys(metrics)) {
+	for _, capability := range sorting.Keys(metrics) {
 		if s := r.spending(spender, capability); s.Spendable != nil {
 			all = append(all, client.MetricSpending{Capability: capability, Spending: s})
 		}

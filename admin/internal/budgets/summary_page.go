@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
+	"github.com/bursar-dev/bursar/internal/sorting"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
 
@@ -203,7 +203,7 @@ func (p *summaryPage) take(ctx context.Context, a *api.API, offer func()) (rows 
 	if p.SortBy == sortBySpend {
 		return rows, next, nil
 	}
-	slices.SortFunc(rows, func(a, b summaryRow) int { return cmp.Compare(a.at.ID, b.at.ID) })
+	sorting.By(rows, func(a, b summaryRow) int { return cmp.Compare(a.at.ID, b.at.ID) })
 	entities := make([]schema.EntityID, len(rows))
 	for i := range rows {
 		entities[i] = rows[i].entity()
@@ -239,6 +239,6 @@ func (p *summaryPage) build(ctx context.Context, v *fsm.View, rows []summaryRow)
 		}
 		built = append(built, builtSummary{r, s})
 	}
-	slices.SortFunc(built, func(a, b builtSummary) int { return p.compare(&a.at, &b.at) })
+	sorting.By(built, func(a, b builtSummary) int { return p.compare(&a.at, &b.at) })
 	return built
 }

@@ -2,7 +2,6 @@ package budgets
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -11,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // With rows=entities the tree has a row for each entity and metric. It is ranked as summaries are: one walk reads what
@@ -99,7 +99,7 @@ type entityRanking struct {
 func (h *Handlers) rankEntities(ctx context.Context, in *getTreeInput, page *treePage) error {
 	q := page.query
 	k := &entityRanking{treePage: page, account: in.Account, shared: map[string][]string{}, unranked: map[string][]entityRow{}}
-	k.chosen = slices.Sorted(maps.Keys(q.capabilities))
+	k.chosen = sorting.Keys(q.capabilities)
 	if len(k.chosen) == 0 {
 		k.chosen = q.screen.Named()
 	}

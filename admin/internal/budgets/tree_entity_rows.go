@@ -2,7 +2,6 @@ package budgets
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -11,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // builtRow is a row of rows=entities that is on the page.
@@ -89,7 +89,7 @@ func (h *Handlers) buildEntityRows(ctx context.Context, account string, page *tr
 			}
 		})
 	}
-	entities := slices.Sorted(maps.Keys(ranges))
+	entities := sorting.Keys(ranges)
 	asked := make([]report.EntityRange, len(entities))
 	for i, id := range entities {
 		asked[i] = ranges[id]
@@ -118,7 +118,7 @@ func (h *Handlers) buildEntityRows(ctx context.Context, account string, page *tr
 			r.at.Limit = r.limit()
 		}
 	}
-	slices.SortFunc(rows, func(a, b builtRow) int { return page.query.compare(&a.at, &b.at) })
+	sorting.By(rows, func(a, b builtRow) int { return page.query.compare(&a.at, &b.at) })
 	return rows, nil
 }
 

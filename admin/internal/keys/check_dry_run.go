@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) askRoutes() {
@@ -57,7 +57,7 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	for _, id := range in.Body.Entities {
 		call.Entities = append(call.Entities, []byte(id))
 	}
-	for _, capability := range slices.Sorted(maps.Keys(in.Body.Usage)) {
+	for _, capability := range sorting.Keys(in.Body.Usage) {
 		amount := in.Body.Usage[capability]
 		if amount < 0 || amount > schema.MaxAmount {
 			return nil, api.InvalidField("usage."+capability, "The amount of %s must be from 0 to %d.", message.Metric(capability), int64(schema.MaxAmount))
@@ -90,7 +90,7 @@ func allowTrial(ctx context.Context, v *fsm.View, account string, x *client.Tria
 	if x.Member != "" && !sight.Budget(&schema.Assignment{Entity: account, Subject: schema.NormalSubject(api.MemberPrefix + x.Member)}) {
 		return api.Forbidden("You do not have permission to see this member's budgets. Leave the member out, or choose a member of your own teams.")
 	}
-	for _, name := range slices.Sorted(maps.Keys(x.Subjects)) {
+	for _, name := range sorting.Keys(x.Subjects) {
 		for _, named := range x.Entities {
 			for _, id := range access.Chain(v, account, cmp.Or(v.Entity(account, named), &schema.Entity{ID: account}).ID) {
 				hasBudgets := slices.Contains(v.SubjectNames(account, id), name) || screen.HidesSubject(name)

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) policyRoutes() {
@@ -263,7 +264,7 @@ func (h *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Resp
 		}
 		return nil
 	})
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	who := api.Caller(ctx)
 	for some := range slices.Chunk(ids, api.PageMax) { // entries wait for a view
 		h.Machine().View(func(v *fsm.View) {

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // budgetEffects adds up what bookings do to the present periods of hard budgets, and to those that may carry over.
@@ -87,7 +88,7 @@ func (all *budgetEffects) stops() (stopped []client.StoppedBudget) {
 			stopped = append(stopped, after)
 		}
 	}
-	slices.SortFunc(stopped, func(a, b client.StoppedBudget) int {
+	sorting.By(stopped, func(a, b client.StoppedBudget) int {
 		return cmp.Or(cmp.Compare(a.Member, b.Member), cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Limit, b.Limit))
 	})
 	return stopped

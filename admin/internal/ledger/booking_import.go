@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/oklog/ulid/v2"
@@ -18,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type importBillInput struct {
@@ -126,7 +125,7 @@ func (x *billImport) checkUnmetered(v *fsm.View) error {
 
 func (x *billImport) checkLogins(v *fsm.View) error {
 	var strangers []string
-	for _, typed := range slices.Sorted(maps.Keys(x.in.Logins)) {
+	for _, typed := range sorting.Keys(x.in.Logins) {
 		login, email := strings.ToLower(strings.TrimSpace(typed)), strings.TrimSpace(x.in.Logins[typed])
 		if schema.CheckSubjectValue([]byte(login)) != nil {
 			return api.InvalidField("logins", "The login %q cannot be used. A login must be 1 to %d bytes of text, without control characters.",

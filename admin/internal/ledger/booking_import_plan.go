@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // bookedRow is a row as the ledger has it: a line with its corrections, whose sum is not zero.
@@ -68,7 +69,7 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	var lines []schema.Booking
 	var effects budgetEffects
 	rows := slices.AppendSeq(slices.Collect(maps.Keys(billed)), maps.Keys(booked))
-	slices.SortFunc(rows, compareBillRows)
+	sorting.By(rows, compareBillRows)
 	rows = slices.Compact(rows)
 	chains := x.bookedChains(rows, booked)
 	members := map[string]*people.Member{}
@@ -178,7 +179,7 @@ func (x *billImport) count(rows []billRow, billed map[billRow]int64, booked map[
 }
 
 func largestRows(all []client.BillRow) client.BillRows {
-	slices.SortStableFunc(all, func(a, b client.BillRow) int {
+	sorting.StablyBy(all, func(a, b client.BillRow) int {
 		return cmp.Or(cmp.Compare(b.USD, a.USD), cmp.Compare(a.Member, b.Member))
 	})
 	rows := client.BillRows{Count: len(all), Items: api.OrNone(all[:min(len(all), maxListedRows)])}

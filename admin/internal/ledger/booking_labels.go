@@ -2,13 +2,13 @@ package ledger
 
 import (
 	"context"
-	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxLabeledEntities bounds the rows' entities whose vendors are looked up. Further ones get those of the whole statement.
@@ -32,7 +32,7 @@ func (h *Handlers) bookedBy(
 	for _, row := range groups[0] {
 		if api.AmountsOf(row.Usage)[schema.CapBookedUSD] != 0 {
 			vendors[row.Model] = append(vendors[row.Model], row.Provider)
-			slices.Sort(vendors[row.Model])
+			sorting.Strings(vendors[row.Model])
 		}
 	}
 	return vendors

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/bill"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // costReportsPoll is how often the leader looks for a run that is due.
@@ -115,7 +115,7 @@ func compareDay(start time.Time, lines []bill.Line, tolerance *bill.Amount, sett
 	} else if settling && total.Difference.Sign() > 0 {
 		day.Outcome = costreport.Settling
 	}
-	slices.SortStableFunc(differing, func(a, b *bill.Line) int { return b.Difference.CompareSize(&a.Difference) })
+	sorting.StablyBy(differing, func(a, b *bill.Line) int { return b.Difference.CompareSize(&a.Difference) })
 	for _, l := range differing[:min(len(differing), costreport.MaxModels)] {
 		day.Models = append(day.Models, costreport.Model{Name: l.Model, Cost: cost(l)})
 	}

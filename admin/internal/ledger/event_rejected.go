@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // rejectedWait is how long the nodes have to answer.
@@ -71,7 +71,7 @@ func (h *Handlers) listRejected(ctx context.Context, account, only string, limit
 			}
 		}
 	}
-	slices.SortStableFunc(out.Items, func(x, y client.RejectedEvent) int {
+	sorting.StablyBy(out.Items, func(x, y client.RejectedEvent) int {
 		return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.Node, y.Node))
 	})
 	out.Items = out.Items[:min(len(out.Items), limit)]

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) adjustmentRoutes() {
@@ -91,7 +92,7 @@ func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, schema.Quantity{Capability: capability, Amount: amount})
 		}
-		slices.SortFunc(c.Usage, func(a, b schema.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
+		sorting.By(c.Usage, func(a, b schema.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
 		return c, nil
 	}
 	if len(x.Usage) > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) refundRoutes() {
@@ -40,7 +41,7 @@ func (h *Handlers) refund(ctx context.Context, in *refundInput) (*api.Response[c
 			c.Usage = append(c.Usage, schema.Quantity{Capability: q.Capability})
 		}
 	}
-	slices.SortFunc(c.Usage, func(a, b schema.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
+	sorting.By(c.Usage, func(a, b schema.Quantity) int { return cmp.Compare(a.Capability, b.Capability) })
 	x.Repeated = len(c.Usage) == 0
 	switch {
 	case !x.Repeated:

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxRevenueParts bounds the grants, and the pairs of a customer and a feature, that one report holds in memory.
@@ -183,7 +184,7 @@ func (b *revenueBooks) readEntityCosts(context.Context) error {
 			entities = append(entities, schema.EntityID{Account: b.Account, ID: sp.Entity})
 		}
 	}
-	slices.SortFunc(entities, func(x, y schema.EntityID) int { return cmp.Compare(x.ID, y.ID) })
+	sorting.By(entities, func(x, y schema.EntityID) int { return cmp.Compare(x.ID, y.ID) })
 	spend, err := b.handlers.Machine().MonthlySpend(entities, schema.CapUSD, b.from)
 	for i, usd := range spend {
 		b.customers[schema.Spender{Entity: entities[i].ID}].nanoUSD = usd

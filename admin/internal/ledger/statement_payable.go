@@ -3,9 +3,7 @@ package ledger
 import (
 	"context"
 	"fmt"
-	"maps"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const formatFOCUS = "focus"
@@ -112,7 +111,7 @@ func addCharges(w *client.Statement, s *schema.Statement) {
 	for i := range s.Adjustments {
 		w.Adjustments[i].Charge = charge(&s.Adjustments[i], w.Adjustments[i].Usage)
 	}
-	for _, id := range slices.Sorted(maps.Keys(subtotals)) {
+	for _, id := range sorting.Keys(subtotals) {
 		w.Subtotals = append(w.Subtotals, subtotals[id])
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/amount"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The names of the row of what the groups leave of the total.
@@ -398,7 +399,7 @@ func (x *usageExport) ranked(groups []*report.Group) []candidate {
 }
 
 func inRank(all []candidate) []candidate {
-	slices.SortFunc(all, func(a, b candidate) int { return byRank(&a, &b) })
+	sorting.By(all, func(a, b candidate) int { return byRank(&a, &b) })
 	return all
 }
 

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxSubjectNames bounds the names of one month. Callers choose them.
@@ -54,7 +54,7 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 		return nil
 	})
 	names = slices.DeleteFunc(names, api.Caller(ctx).Screen().HidesSubject)
-	slices.Sort(names)
+	sorting.Strings(names)
 	return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: slices.Compact(names)}}, err
 }
 
@@ -68,7 +68,7 @@ func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose led
 			found[string(name)] = true
 		}
 	}
-	return api.OrNone(slices.DeleteFunc(slices.Sorted(maps.Keys(found)), api.Caller(ctx).Screen().HidesSubject)), err
+	return api.OrNone(slices.DeleteFunc(sorting.Keys(found), api.Caller(ctx).Screen().HidesSubject)), err
 }
 
 // subjectNames reads one sum of each subject of a month, and leaps over its other values.

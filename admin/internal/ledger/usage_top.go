@@ -3,10 +3,8 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -18,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -200,7 +199,7 @@ func (r *ranking) course(ctx context.Context, bucket schema.Bucket) error {
 		}
 		r.top.Series = append(r.top.Series, *b)
 	}
-	slices.SortFunc(r.top.Series, func(a, b client.TopBucket) int { return a.Bucket.Compare(b.Bucket) })
+	sorting.By(r.top.Series, func(a, b client.TopBucket) int { return a.Bucket.Compare(b.Bucket) })
 	return nil
 }
 
@@ -226,7 +225,7 @@ func (r *ranking) readItems(items []client.TopItem, read func(ledger.UsageQuery,
 		return nil
 	}
 	q := r.grouped()
-	q.Only = slices.Sorted(maps.Keys(column))
+	q.Only = sorting.Keys(column)
 	return read(q, func(b *client.TopBucket, row *ledger.UsageRow) *int64 {
 		return &b.Amounts[column[groupOf(*row, r.by).id]]
 	})

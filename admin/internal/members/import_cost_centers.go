@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/bill"
@@ -11,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // costCenters has those that a sheet gives to teams without one. A cost center never makes a row wrong.
@@ -70,7 +70,7 @@ func (h *Handlers) settleCostCenters(ctx context.Context, p *importPlan) {
 }
 
 func (all costCenters) sorted() (sorted []*teamCenter) {
-	for _, id := range slices.Sorted(maps.Keys(all)) {
+	for _, id := range sorting.Keys(all) {
 		sorted = append(sorted, all[id])
 	}
 	return sorted

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -13,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) directoryRoutes() {
@@ -137,7 +137,7 @@ func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.
 			out.Body.Items = append(out.Body.Items, *x)
 		}
 	}
-	slices.SortFunc(out.Body.Items, func(x, y client.Leaver) int {
+	sorting.By(out.Body.Items, func(x, y client.Leaver) int {
 		return cmp.Or(y.LeftAt.Compare(x.LeftAt), cmp.Compare(x.Member, y.Member))
 	})
 	return out, nil

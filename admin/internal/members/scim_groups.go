@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // scimGroups are the groups of the calling directory. It implements scim.Handler.
@@ -62,7 +63,7 @@ func candidateGroups(s *people.State, account string, q scim.Query) (groups []*p
 	} else if id, ok := q.Requires("externalId"); ok {
 		ids = s.GroupsWithExternalID(account, id)
 	} else if member, ok := q.Requires("members"); ok {
-		ids = slices.Sorted(slices.Values(groupsOf(s, account, member)))
+		ids = sorting.Collect(slices.Values(groupsOf(s, account, member)))
 	} else {
 		return s.Groups(account)
 	}

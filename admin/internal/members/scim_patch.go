@@ -1,19 +1,18 @@
 package members
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/modelcall/bidi"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // userSet returns what a whole user changes of a member.
 func userSet(attributes scim.Resource) (c people.ListedSet) {
-	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+	for _, name := range sorting.Keys(attributes) {
 		setUser(&c, name, attributes[name])
 	}
 	return c

@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A spike is a day on which a member, a shared key, a customer or the whole account has spent far more than usual. The usual
@@ -95,7 +96,7 @@ func (d *spendDays) highest(ctx context.Context, q fsmledger.UsageQuery, by sche
 	q.GroupBy = []schema.Dimension{by}
 	spent, err := dollarsBy(ctx, d.source, d.today, q, func(r *fsmledger.UsageRow) string { return cmp.Or(r.Member, r.Key, r.Model) })
 	maps.DeleteFunc(spent, func(id string, n int64) bool { return id == "" || n < least })
-	ids := slices.SortedFunc(maps.Keys(spent), func(a, b string) int { return cmp.Or(cmp.Compare(spent[b], spent[a]), cmp.Compare(a, b)) })
+	ids := sorting.CollectBy(maps.Keys(spent), func(a, b string) int { return cmp.Or(cmp.Compare(spent[b], spent[a]), cmp.Compare(a, b)) })
 	return ids[:min(len(ids), spikeChecked)], err
 }
 
@@ -185,7 +186,7 @@ func (d *spendDays) spiking(ctx context.Context, all []spender, raised map[strin
 			found = slices.Insert(found, 0, newcomer)
 		}
 	}
-	slices.SortStableFunc(found, func(a, b spender) int { return cmp.Compare(a.today, b.today) }) // lists show the latest first
+	sorting.StablyBy(found, func(a, b spender) int { return cmp.Compare(a.today, b.today) }) // lists show the latest first
 	return found, nil
 }
 

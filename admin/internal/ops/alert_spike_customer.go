@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A small customer's spike may cost less than a large one's usual day. So every customer that could have a spike is
@@ -49,7 +49,7 @@ func (d *spendDays) busyCustomers(ctx context.Context) (all []spender, err error
 		return nil, err
 	}
 	maps.DeleteFunc(today, func(_ string, spent int64) bool { return spent < spikeLeast })
-	for _, id := range slices.Sorted(maps.Keys(today)) {
+	for _, id := range sorting.Keys(today) {
 		d.m.View(func(v *fsm.View) {
 			if customer := v.CustomerOf(d.account.ID, id); customer != nil && customer.ID == id {
 				q.Only = append(q.Only, id)
@@ -78,6 +78,6 @@ func (d *spendDays) busyCustomers(ctx context.Context) (all []spender, err error
 		sp.today = today[sp.alert.Target]
 		sp.usual, sp.days = meanOfPositive(history[sp.alert.Target])
 	}
-	slices.SortStableFunc(all, func(a, b spender) int { return cmp.Compare(a.today, b.today) })
+	sorting.StablyBy(all, func(a, b spender) int { return cmp.Compare(a.today, b.today) })
 	return all, err
 }

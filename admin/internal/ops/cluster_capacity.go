@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/capacity"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) capacityRoutes() {
@@ -19,7 +19,7 @@ func (h *Handlers) capacityRoutes() {
 func (h *Handlers) getCapacity(context.Context, *api.Nothing) (*api.Response[client.Capacity], error) {
 	out := &api.Response[client.Capacity]{Index: h.Applied(), Body: client.Capacity{Limits: []client.CapacityLimit{}}}
 	near, err := capacity.Near(h.Machine(), true)
-	slices.SortStableFunc(near, func(a, b capacity.Use) int {
+	sorting.StablyBy(near, func(a, b capacity.Use) int {
 		return cmp.Compare(int64(b.Used)*int64(a.Max), int64(a.Used)*int64(b.Max))
 	})
 	for _, use := range near[:min(len(near), api.PageMax)] {

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Bounds of the spend metrics.
@@ -163,7 +164,7 @@ func (s *spend) add(m *fsm.Machine, account string, listed func(model string) bo
 func largest(sums map[string]float64) map[string]float64 {
 	kept := map[string]float64{otherSpend: sums[otherSpend]}
 	delete(sums, otherSpend)
-	names := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
+	names := sorting.CollectBy(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
 	for i, name := range names {
 		if i < maxSpendSeries {
 			kept[name] = sums[name]

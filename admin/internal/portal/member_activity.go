@@ -2,7 +2,6 @@ package portal
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -246,7 +246,7 @@ func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
 			served[pattern] = true
 		}
 	}
-	out := client.UsableModels{Served: api.OrNone(slices.Sorted(maps.Keys(served))), Messages: messages, Policies: []client.ModelLists{}}
+	out := client.UsableModels{Served: api.OrNone(sorting.Keys(served)), Messages: messages, Policies: []client.ModelLists{}}
 	places, seen := slices.Clone(h.places), map[string]bool{}
 	for _, k := range h.keys {
 		places = append(places, k.Entity)

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/seller"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxUsableModels bounds the models that a member is shown.
@@ -127,7 +128,7 @@ func (o *modelOffer) candidates(book *price.Book) (named, known []string) {
 			known = append(known, m.Name)
 		}
 	}
-	slices.Sort(named)
+	sorting.Strings(named)
 	sortNewestFirst(book, known)
 	return named, known
 }
@@ -141,7 +142,7 @@ func sortNewestFirst(book *price.Book, names []string) {
 	for _, name := range names {
 		longest[name] = price.FactsOf(book, []string{name}).MaxOutput()
 	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(longest[b], longest[a]), cmp.Compare(a, b)) })
+	sorting.By(names, func(a, b string) int { return cmp.Or(cmp.Compare(longest[b], longest[a]), cmp.Compare(a, b)) })
 }
 
 // isCurrentName reports whether a name is neither a snapshot's nor that of a base for fine-tuning.

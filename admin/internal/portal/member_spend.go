@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/fold"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -110,7 +111,7 @@ func (h *Handlers) rankMembers(
 	if in.SortBy == "limit" {
 		h.addLimits(ctx, rows)
 	}
-	slices.SortFunc(rows, in.compare)
+	sorting.By(rows, in.compare)
 	if in.Search != "" {
 		return rows, nil, nil
 	}

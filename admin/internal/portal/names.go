@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) nameRoutes() {
@@ -26,7 +27,7 @@ type listNamesInput struct {
 }
 
 func (h *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Response[client.List[client.Name]], error) {
-	ids := slices.Compact(slices.Sorted(slices.Values(in.Body.IDs)))
+	ids := slices.Compact(sorting.Collect(slices.Values(in.Body.IDs)))
 	budgets := map[string]schema.Assignment{} // they are read from the store, which no view may wait for
 	for _, id := range ids {
 		if !strings.HasPrefix(id, "asg_") {

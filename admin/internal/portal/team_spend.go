@@ -3,7 +3,6 @@ package portal
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxTeams bounds the teams of a report. What others have spent is in its remainder.
@@ -81,7 +81,7 @@ func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error
 			return out, err
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(r.teams)) {
+	for _, id := range sorting.Keys(r.teams) {
 		out.Items = append(out.Items, *r.teams[id])
 	}
 	return out, nil
@@ -162,7 +162,7 @@ func (r *teamReport) addPeople() {
 		})
 	}
 	for _, t := range r.teams {
-		slices.Sort(t.Leads)
+		sorting.Strings(t.Leads)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/saturate"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -151,7 +152,7 @@ func (w *week) read(ctx context.Context, now int64) (out client.WeeklySummary, e
 		return out, err
 	}
 	out = client.WeeklySummary{From: w.day(w.from), Through: w.day(w.to - 1), Spent: this.total, Before: before.total, Other: this.total}
-	slices.SortStableFunc(report.Items, func(a, b client.TeamSpend) int { return cmp.Compare(this.teams[b.ID], this.teams[a.ID]) })
+	sorting.StablyBy(report.Items, func(a, b client.TeamSpend) int { return cmp.Compare(this.teams[b.ID], this.teams[a.ID]) })
 	for _, t := range report.Items[:min(len(report.Items), summaryTeams)] {
 		out.Other = saturate.Sub(out.Other, this.teams[t.ID])
 		out.Teams = append(out.Teams, client.TeamWeek{
@@ -171,13 +172,13 @@ func (w *week) read(ctx context.Context, now int64) (out client.WeeklySummary, e
 // largestChanges compares all spenders, and then ranks them.
 func largestChanges(this, before map[string]int64) (all []client.SpendChange) {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(this)), maps.Keys(before))
-	slices.Sort(ids)
+	sorting.Strings(ids)
 	for _, id := range slices.Compact(ids) {
 		if this[id] != before[id] {
 			all = append(all, client.SpendChange{ID: id, Spent: this[id], Before: before[id]})
 		}
 	}
 	size := func(c client.SpendChange) int64 { return saturate.Sub(max(c.Spent, c.Before), min(c.Spent, c.Before)) }
-	slices.SortStableFunc(all, func(a, b client.SpendChange) int { return cmp.Compare(size(b), size(a)) })
+	sorting.StablyBy(all, func(a, b client.SpendChange) int { return cmp.Compare(size(b), size(a)) })
 	return all[:min(len(all), summaryChanges)]
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A rule can end in many ways: by an edit, a deletion, a binding, a move, or another rule that displaces it. So who is
@@ -200,7 +201,7 @@ func (p *run) warnOfFindings() {
 	byDetail := func(a, b finding) int {
 		return cmp.Or(cmp.Compare(rank[a.Code], rank[b.Code]), cmp.Compare(a.Detail, b.Detail))
 	}
-	for _, f := range slices.SortedFunc(maps.Keys(p.findings), byDetail) {
+	for _, f := range sorting.CollectBy(maps.Keys(p.findings), byDetail) {
 		w := f.WriteWarning
 		if cause, isCleared := p.clearedLists[f.field]; isCleared {
 			w = cause

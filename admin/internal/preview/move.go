@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // memberTerms are what limits a member's calls at one place.
@@ -93,7 +94,7 @@ func (t *memberTerms) addModels(lists access.Lists) {
 	}
 }
 
-func sortedSet(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
+func sortedSet(items []string) []string { return slices.Compact(sorting.Collect(slices.Values(items))) }
 
 // models says which models the member may call.
 func (t *memberTerms) models() string {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxLostPrices bounds the models whose lost prices get a warning of their own.
@@ -87,7 +88,7 @@ func (p *run) repricedModels(before, after *price.Book) (names []string) {
 			note(m.Name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	return slices.Compact(names)
 }
 

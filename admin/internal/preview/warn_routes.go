@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxRouteComparisons bounds the work of one preview, in names times providers.
@@ -154,6 +155,6 @@ func knownNames(providers []gateway.Provider, operates bool) (names []string) {
 			names = slices.AppendSeq(append(names, x.Models...), maps.Keys(x.Aliases))
 		}
 	}
-	slices.Sort(names)
+	sorting.Strings(names)
 	return slices.Compact(names)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxNamed bounds the names in one warning.
@@ -103,7 +104,7 @@ func countAndNames(names []string, mayRead bool) string {
 	if !mayRead {
 		return fmt.Sprint(len(names))
 	}
-	different := slices.Compact(slices.Sorted(slices.Values(names)))
+	different := slices.Compact(sorting.Collect(slices.Values(names)))
 	list := strings.Join(different[:min(len(different), maxNamed)], ", ")
 	if len(different) > maxNamed {
 		list += ", …"

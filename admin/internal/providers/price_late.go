@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const maxLateChanges = 32
@@ -40,13 +41,13 @@ func (h *Handlers) lateChanges(present *price.Book) ([]client.LatePriceChange, e
 	}
 	var late []client.LatePriceChange
 	for at, names := range models {
-		slices.Sort(names)
+		sorting.Strings(names)
 		late = append(late, client.LatePriceChange{
 			EffectiveAt: api.Moment(at),
 			KnownAt:     api.Moment(slices.Max(arrivals)),
 			Models:      slices.Compact(names),
 		})
 	}
-	slices.SortFunc(late, func(a, b client.LatePriceChange) int { return b.EffectiveAt.Compare(a.EffectiveAt) })
+	sorting.By(late, func(a, b client.LatePriceChange) int { return b.EffectiveAt.Compare(a.EffectiveAt) })
 	return late[:min(len(late), maxLateChanges)], nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	builtin "github.com/bursar-dev/bursar/fsm/price/catalog"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) priceLayerRoutes() {
@@ -104,7 +104,7 @@ func (h *Handlers) listModelPrices(_ context.Context, in *listModelPricesInput) 
 		}
 	}
 	maps.DeleteFunc(layers, func(_ string, models []*price.Model) bool { return !in.matches(models[0]) })
-	names, next := slices.Sorted(maps.Keys(layers)), ""
+	names, next := sorting.Keys(layers), ""
 	if len(names) > in.Limit {
 		names, next = names[:in.Limit], names[in.Limit-1]
 	}

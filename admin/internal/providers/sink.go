@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"maps"
 	"math"
 	"net/http"
-	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/export"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) sinkRoutes() {
@@ -132,7 +131,7 @@ func (h *Handlers) sealHeaders(ctx context.Context, headers map[string]string, a
 		return nil, nil, err
 	}
 	sealed, err = h.Seal(ctx, string(text), account, field)
-	return sealed, slices.Sorted(maps.Keys(headers)), err
+	return sealed, sorting.Keys(headers), err
 }
 
 func (h *Handlers) deleteSink(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {

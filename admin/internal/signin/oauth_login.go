@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) loginRoutes() {
@@ -162,7 +163,7 @@ func myLogins(v *fsm.View, who *api.Identity) (all []*access.Login, err error) {
 	for _, r := range who.Rights() {
 		all = append(all, access.Of(v).Logins(r.Account, r.ID, api.Now())...)
 	}
-	slices.SortFunc(all, func(a, b *access.Login) int { return cmp.Compare(b.ID, a.ID) })
+	sorting.By(all, func(a, b *access.Login) int { return cmp.Compare(b.ID, a.ID) })
 	return all, nil
 }
 

@@ -3,13 +3,13 @@ package signin
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // failures gathers failed sign-ins for the audit trail. There is at most one entry a second, so nobody
@@ -57,7 +57,7 @@ func (h *Handlers) writeFailures() {
 	}
 	f.counts, f.unknown, f.planned = nil, 0, false
 	f.mu.Unlock()
-	slices.SortFunc(c.Failures, func(a, b people.Failure) int { return cmp.Or(cmp.Compare(a.Person, b.Person), cmp.Compare(a.IP, b.IP)) })
+	sorting.By(c.Failures, func(a, b people.Failure) int { return cmp.Or(cmp.Compare(a.Person, b.Person), cmp.Compare(a.IP, b.IP)) })
 	ctx, cancel := context.WithTimeout(context.Background(), api.WriteWait)
 	defer cancel()
 	if _, err := h.Cluster().Propose(ctx, schema.Actor{Type: "node", ID: h.NodeName()}, people.Body(c)); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // policyEntry is a policy as a configuration file lists it.
@@ -128,7 +129,7 @@ func withoutCustomers(b client.Bindings) []string { return except(b.Entities, b.
 
 // except returns the elements of ids that are not in others.
 func except(ids, others []string) []string {
-	sorted := slices.Sorted(slices.Values(others))
+	sorted := sorting.Collect(slices.Values(others))
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
 		_, found := slices.BinarySearch(sorted, id)
 		return found

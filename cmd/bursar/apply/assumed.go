@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A dry run creates nothing, so the preview of a write cannot see the objects that earlier entries of the file would
@@ -75,7 +76,7 @@ func appendTexts(all []string, value any) []string {
 			all = appendTexts(all, item)
 		}
 	case change.Object:
-		for _, key := range slices.Sorted(maps.Keys(value)) {
+		for _, key := range sorting.Keys(value) {
 			all = appendTexts(append(all, key), value[key])
 		}
 	}
@@ -280,7 +281,7 @@ func (n *needs) take(all []*creation) {
 // inOrder returns the writes that create the objects that a preview needs, in file order. A bulk write is reduced to
 // the needed items.
 func (n *needs) inOrder() (writes []client.Write) {
-	all := slices.SortedFunc(maps.Keys(n.isTaken), func(a, b *creation) int { return a.number - b.number })
+	all := sorting.CollectBy(maps.Keys(n.isTaken), func(a, b *creation) int { return a.number - b.number })
 	var items []json.RawMessage
 	for i, c := range all {
 		if c.item == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/secreturl"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // fieldChange describes a field that applying the file would change. An empty From or To means the field's default.
@@ -34,7 +35,7 @@ func fieldChanges(scope change.Scope, setting *change.Setting, stored, body chan
 			return ""
 		case isList: // A list is compared as one value, and the order of its items is ignored.
 			items := cli.Mapped(list, func(x any) string { return fmt.Sprint(x) })
-			slices.Sort(items)
+			sorting.Strings(items)
 			return "[" + strings.Join(slices.Compact(items), ", ") + "]"
 		case f.Setting.Tag("unit") == "usd":
 			return "$" + scope.Text(f)

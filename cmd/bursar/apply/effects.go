@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The warnings of single writes can mislead. One write may lift a limit that the next write restores, and two writes
@@ -70,7 +70,7 @@ func (d *dryRun) warnOfEffects(ctx context.Context) {
 			})
 		}
 	}
-	for _, account := range slices.Sorted(maps.Keys(d.effects)) {
+	for _, account := range sorting.Keys(d.effects) {
 		e := d.effects[account]
 		all := slices.Concat(e.writes, e.removals)
 		fits := e.bytes <= maxCombinedBytes && len(all) <= maxCombined

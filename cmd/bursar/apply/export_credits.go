@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // grantRecord is an exported credit grant, with the budget that holds the grant.
@@ -68,7 +69,7 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 	if live := slices.DeleteFunc(grants, func(g grantRecord) bool { return g.Remaining == 0 && g.RenewsAt == nil }); len(live) > 0 {
 		b.notApplied("credit grants that still have a balance or will renew (%d); their balances are in records/credit-grants.ndjson", len(live))
 	}
-	slices.Sort(holders)
+	sorting.Strings(holders)
 	b.plans(ctx, slices.Compact(holders))
 }
 

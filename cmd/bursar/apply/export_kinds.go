@@ -3,7 +3,6 @@ package apply
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // This file exports the resources whose entries in a configuration file differ from the API's objects.
@@ -138,7 +138,7 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 		entry["backfill"] = a.Backfill
 		all = append(all, budget{b.depth[a.Entity], a.Entity + " " + budgetName(o), entry})
 	}
-	slices.SortFunc(all, func(x, y budget) int { return cmp.Or(cmp.Compare(x.depth, y.depth), cmp.Compare(x.name, y.name)) })
+	sorting.By(all, func(x, y budget) int { return cmp.Or(cmp.Compare(x.depth, y.depth), cmp.Compare(x.name, y.name)) })
 	return cli.Mapped(all, func(x budget) fileObject { return x.entry })
 }
 
@@ -206,7 +206,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 		default:
 			taken[name], b.keyNames[k.ID] = true, name
 			k.Budgets = slices.DeleteFunc(k.Budgets, func(x client.Budget) bool { return x.Default != "" })
-			slices.SortFunc(k.Budgets, func(x, y client.Budget) int {
+			sorting.By(k.Budgets, func(x, y client.Budget) int {
 				return cmp.Compare(budgetName(change.ObjectOf(x)), budgetName(change.ObjectOf(y)))
 			})
 			// A policy set this key's expiry, and will set a new one when the key is restored, so omit the expiry.
@@ -219,7 +219,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 			out = append(out, o)
 		}
 	}
-	slices.SortFunc(out, func(x, y fileObject) int { return cmp.Compare(keyName(x), keyName(y)) })
+	sorting.By(out, func(x, y fileObject) int { return cmp.Compare(keyName(x), keyName(y)) })
 	if others > 0 {
 		b.notApplied("personal, disabled and expired keys (%d)", others)
 	}
@@ -290,7 +290,7 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 			entities[entry.Target] = true
 		}
 	}
-	ids := slices.Sorted(maps.Keys(entities))
+	ids := sorting.Keys(entities)
 	parties, err := readEach(ctx, ids, func(ctx context.Context, id string) ([]client.Party, error) {
 		party, err := b.s.Buyer(ctx, b.Account, id)
 		return []client.Party{party}, err

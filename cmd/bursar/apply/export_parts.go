@@ -6,8 +6,9 @@ import (
 	"io"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // writeForApply writes an exported configuration as YAML, and returns the text of each file written. A configuration
@@ -101,7 +102,7 @@ func cutEntries(o fileObject, n int) (first, rest fileObject) {
 
 func cutMap(all map[string]fileObject, n int) (first, rest map[string]fileObject) {
 	first, rest = map[string]fileObject{}, maps.Clone(all)
-	for _, key := range slices.Sorted(maps.Keys(all))[:n] {
+	for _, key := range sorting.Keys(all)[:n] {
 		first[key] = all[key]
 		delete(rest, key)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // An export writes the account's configuration in the format that apply reads; see fileForm. The export then compares
@@ -49,7 +50,7 @@ func (o fileObject) MarshalYAML() (any, error) {
 	first := []string{partOfExport, "entity_types", "capabilities", "id", "name", "type", "parent", "entity", "capability", "timezone", "entities", "assignments"}
 	rank := func(name string) uint { return uint(slices.Index(first, name)) } // As a uint, the index -1 sorts last.
 	out := &yaml.Node{Kind: yaml.MappingNode}
-	for _, name := range slices.SortedFunc(maps.Keys(o), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) }) {
+	for _, name := range sorting.CollectBy(maps.Keys(o), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) }) {
 		value, err := nodeOf(o[name])
 		if err != nil {
 			return nil, err
@@ -149,7 +150,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		guardrails["pseudonymize"] = own["pseudonymize"]
 		b.writePart(exportGuardrails, guardrails, "guardrails that have secrets; to restore them, set the environment variables used in %s, then apply that file before account.yaml")
 	}
-	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")
+	apart := strings.Join(sorting.Keys(services), ", ")
 	b.writePart(exportServices, services, "the settings in %s ("+apart+"); to restore them, set the environment variables used in that file, then apply the file")
 	b.writePart(exportMembers, parts[exportMembers], "members and their roles: apply %s to invite them")
 	if b.leftMembers > 0 {

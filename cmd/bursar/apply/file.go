@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A configuration file holds the API's own objects, so a new API field needs no code here. Only the notation differs:
@@ -127,7 +128,7 @@ func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, 
 		members, err := input.Members(n)
 		r.fail(n, at, usage(err))
 		v.Set(reflect.MakeMap(v.Type()))
-		for _, key := range slices.Sorted(maps.Keys(members)) {
+		for _, key := range sorting.Keys(members) {
 			entry, member := reflect.New(v.Type().Elem()).Elem(), members[key]
 			r.read(ctx, &member, s, entry, place{where: at.in(key).where, capability: s.CapabilityOf("", key)})
 			v.SetMapIndex(reflect.ValueOf(key), entry)
@@ -173,7 +174,7 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 			at.capability = v.FieldByIndex(f.Index).String()
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(members)) {
+	for _, key := range sorting.Keys(members) {
 		r.fail(new(members[key]), at, cli.UsageError{Err: message.New("There is no field %q here. Check its spelling and indentation.", key)})
 	}
 	switch x := v.Addr().Interface().(type) {

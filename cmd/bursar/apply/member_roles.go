@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // memberEntry is a member in a configuration file. It has the columns of the bulk member import (a spreadsheet row),
@@ -220,7 +221,7 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		b.leftMembers++
 		return nil
 	}
-	slices.SortFunc(entry.Roles, func(x, y roleEntry) int { return cmp.Compare(x.Entity+" "+x.Role, y.Entity+" "+y.Role) })
+	sorting.By(entry.Roles, func(x, y roleEntry) int { return cmp.Compare(x.Entity+" "+x.Role, y.Entity+" "+y.Role) })
 	// The exported entry can name only one team, and the member must have a permanent role in it. Prefer the member's
 	// current team, and otherwise take the first team or project that qualifies.
 	for _, r := range entry.Roles {

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // unlisted is a stored object that is missing from the configuration file's list of such objects.
@@ -64,7 +65,7 @@ func (f *configuration) others(
 	for i, a := range f.Accounts {
 		sections[a.ID] = append(sections[a.ID], sectionOf(&f.Accounts[i]))
 	}
-	for _, account := range slices.Sorted(maps.Keys(sections)) {
+	for _, account := range sorting.Keys(sections) {
 		v := &survey{s: s.Quiet(), account: account, sections: sections[account], named: named, marks: f.marks}
 		v.tree = NewEntityTree(v.s, account)
 		v.s.IsDryRun = true // Fill in omitted time zones as in a dry run, so that budgets match the stored ones.
@@ -130,7 +131,7 @@ func (v *survey) stored(ctx context.Context, k *kind, places map[string]bool) []
 	v.fail(err)
 	if errors.Is(err, errLongList) && k.at != nil {
 		seen := map[string]bool{}
-		for _, entity := range slices.Sorted(maps.Keys(places))[:min(len(places), maxAsked)] {
+		for _, entity := range sorting.Keys(places)[:min(len(places), maxAsked)] {
 			// The error is ignored, because errLongList has already marked the result as incomplete.
 			more, _ := k.at(entity).List(v.s, ctx, v.account)
 			all = append(all, more...)

@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // exitDrift is the exit status with --exit-code when the cluster differs from the file.
@@ -157,7 +158,7 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 func inRemovalOrder(all []unlisted) (ordered []unlisted) {
 	for _, k := range slices.Backward(Kinds()) {
 		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
-		slices.SortStableFunc(due, func(a, b unlisted) int { return cmp.Compare(b.depth, a.depth) })
+		sorting.StablyBy(due, func(a, b unlisted) int { return cmp.Compare(b.depth, a.depth) })
 		ordered = append(ordered, due...)
 	}
 	return ordered

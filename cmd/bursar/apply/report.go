@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // applied is the result of "bursar apply": counts of the applied entries, in printing order, and any new secrets.
@@ -84,7 +83,7 @@ func (a *applied) counts() string {
 			counts = append(counts, fmt.Sprint(f.Label(), " ", n))
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(a.More)) {
+	for _, key := range sorting.Keys(a.More) {
 		counts = append(counts, fmt.Sprint(change.Noun(key), " ", a.More[key]))
 	}
 	text := "Applied: " + strings.Join(counts, ", ") + "."

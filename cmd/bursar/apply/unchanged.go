@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Apply saves requests by skipping unchanged entries. A write that is skipped by mistake can leave a limit silently
@@ -97,7 +98,7 @@ func emptyEntries(resource change.Object) (keys []string) {
 			}
 		}
 	}
-	slices.Sort(keys)
+	sorting.Strings(keys)
 	return keys
 }
 

@@ -3,12 +3,12 @@ package apply
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // fileWriter writes one section of a configuration file to the cluster: the top level, or one account.
@@ -179,7 +179,7 @@ func (w *fileWriter) defaultEntry(ctx context.Context, d *defaultEntry) error {
 }
 
 func (w *fileWriter) buyers(ctx context.Context, k *kind) error {
-	for _, entity := range slices.Sorted(maps.Keys(w.entry.Buyers)) {
+	for _, entity := range sorting.Keys(w.entry.Buyers) {
 		buyer := w.entry.Buyers[entity]
 		stored, err := w.s.Buyer(ctx, w.account, entity)
 		if err == nil && skips(ctx, w.s, k.repeats, w.account, &stored, &buyer) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // These constants limit the time and size of an ID lookup for tab completion, because the user's shell waits for it.
@@ -138,7 +138,7 @@ func ids(ctx context.Context, k *kong.Context, words []string, kind string) []ca
 		if err != nil {
 			return nil
 		}
-		return Mapped(slices.Sorted(maps.Keys(all.Contexts)),
+		return Mapped(sorting.Keys(all.Contexts),
 			func(name string) candidate { return candidate{name, all.Contexts[name].Admin} })
 	}
 	line, list := scan(k.Model.Node, words), idListers[kind]

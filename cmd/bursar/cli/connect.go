@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -21,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Conn is one command's connection to the control plane, with the command's output settings and caches.
@@ -84,7 +84,7 @@ func (s *Conn) CapabilityByID(ctx context.Context, id string) (client.Capability
 	if c, ok := s.caps[id]; ok {
 		return c, nil
 	}
-	known := strings.Join(slices.Sorted(maps.Keys(s.caps)), ", ")
+	known := strings.Join(sorting.Keys(s.caps), ", ")
 	return client.Capability{}, UsageError{message.New("There is no metric %q. Choose from: %s.", id, known)}
 }
 

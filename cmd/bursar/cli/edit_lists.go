@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The effect of a flag on a stored list depends on the list. For a blocklist, or a list that binds policies to keys or
@@ -25,7 +26,7 @@ import (
 // flag is tagged list:"whole". found reports whether the edit depends on the stored contents of a list.
 func (e *Edit) combineLists(stored, given change.Object) (found bool, _ error) {
 	var left []omission
-	for _, path := range slices.Compact(slices.Sorted(slices.Values(e.Named))) {
+	for _, path := range slices.Compact(sorting.Collect(slices.Values(e.Named))) {
 		list, flag := e.Setting.Find(path), e.flagOf(path)
 		isOfItems := strings.HasPrefix(path, "budgets.")
 		if list.Shape != change.List || isOfItems {

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // resourceIn extracts the resource from a PUT's body. If the body is a bulk request such as {"entities": [...]},
@@ -162,6 +163,6 @@ func (s *Conn) OwnBudgets(
 func IdentityOf(a *client.Assignment) change.Budget {
 	return change.Budget{
 		Entity: a.Entity, Subject: schema.FoldedSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
-		Models: schema.NewModels(a.Models), Scope: slices.Sorted(slices.Values(a.Scope)),
+		Models: schema.NewModels(a.Models), Scope: sorting.Collect(slices.Values(a.Scope)),
 	}
 }

@@ -63,11 +63,9 @@ func fillColumns[T any](w io.Writer, columns []Column[T], rows []T) []filledColu
 	filled := make([]filledColumn, len(columns))
 	for i, c := range columns {
 		filled[i] = filledColumn{title: c.Title, number: c.Number, optional: c.Optional}
-		for _, row := range rows {
-			filled[i].cells = append(filled[i].cells, c.Cell(row))
-			if atTerminal && c.AtTerminal != nil {
-				filled[i].terminalCells = append(filled[i].terminalCells, c.AtTerminal(row))
-			}
+		filled[i].cells = Mapped(rows, c.Cell)
+		if atTerminal && c.AtTerminal != nil {
+			filled[i].terminalCells = Mapped(rows, c.AtTerminal)
 		}
 	}
 	return filled

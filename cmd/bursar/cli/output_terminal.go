@@ -23,7 +23,9 @@ func forPeople(columns []filledColumn) (shown []filledColumn) {
 		}
 		// Show "month from DATE" as "month, aligned to DATE", because the budget applies even before that date.
 		if c.title == "EVERY" {
-			c.cells = Mapped(c.cells, func(cell string) string { return strings.Replace(cell, " from ", ", aligned to ", 1) })
+			c.cells = Mapped(c.cells, func(cell string) string {
+				return strings.Replace(cell, " from ", ", aligned to ", 1)
+			})
 		}
 		word := manualsWords[c.title]
 		isTaken := slices.ContainsFunc(columns, func(other filledColumn) bool { return other.title == word })

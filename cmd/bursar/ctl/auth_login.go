@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/login"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type loginCmd struct {
@@ -291,7 +291,7 @@ func (c *contextListCmd) Run(k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	return cli.Table(&cli.Conn{Out: k.Stdout, Format: c.Output}, contextColumns).List(cli.Mapped(slices.Sorted(maps.Keys(all.Contexts)),
+	return cli.Table(&cli.Conn{Out: k.Stdout, Format: c.Output}, contextColumns).List(cli.Mapped(sorting.Keys(all.Contexts),
 		func(name string) contextRow {
 			x := all.Contexts[name]
 			return contextRow{name, name == all.Current, x.Admin, x.Gateway, x.Account, cmp.Or(x.Login, &login.Login{}).Email, x.TokenFile}

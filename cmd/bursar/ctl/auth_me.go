@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // meCmd is about what a person signs in with. Only the person may change it, so each command signs in, and
@@ -151,7 +152,7 @@ func allIMay(ctx context.Context, s *cli.Conn, account string) (all []string, er
 			all = append(all, held...)
 		}
 	}
-	slices.Sort(all)
+	sorting.Strings(all)
 	return slices.Compact(all), nil
 }
 

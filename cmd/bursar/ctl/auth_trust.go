@@ -3,8 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -13,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/apply"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type trustCmd struct {
@@ -38,7 +37,7 @@ var trustColumns = []cli.Column[client.Trust]{
 }
 
 func pairsText(m map[string]string) string {
-	return strings.Join(cli.Mapped(slices.Sorted(maps.Keys(m)), func(name string) string { return name + "=" + m[name] }), ",")
+	return strings.Join(cli.Mapped(sorting.Keys(m), func(name string) string { return name + "=" + m[name] }), ",")
 }
 
 // trustRef names a trust in a command.

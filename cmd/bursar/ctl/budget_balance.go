@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/apply"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type balanceCmd struct {
@@ -30,7 +30,7 @@ func (r balanceRow) amount(n int64) string { return cli.FormatAmount(n, r.capabi
 
 func (r balanceRow) leased() string {
 	parts := make([]string, 0, len(r.Leased))
-	for _, node := range slices.Sorted(maps.Keys(r.Leased)) {
+	for _, node := range sorting.Keys(r.Leased) {
 		parts = append(parts, node+"="+r.amount(r.Leased[node]))
 	}
 	return strings.Join(parts, " ")

@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/apply"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 var entityTypeColumns = []cli.Column[client.EntityType]{
@@ -143,5 +142,5 @@ func parseFeatureRates(texts []string) (*map[string]string, error) {
 }
 
 func featureRatesText(rates map[string]string) string {
-	return strings.Join(cli.Mapped(slices.Sorted(maps.Keys(rates)), func(id string) string { return id + "=" + rates[id] }), " ")
+	return strings.Join(cli.Mapped(sorting.Keys(rates), func(id string) string { return id + "=" + rates[id] }), " ")
 }

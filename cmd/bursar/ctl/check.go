@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // callFlags describe a call.
@@ -39,7 +38,7 @@ func (f *callFlags) usage(ctx context.Context, s *cli.Conn) (client.Usage, error
 		return nil, nil
 	}
 	usage := make(client.Usage, len(f.Usage))
-	for _, id := range slices.Sorted(maps.Keys(f.Usage)) {
+	for _, id := range sorting.Keys(f.Usage) {
 		decimals := 0
 		if !f.Raw {
 			c, err := s.CapabilityByID(ctx, id)

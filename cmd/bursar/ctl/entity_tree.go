@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxDrawnRows is how many rows are drawn as a tree. More rows are listed, because it would take
@@ -216,7 +215,7 @@ func (d *drawing) collect(ctx context.Context, s *cli.Conn, account, top string,
 		d.budgets[r.id] = append(d.budgets[r.id], r)
 		d.entities[r.id] = client.Entity{ID: r.id, Type: r.kind, Parent: r.parent, Name: r.name}
 	}
-	for _, id := range slices.Sorted(maps.Keys(d.budgets)) {
+	for _, id := range sorting.Keys(d.budgets) {
 		for e := d.entities[id]; e.ID != top && e.Parent != nil; {
 			above, known := d.entities[*e.Parent]
 			if known {
@@ -245,10 +244,10 @@ func (d *drawing) rows() []treeRow {
 	var rows []treeRow
 	var visit func(ids []string, indent int)
 	visit = func(ids []string, indent int) {
-		slices.Sort(ids)
+		sorting.Strings(ids)
 		for _, id := range ids {
 			budgets := d.budgets[id]
-			slices.SortStableFunc(budgets, func(a, b treeRow) int {
+			sorting.StablyBy(budgets, func(a, b treeRow) int {
 				return cmp.Compare(a.balance.Capability, b.balance.Capability)
 			})
 			if len(budgets) == 0 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type mcpServerCmd struct {
@@ -29,7 +29,7 @@ var mcpServerColumns = []cli.Column[client.MCPServer]{
 	{Title: "CREDENTIAL", Cell: func(m client.MCPServer) string { return cli.YesNo(m.CredentialSet) }},
 	{Title: "HEADERS", Cell: func(m client.MCPServer) string { return strings.Join(m.HeaderNames, ",") }},
 	{Title: "PRICES", Cell: func(m client.MCPServer) string {
-		tools := slices.Sorted(maps.Keys(m.Prices))
+		tools := sorting.Keys(m.Prices)
 		return describeLists(cli.Mapped(tools, func(tool string) string { return tool + "=$" + client.Dollars(m.Prices[tool]) }), nil)
 	}},
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -163,7 +164,7 @@ func (m *migration) writePolicies(ctx context.Context) error {
 		b.Entities = append(b.Entities, entity)
 		bindings[policy] = b
 	}
-	return writeEach(ctx, m, "bindings", slices.Compact(slices.Sorted(maps.Values(unbound))), func(ctx context.Context, policy string) error {
+	return writeEach(ctx, m, "bindings", slices.Compact(sorting.Collect(maps.Values(unbound))), func(ctx context.Context, policy string) error {
 		_, err := m.conn.BindPolicy(ctx, m.account, policy, bindings[policy])
 		return about("policy "+policy, err)
 	})

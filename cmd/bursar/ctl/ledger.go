@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/apply"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type ledgerCmd struct {
@@ -128,7 +128,7 @@ func marks(l client.LedgerLine) string {
 // usageText writes amounts by capability, as a person writes them.
 func usageText(ctx context.Context, s *cli.Conn, usage map[string]int64) string {
 	parts := make([]string, 0, len(usage))
-	for _, id := range slices.Sorted(maps.Keys(usage)) {
+	for _, id := range sorting.Keys(usage) {
 		parts = append(parts, id+"="+cli.FormatAmount(usage[id], s.Decimals(ctx, id).Decimals))
 	}
 	return strings.Join(parts, " ")
@@ -201,7 +201,7 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		fmt.Fprintln(s.Out)
-		for _, code := range slices.Sorted(maps.Keys(all.Codes)) {
+		for _, code := range sorting.Keys(all.Codes) {
 			fmt.Fprintf(s.Out, "%s: %d\n", code, all.Codes[code])
 		}
 		for _, n := range all.Nodes {

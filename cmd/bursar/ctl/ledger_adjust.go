@@ -3,8 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -12,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // correctionFlags are the flags of every command that corrects events.
@@ -76,7 +75,7 @@ type ledgerAdjustCmd struct {
 func (c *ledgerAdjustCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *cli.Conn) error {
 		x := client.Adjustment{ID: c.ID, EventID: c.Event, EventSeq: c.Seq, Kind: "adjust", Usage: map[string]int64{}}
-		for _, id := range slices.Sorted(maps.Keys(c.Usage)) {
+		for _, id := range sorting.Keys(c.Usage) {
 			capability, err := s.CapabilityByID(ctx, id)
 			if err != nil {
 				return err

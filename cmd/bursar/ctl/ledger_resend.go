@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A ledger's export is sent as ordinary events, so it needs and gives no other right. If the token may also read the
@@ -170,7 +171,7 @@ func (r *ledgerResend) nameTheRest(ctx context.Context) {
 	for _, c := range r.corrections.WithoutCall() {
 		r.skip(c.ID, "The file has a correction made at %s, but not the call that it corrects. If you restored a backup from before that time, %s", c.At.Format(time.RFC3339), repeat)
 	}
-	slices.SortStableFunc(r.unsent, func(a, b correctedCall) int { return a.At.Compare(b.At) })
+	sorting.StablyBy(r.unsent, func(a, b correctedCall) int { return a.At.Compare(b.At) })
 	for _, c := range r.unsent {
 		what := "was corrected at " + c.At.Format(time.RFC3339)
 		if c.Void {

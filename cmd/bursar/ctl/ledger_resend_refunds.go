@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/cmd/bursar/resend"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a call was invoiced as overage, and refunded in credits afterwards. An export sends it net of that refund, so
@@ -39,7 +40,7 @@ func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
 	const remedy = "Refunded calls are resent with the refund already deducted, so the revenue report may show less overage than you invoiced. Check each affected billing period after it closes again. If its overage is too low, add the difference to the period's total, and record the new total with `bursar entity paid ACCOUNT CUSTOMER --at TIME_OF_CALL --total AMOUNT`."
 	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
 	needsRemedy := false
-	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {
+	for _, entity := range sorting.CollectBy(maps.Keys(r.refunded), byName) {
 		var periods []client.PeriodTotal
 		_ = r.lookUp(ctx, func(ctx context.Context) (err error) { // an entity that is missing has no periods
 			periods, err = client.Collect(r.conn.PeriodTotals(ctx, entity.Account, entity.ID))

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // usageCmd shows sums of the ledger.
@@ -144,7 +145,7 @@ func (c *usageCmd) print(ctx context.Context, s *cli.Conn, f client.UsageFilter)
 		fmt.Fprintf(s.Warnings, "Billing period of %s: %s\n", out.Period.Customer, usagePeriodText(out.Period))
 	}
 	rows := slices.Concat(out.Items, out.Remainder)
-	slices.SortStableFunc(rows, func(a, b client.UsageSum) int { return a.Bucket.Compare(b.Bucket) })
+	sorting.StablyBy(rows, func(a, b client.UsageSum) int { return a.Bucket.Compare(b.Bucket) })
 	row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
 	return cli.TableOf(s, c.columns(), row).List(rows, nil)
 }

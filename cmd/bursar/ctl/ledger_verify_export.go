@@ -9,15 +9,14 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
-	"maps"
 	"math/big"
 	"os"
-	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxExportLine bounds a line of an export, in bytes: an event has at most 64 KiB.
@@ -261,7 +260,7 @@ func (v *Verification) printExport(found *exportVerification) error {
 	}
 	_, err := fmt.Fprintf(v.Out, "%s: %s. The file covers lines %d to %d of account %s, and contains %s and %s.\n",
 		found.File, verdict, found.FirstSeq, found.LastSeq, cli.Visible(found.Account), cli.Count(found.Lines, "line"), cli.Count(found.Events, "event"))
-	for _, capability := range slices.Sorted(maps.Keys(found.Totals)) {
+	for _, capability := range sorting.Keys(found.Totals) {
 		if err == nil {
 			_, err = fmt.Fprintf(v.Out, "  %s %s\n", cli.Visible(capability), found.Totals[capability])
 		}

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type eraseCmd struct {
@@ -49,7 +49,7 @@ func erasureText(x *client.Erasure, who string) string {
 		fmt.Fprintf(&text, "Erased %s (%s). The nodes are now removing this person's name from their stored data.\n", who, x.ID)
 	}
 	var counts []string
-	for _, kind := range slices.Sorted(maps.Keys(x.Removed)) {
+	for _, kind := range sorting.Keys(x.Removed) {
 		counts = append(counts, fmt.Sprintf("%s %d", kind, x.Removed[kind]))
 	}
 	if len(counts) == 0 {

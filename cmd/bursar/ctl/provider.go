@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/internal/message"
 	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type providerCmd struct {
@@ -55,7 +56,7 @@ func servedNames(p client.Provider) string {
 	if !p.AliasesOnly {
 		return strings.Join(p.Models, ",")
 	}
-	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(p.Aliases)), func(alias string) bool { return p.Aliases[alias] == "" }), ",")
+	return strings.Join(slices.DeleteFunc(sorting.Keys(p.Aliases), func(alias string) bool { return p.Aliases[alias] == "" }), ",")
 }
 
 // Vars returns what the commands' tags refer to. Every parser of them needs it.

@@ -6,9 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type pricesCmd struct {
@@ -193,7 +192,7 @@ func (c *pricesListCmd) models(ctx context.Context, s *cli.Conn, book client.Pri
 	}
 	var models map[string]json.RawMessage
 	err = json.Unmarshal(book.Prices.Prices, &models)
-	for _, name := range slices.Sorted(maps.Keys(models)) {
+	for _, name := range sorting.Keys(models) {
 		items = append(items, client.ModelPrice{Model: name, Source: client.SourceImported, Hides: []string{}, Prices: models[name]})
 	}
 	return items, err
@@ -268,13 +267,13 @@ func priceRows(book client.PriceBook) ([]priceRow, error) {
 
 // fieldRows lists the fields of a model, or of an announced change.
 func fieldRows(fields map[string]any) (rows []priceRow) {
-	for _, field := range slices.Sorted(maps.Keys(fields)) {
+	for _, field := range sorting.Keys(fields) {
 		if fields[field] == nil {
 			rows = append(rows, priceRow{field, "none"})
 			continue
 		}
 		if nested, ok := fields[field].(map[string]any); ok {
-			for _, inner := range slices.Sorted(maps.Keys(nested)) {
+			for _, inner := range sorting.Keys(nested) {
 				value, _ := json.Marshal(nested[inner]) // it was read from JSON
 				rows = append(rows, priceRow{field + "." + inner, string(value)})
 			}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 type pricesSetCmd struct {
@@ -57,7 +57,7 @@ func overrideText(prices json.RawMessage) string {
 		return string(prices)
 	}
 	var tokens, others []string
-	for _, key := range slices.Sorted(maps.Keys(entry)) {
+	for _, key := range sorting.Keys(entry) {
 		if name, ok := tokenPrices[key]; ok {
 			tokens = append(tokens, name+" "+perMillion(json.Number(entry[key])))
 		} else {
@@ -187,7 +187,7 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 			read("--"+f.flag, keysOfFlags[f.flag], f.text, "e-6")
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(c.Price)) {
+	for _, key := range sorting.Keys(c.Price) {
 		if _, ok := price.ParseField(key); !ok {
 			errs = append(errs, message.New("--price %q is not a known kind of price. To see a model's prices, run bursar prices show MODEL.", key))
 		}
@@ -201,7 +201,7 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 	case len(given)+len(c.Fact)+len(c.Remove) == 0:
 		errs = append(errs, message.New("No price was given. Add --in and --out, in dollars per million tokens."))
 	}
-	for _, key := range slices.Sorted(maps.Keys(c.Fact)) {
+	for _, key := range sorting.Keys(c.Fact) {
 		if value := c.Fact[key]; price.IsFact(key, value) && json.Valid([]byte(value)) {
 			given[key] = json.RawMessage(value)
 		} else {

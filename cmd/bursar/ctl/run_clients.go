@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // withheld are variables that a run's command does not get: with them it could spend past its key, or
@@ -80,7 +81,7 @@ func pointAt(to runTarget, command []string, env map[string]string) (args, envir
 	case "opencode":
 		pointOpencodeAt(to, env)
 	}
-	for _, name := range slices.Sorted(maps.Keys(env)) {
+	for _, name := range sorting.Keys(env) {
 		environ = append(environ, name+"="+env[name])
 	}
 	return slices.Concat(command[:1], options, command[1:]), environ

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: opencode turns on each provider whose key is in the environment, at the vendor's own address, and chooses
@@ -57,7 +57,7 @@ func opencodeModels(ctx context.Context, to runTarget, warnings io.Writer) map[s
 		return nil
 	}
 	models, omitted := map[string][]string{}, 0
-	for _, name := range slices.Sorted(maps.Keys(apis)) {
+	for _, name := range sorting.Keys(apis) {
 		switch id := opencodeProviderOf(name, apis[name]); {
 		case id == "":
 		case len(models[id]) == maxOpencodeModels:

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
@@ -14,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/secreturl"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Before cluster version 10, audit entries had whole URLs. Their hashes cover them, so only a new token ends the exposure.
@@ -29,7 +28,7 @@ func checkAuditedURLs(ctx context.Context, r *Report, admin *client.Admin, accou
 			kinds["guardrail"] = urlsOf(admin.Guardrails)
 			kinds["sink"] = urlsOf(admin.Sinks)
 		}
-		for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		for _, kind := range sorting.Keys(kinds) {
 			exposed, err := within(ctx, func(ctx context.Context) ([]string, error) {
 				inUse, err := kinds[kind](ctx, account)
 				if err != nil || len(inUse) == 0 {
@@ -102,7 +101,7 @@ func exposedURLs(account string, inUse map[string]string, trail iter.Seq2[client
 			isUnchanged[id] = false
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(inUse)) {
+	for _, id := range sorting.Keys(inUse) {
 		isStillShown := secreturl.IsMasked(inUse[id]) && isUnchanged[id]
 		if isShown[inUse[id]] || isStillShown {
 			ids = append(ids, id)

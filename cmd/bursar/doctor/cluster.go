@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // clockDrift is the offset at which a clock gets a warning.
@@ -153,7 +153,7 @@ func distinct(nodes []*nodeState, metric, label string) []string {
 			values[n.label(metric, label)] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(values))
+	return sorting.Keys(values)
 }
 
 func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {

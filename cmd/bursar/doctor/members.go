@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const setReplaceAfter = "Set replace-after: 1m on every node"
@@ -180,7 +180,7 @@ func checkDiskSpeed(r *Report, state client.Cluster, nodes []*nodeState) {
 			writes[n.name()] = time.Duration(seconds * float64(time.Second))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(writes)) {
+	for _, name := range sorting.Keys(writes) {
 		if write := writes[name]; write >= cluster.SlowWrite {
 			r.Check("disk", name).Warn(fmt.Sprintf("The disk is slow: a durable write takes %v.", write.Round(time.Millisecond)),
 				"Check whether the disk that holds --data-dir is faulty, throttled or busy with other work. Also check that the node has enough CPU. If the disk stays slow, replace the node.")

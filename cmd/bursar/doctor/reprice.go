@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // maxLinesSampled bounds the lines of one model that are read after each change of prices.
@@ -59,7 +60,7 @@ func (c lateCalls) models(ctx context.Context) (models []string, _ error) {
 			models = append(models, *model)
 		}
 	}
-	slices.Sort(models)
+	sorting.Strings(models)
 	return slices.Compact(models), nil
 }
 

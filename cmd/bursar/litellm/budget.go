@@ -2,7 +2,6 @@ package litellm
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -32,7 +32,7 @@ func Identity(a client.Assignment) string {
 	for i := range models {
 		models[i] = modelname.Fold(models[i])
 	}
-	slices.Sort(models)
+	sorting.Strings(models)
 	fields := []string{a.Entity, schema.FoldedSubject(a.Subject), a.Capability, a.Cadence.Period()}
 	return strings.Join(append(fields, slices.Compact(models)...), "\x00")
 }
@@ -105,7 +105,7 @@ func (p *planner) budgets(r *row) (all []Budget) {
 	for _, w := range r.Windows {
 		add("budget_limits", w, 0, nil)
 	}
-	for _, model := range slices.Sorted(maps.Keys(r.PerModel)) {
+	for _, model := range sorting.Keys(r.PerModel) {
 		add("model_max_budget", r.PerModel[model], 0, p.grant(r.where, []string{model}).models)
 	}
 	if len(r.Windows)+len(r.PerModel) > 0 {

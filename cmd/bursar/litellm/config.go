@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // configText is config.yaml, or a file that it includes.
@@ -157,7 +158,7 @@ func (p *planner) mergeConfig() {
 // merge adds a file's lists to those before. Any other section of an included file replaces the one before.
 func (p *planner) merge(f *configFile, isIncluded bool) {
 	sections := p.config.top.members
-	for _, part := range slices.Sorted(maps.Keys(f.top.members)) {
+	for _, part := range sorting.Keys(f.top.members) {
 		value, before := f.top.members[part], sections[part]
 		switch {
 		case before == nil:

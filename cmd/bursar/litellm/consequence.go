@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Consequence says what a note means for calls.
@@ -22,7 +24,7 @@ var Consequences = []Consequence{Unlimited, Refused, Changed, Ignored}
 
 // SortNotes puts notes in the order of Consequences.
 func SortNotes(notes []Remark) {
-	slices.SortStableFunc(notes, func(a, b Remark) int {
+	sorting.StablyBy(notes, func(a, b Remark) int {
 		return cmp.Compare(slices.Index(Consequences, a.Consequence), slices.Index(Consequences, b.Consequence))
 	})
 }

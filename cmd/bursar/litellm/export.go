@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Export is what has been read of one installation. The zero value is ready.
@@ -328,7 +328,7 @@ func unusedIn(fields map[string]json.RawMessage, metadata map[string]any) (unuse
 	var table map[string]json.RawMessage
 	_ = json.Unmarshal(fields["litellm_budget_table"], &table) // most rows have none
 	for _, columns := range []map[string]json.RawMessage{fields, table} {
-		for _, name := range slices.Sorted(maps.Keys(columns)) {
+		for _, name := range sorting.Keys(columns) {
 			var value any
 			if !slices.Contains(usedColumns, name) && json.Unmarshal(columns[name], &value) == nil && isSet(value) && !slices.Contains(unused, name) {
 				unused = append(unused, name)
@@ -339,7 +339,7 @@ func unusedIn(fields map[string]json.RawMessage, metadata map[string]any) (unuse
 	if json.Unmarshal(fields["object_permission"], &granted) == nil && granted != nil {
 		unused = slices.DeleteFunc(unused, func(name string) bool { return name == "object_permission_id" })
 	}
-	for _, name := range slices.Sorted(maps.Keys(granted)) {
+	for _, name := range sorting.Keys(granted) {
 		if isSet(granted[name]) && !slices.Contains(usedPermissions, name) {
 			unused = append(unused, "object_permission."+name)
 		}
@@ -365,4 +365,4 @@ func isSet(v any) bool {
 }
 
 // sorted returns the ids of a kind's rows.
-func (e *Export) sorted(k kind) []string { return slices.Sorted(maps.Keys(e.rows[k])) }
+func (e *Export) sorted(k kind) []string { return sorting.Keys(e.rows[k]) }

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -216,7 +216,7 @@ func (p *planner) readModelGuardrails() {
 		byGroup[d.name] = append(byGroup[d.name], p.texts(d.param("guardrails"))...)
 	}
 	for _, d := range p.deployments {
-		d.guardrails = slices.Compact(slices.Sorted(slices.Values(byGroup[d.name])))
+		d.guardrails = slices.Compact(sorting.Collect(slices.Values(byGroup[d.name])))
 	}
 }
 
@@ -240,7 +240,7 @@ func (p *planner) bindGuardrails() {
 			ofAccount = append(ofAccount, g.ID)
 		case len(providers) > 0:
 			scoped := g.Guardrail
-			scoped.Providers = slices.Sorted(maps.Keys(providers))
+			scoped.Providers = sorting.Keys(providers)
 			if scoped.ID += ".models"; !schema.ValidID(scoped.ID) || p.guardrailIDs[scoped.ID] != nil {
 				scoped.ID = hashedID(scoped.ID)
 			}

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"maps"
 	"path"
-	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // manifest is an object of Kubernetes. Its JSON is read as YAML, too.
@@ -56,7 +55,7 @@ func (e *Export) readManifests(name string, text []byte) bool {
 
 // readConfigMap reads the entries that are LiteLLM's configuration, and reports whether there is one.
 func (e *Export) readConfigMap(file string, m *manifest) (found bool) {
-	for _, key := range slices.Sorted(maps.Keys(m.Data)) {
+	for _, key := range sorting.Keys(m.Data) {
 		name, text := path.Join(file, printable(m.Metadata.Name), printable(key)), []byte(m.Data[key])
 		var top map[string]any
 		_, err := input.YAMLLastWins(text, &top)

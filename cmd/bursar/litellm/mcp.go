@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // In LiteLLM a key reaches an MCP server only if it is granted; in Bursar, unless a policy forbids it. So each key that may not
@@ -168,7 +169,7 @@ func (s *mcpServer) spellings(tools []string) (all []string) {
 			}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(all)))
+	return slices.Compact(sorting.Collect(slices.Values(all)))
 }
 
 // listsServers reports whether a row limits or grants servers. A permission that the export lacks grants none.

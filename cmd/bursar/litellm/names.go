@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/price/catalog"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // route is where LiteLLM sends the calls for one name or pattern.
@@ -133,7 +134,7 @@ func (p *planner) checkPatterns() {
 		if !hasStar || isPattern(d.name) {
 			continue
 		}
-		for _, other := range slices.Sorted(maps.Keys(p.routes)) {
+		for _, other := range sorting.Keys(p.routes) {
 			if isPattern(other) && (covers(other, prefix) || covers(prefix+"*", other)) {
 				p.problem(d.where, "This deployment's model_name has a * in the middle, which Bursar does not support. Calls meant for this deployment would go to %.60q. Change the model_name to have only one *, at the end.", other)
 				break

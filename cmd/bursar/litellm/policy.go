@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // PolicyPrefix begins the id of every imported policy.
@@ -28,7 +29,7 @@ func (p *planner) policy(r *row) string {
 	x := client.Policy{Models: p.lists(r)}
 	var words []string
 	if len(x.Models.Allow)+len(x.Models.Block) > 0 {
-		words = slices.Sorted(slices.Values(r.Models))
+		words = sorting.Collect(slices.Values(r.Models))
 	}
 	for _, l := range []struct {
 		field, capability, every string
@@ -153,7 +154,7 @@ func (p *planner) translate(listed []string) grant {
 			routes[name] = r
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(routes)) {
+	for _, name := range sorting.Keys(routes) {
 		r := routes[name]
 		by, whole := r.grantedBy(name, listed)
 		for _, item := range by {
@@ -181,7 +182,7 @@ func (p *planner) translate(listed []string) grant {
 			g.models = append(g.models, item)
 		}
 	}
-	g.allow, g.models = slices.Compact(slices.Sorted(slices.Values(g.allow))), slices.Compact(slices.Sorted(slices.Values(g.models)))
+	g.allow, g.models = slices.Compact(sorting.Collect(slices.Values(g.allow))), slices.Compact(sorting.Collect(slices.Values(g.models)))
 	g.blockOthers(others)
 	return g
 }
@@ -189,7 +190,7 @@ func (p *planner) translate(listed []string) grant {
 // translateAll is translate for a list that has allTeamModels.
 func (p *planner) translateAll(listed []string) (g grant) {
 	_, catchAll := p.routes["*"]
-	for _, name := range slices.Sorted(maps.Keys(p.routes)) {
+	for _, name := range sorting.Keys(p.routes) {
 		r := p.routes[name]
 		if r.byID && slices.Contains(listed, noIDs) && !catchAll && !slices.Contains(listed, name) {
 			if g.block = append(g.block, name); anyInAccessGroup(r.lookalikes, listed) {

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // providers plans providers that serve only LiteLLM's names. Deployments with the same server, APIs,
@@ -27,7 +28,7 @@ func (p *planner) providers() {
 	}
 	var refused []string
 	routes := p.bridgedNames()
-	names := append(p.namesInOrder(), slices.Sorted(maps.Keys(routes))...)
+	names := append(p.namesInOrder(), sorting.Keys(routes)...)
 	maps.Copy(routes, p.routes)
 	for _, name := range names {
 		r := routes[name]
@@ -75,7 +76,7 @@ func (p *planner) namesInOrder() (names []string) {
 			delete(rest, d.name)
 		}
 	}
-	return append(names, slices.Sorted(maps.Keys(rest))...)
+	return append(names, sorting.Keys(rest)...)
 }
 
 func (p *planner) providerID(name string) string {

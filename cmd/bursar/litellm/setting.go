@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
 	"math/big"
 	"regexp"
@@ -13,6 +12,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Invariant: every value of config.yaml is read, or dismissed, or named in the report.
@@ -118,7 +119,7 @@ func (s *setting) unread() (all []*setting) {
 	case s.kind == yaml.ScalarNode || !s.opened:
 		return []*setting{s}
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.members)) {
+	for _, name := range sorting.Keys(s.members) {
 		all = append(all, s.members[name].unread()...)
 	}
 	for _, item := range s.items {
@@ -264,7 +265,7 @@ func (p *planner) members(s *setting) (all []*setting) {
 	if s.opened = true; s.kind != yaml.MappingNode {
 		p.wrong(s, " must be a mapping of names to values.")
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.members)) {
+	for _, name := range sorting.Keys(s.members) {
 		if s.members[name] != nil {
 			all = append(all, s.members[name])
 		}
@@ -312,7 +313,7 @@ func (p *planner) jsonValue(s *setting) any {
 		return nil
 	case s.is(yaml.MappingNode):
 		object := map[string]any{}
-		for _, name := range slices.Sorted(maps.Keys(s.members)) {
+		for _, name := range sorting.Keys(s.members) {
 			object[name] = p.jsonValue(s.get(name))
 		}
 		return object

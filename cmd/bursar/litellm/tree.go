@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Rows that LiteLLM makes for itself.
@@ -116,7 +116,7 @@ func (p *planner) noteLeftovers() {
 		}
 	}
 	if len(others) > 0 {
-		p.note(Ignored, "the export", "This metadata is left out: %.2000s.", printable(strings.Join(slices.Sorted(maps.Keys(others)), ", ")))
+		p.note(Ignored, "the export", "This metadata is left out: %.2000s.", printable(strings.Join(sorting.Keys(others), ", ")))
 	}
 }
 

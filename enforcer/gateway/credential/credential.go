@@ -5,11 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Source signs requests in. It is safe for concurrent use.
@@ -90,7 +91,7 @@ func Parse(text string, o Options) (Source, error) {
 	}
 	t, known := types[head.Type]
 	if !known {
-		return nil, fmt.Errorf(`its "type" must be %s`, strings.Join(slices.Sorted(maps.Keys(types)), " or "))
+		return nil, fmt.Errorf(`its "type" must be %s`, strings.Join(sorting.Keys(types), " or "))
 	}
 	if !o.Own {
 		return t.read([]byte(text), o)

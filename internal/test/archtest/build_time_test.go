@@ -41,7 +41,7 @@ func TestNoExportedNameLeadsToGenericCode(t *testing.T) {
 		if cheapGenerics[name] != "" {
 			return false
 		}
-		t.Errorf("%s leads to %s: see \"Keep the build and the tests quick\" in docs/contributing/tests.md", route, name)
+		t.Errorf("%s leads to %s: docs/contributing/tests.md says how to cut the route", route, name)
 		return true
 	}}
 	for _, importPath := range slices.Sorted(maps.Keys(checked)) {

@@ -1,12 +1,12 @@
 package batchplan
 
 import (
-	"maps"
 	"math/bits"
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // Charge is the event of one result.
@@ -58,7 +58,7 @@ const markBatchTotal = "batch.usage"
 // reports. The total is divided among as many requests as have succeeded, by their estimated input: as one event it
 // would have the price of a long context, and belong to one end user. The same arguments give the same events.
 func (b *Plan) ChargesForTotal(t *client.Transport, holds []Hold, state provider.BatchState, metadata map[string]string) []Charge {
-	digests := slices.Sorted(maps.Keys(b.Requests))
+	digests := sorting.Keys(b.Requests)
 	digests = digests[:min(int64(len(digests)), max(state.Succeeded, 1))]
 	var whole, before int64
 	for _, digest := range digests {

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 const (
@@ -170,14 +171,14 @@ func varint(number protowire.Number, v uint64) []byte {
 
 // mutation returns the HeaderMutation that makes one header of another.
 func mutation(from, to http.Header) (b []byte) {
-	for _, name := range slices.Sorted(maps.Keys(to)) {
+	for _, name := range sorting.Keys(to) {
 		if slices.Equal(from[name], to[name]) {
 			continue
 		}
 		header := slices.Concat(nested([]byte(strings.ToLower(name)), 1), nested([]byte(strings.Join(to[name], ", ")), 3))
 		b = append(b, nested(slices.Concat(nested(header, 1), varint(3, overwriteOrAdd)), 1)...)
 	}
-	for _, name := range slices.Sorted(maps.Keys(from)) {
+	for _, name := range sorting.Keys(from) {
 		if _, kept := to[name]; !kept && !strings.HasPrefix(name, ":") {
 			b = append(b, nested([]byte(strings.ToLower(name)), 2)...)
 		}

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/internal/modelcall/bodies"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // minDigits is the length from which a number in a free-form object is a text: it may be a card or a phone number.
@@ -283,7 +284,7 @@ func (w *walker) object(p place) {
 	}
 	w.reasoning, w.signs = w.reasoning[:firstReasoning], w.signs || signed
 	if p.streamed && first < len(w.fields) {
-		slices.Sort(lane)
+		sorting.Strings(lane)
 		w.placePieces(first, p, strings.Join(kinds, " "), strings.Join(lane, " "))
 	}
 }

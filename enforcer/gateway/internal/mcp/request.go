@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonbound"
 	"github.com/bursar-dev/bursar/internal/modelcall/jsonscan"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // The hazard: a gateway judges what it reads, and the server runs what it reads. So a message that two parsers may
@@ -161,7 +161,7 @@ func Decoded(value string) string {
 // MirroredArguments returns the values of the headers that mirror arguments as a JSON object, or nil if there are none.
 func MirroredArguments(h http.Header) []byte {
 	var values []string
-	for _, name := range slices.Sorted(maps.Keys(h)) {
+	for _, name := range sorting.Keys(h) {
 		for _, value := range h[name] {
 			if strings.HasPrefix(name, headerParam) {
 				values = append(values, Decoded(value))

@@ -3,6 +3,8 @@ package translate
 import (
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // BedrockTarget is where a request of the Responses API goes at AWS.
@@ -105,7 +107,7 @@ func ForBedrock(body []byte, at BedrockTarget) (fitted []byte, dropped []string)
 	if len(changes) == 0 {
 		return body, nil
 	}
-	slices.Sort(dropped)
+	sorting.Strings(dropped)
 	return changes.apply(body), slices.Compact(dropped)
 }
 

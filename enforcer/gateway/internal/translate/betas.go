@@ -3,6 +3,8 @@ package translate
 import (
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // betaFields are the fields of Messages that Bedrock and Vertex refuse without one of their betas, which are named without
@@ -49,7 +51,7 @@ func WithoutBetaFields(body []byte, betas []string) (plain []byte, dropped []str
 	if len(f.edits) == 0 {
 		return body, nil
 	}
-	slices.Sort(f.dropped)
+	sorting.Strings(f.dropped)
 	return f.apply(body), f.dropped
 }
 

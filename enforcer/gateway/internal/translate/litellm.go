@@ -3,6 +3,8 @@ package translate
 import (
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // liteLLMFields are for a LiteLLM proxy, which keeps them from the provider (litellm/types/litellm_params.py). None of
@@ -36,7 +38,7 @@ func WithoutLiteLLMFields(api API, body []byte) (plain []byte, dropped []string)
 	if len(e) == 0 {
 		return nil, nil
 	}
-	slices.Sort(dropped)
+	sorting.Strings(dropped)
 	return e.apply(body), dropped
 }
 

@@ -3,10 +3,11 @@ package translate
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // A quirk is one way in which a server or a family of models differs from the rest of its API. Codecs ask for quirks,
@@ -88,7 +89,7 @@ func CheckQuirk(name, value string) error {
 	const maxText = 200 // bytes
 	switch values := quirkValues[name]; values {
 	case "":
-		return fmt.Errorf("%.64q is not a quirk. Give one of %s", name, strings.Join(slices.Sorted(maps.Keys(quirkValues)), ", "))
+		return fmt.Errorf("%.64q is not a quirk. Give one of %s", name, strings.Join(sorting.Keys(quirkValues), ", "))
 	case aNumber:
 		if _, err := strconv.ParseUint(value, 10, 24); err != nil {
 			return fmt.Errorf("%s must be a whole number from 0 to 16777215", name)

@@ -2,9 +2,10 @@ package translate
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"sync"
+
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // API is a format of requests and responses, by the name that users see.
@@ -144,7 +145,7 @@ func Request(from API, body []byte, counts bool, to Target) (*Call, []byte, erro
 	if r.err != nil {
 		return nil, nil, r.err
 	}
-	slices.Sort(r.Dropped)
+	sorting.Strings(r.Dropped)
 	return r.Call, w.b, nil
 }
 
