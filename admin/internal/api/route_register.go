@@ -43,23 +43,35 @@ func NewStream(write http.HandlerFunc) *Stream { return &Stream{write} }
 // ServeHTTP writes the response.
 func (s *Stream) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.write(w, r) }
 
+// binding connects a handler's input and output types with requests and responses.
+type binding struct {
+	input         *inputs
+	output        *outputs
+	hasSecretURLs bool
+}
+
 // register adds an operation whose handler is a func(context.Context, *I) (*O, error).
 func (a *API) register(rt *Route, op *huma.Operation, handler any) {
 	f := reflect.ValueOf(handler)
 	in, out := f.Type().In(1).Elem(), f.Type().Out(0).Elem()
-	input, output := a.bindInput(op, in), a.bindOutput(op, out)
-	if a.borrowed {
+	declared := op
+	bind := sync.OnceValue(func() binding {
+		b := binding{a.bindInput(declared, in), a.bindOutput(declared, out), returnsSecretURLs(out)}
+		rt.verbatim = b.input.verbatim
+		return b
+	})
+	if a.borrowed { // a node or a sandbox serves few of its routes, so it binds each at the first request
 		op = a.documented(op.Method, op.Path)
 	} else {
+		bind()
 		a.openapi.AddOperation(op)
 	}
 	if op == nil {
 		panic("admin: the borrowed document lacks " + rt.pattern()) // only if a route depends on the Config
 	}
-	rt.verbatim = input.verbatim
-	hasSecretURLs := returnsSecretURLs(out)
 	asPut := sync.OnceValue(func() *putRoute { return newPutRoute(rt, in, out) })
 	a.mux.HandleFunc(rt.pattern(), func(w http.ResponseWriter, r *http.Request) {
+		bound := bind()
 		if trial, ok := w.(*precheck); ok {
 			trial.refusal = a.precheck(trial, rt, op, r)
 			return
@@ -70,7 +82,7 @@ func (a *API) register(rt *Route, op *huma.Operation, handler any) {
 			return
 		}
 		handle := func(ctx context.Context) (any, error) {
-			given, err := input.read(r, body)
+			given, err := bound.input.read(r, body)
 			if err != nil {
 				return nil, err
 			}
@@ -94,10 +106,10 @@ func (a *API) register(rt *Route, op *huma.Operation, handler any) {
 			s.write(w, r.WithContext(ctx))
 			return
 		}
-		if hasSecretURLs {
-			a.maskURLs(ctx, rt, r.PathValue("account"), reflect.ValueOf(made).Elem().FieldByIndex(output.body))
+		if bound.hasSecretURLs {
+			a.maskURLs(ctx, rt, r.PathValue("account"), reflect.ValueOf(made).Elem().FieldByIndex(bound.output.body))
 		}
-		output.write(w, r, reflect.ValueOf(made).Elem(), Caller(ctx).screen)
+		bound.output.write(w, r, reflect.ValueOf(made).Elem(), Caller(ctx).screen)
 	})
 }
 
