@@ -14,6 +14,7 @@ import (
 func TestOnlyABudgetForSomeModelsNamesAFallback(t *testing.T) {
 	t.Parallel()
 	n := pricedNode(t, schema.OldestServingVersion)
+	n.commit(prices(t, strings.Replace(lineup, `"cloud/own"`, `"medium"`, 1), 0))
 	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: schema.Assignment{
 		ID: "asg_large", Entity: "team", Capability: schema.CapInputTokens, Models: schema.Models{"large", "medium"}, Limit: 5,
 		Cadence: schema.Cadence{Every: schema.EveryDay}, Enforcement: schema.Hard, Mode: schema.Cap,
