@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 const (
@@ -183,7 +184,7 @@ func (w *vendor) operationsOn(t *testing.T, sp schema.Spender) []admintest.Opera
 func TestNoViewGetsPastWhatTheVendorSet(t *testing.T) {
 	t.Parallel()
 	spenders := []schema.Spender{{Entity: "globex", Subject: "end_user:zebra"}}
-	for _, id := range []string{"ann", "globex", "lab", "sold", "empty", "planned", "bound"} {
+	for _, id := range suite.Size([]string{"sold"}, []string{"ann", "globex", "lab", "sold", "empty", "planned", "bound"}) {
 		spenders = append(spenders, schema.Spender{Entity: id})
 	}
 	butLedger := slices.DeleteFunc(slices.Clone(people.Permissions), func(p people.Permission) bool { return p == "ledger:read" })

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/invariants"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // rootIsOwners lets nobody with roles divide a pool of the root.
@@ -167,7 +168,7 @@ func (r *rig) wantFiled() {
 // One replica reads what a command reaches, and keeps sums. The other reads every allocation, and keeps none.
 func TestAReachDecidesAsTheWholeAccountDoes(t *testing.T) {
 	outcomes := map[schema.Code]int{}
-	for seed := range uint64(40) {
+	for seed := range uint64(suite.Size(10, 40)) {
 		g, whole := divisionGame{newRig(t), rand.New(rand.NewPCG(seed, 0))}, newRig(t)
 		apply := func(actor string, body Body) {
 			g.index++

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/verify"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // breakdownRig has an account whose lines begin before Version8, and every line that it has ever had.
@@ -263,7 +264,7 @@ func (r *breakdownRig) wantLastCalls() {
 }
 
 func TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(suite.Size(2, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &breakdownRig{rig: newRigAt(t, schema.Version7), dice: rand.New(rand.NewPCG(seed, 1))}
 			r.must(PutAccount{ID: "acme", Name: "Acme", Timezone: breakdownZone})

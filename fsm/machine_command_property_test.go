@@ -11,11 +11,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
 // Random commands on one small account, so that they often meet: none may break
 // the tree, the allocation or the trail, and a rejected one may change nothing.
 func TestNoCommandBreaksTheTree(t *testing.T) {
+	seeded.Small(t)
 	rapid.Check(t, func(t *rapid.T) {
 		d := newDesk(t)
 		defer func() { d.close() }()

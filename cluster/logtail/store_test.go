@@ -241,7 +241,7 @@ func drawChange(dice *rand.Rand, m model, term uint64) (name string, change func
 }
 
 func TestAPowerCutAtAnyWriteLosesNoEntryAndBringsNoneBack(t *testing.T) {
-	for seed := range uint64(max(*seeds, suite.Size(6, 60))) {
+	for seed := range uint64(max(*seeds, suite.Size(1, 60))) {
 		dice := rand.New(rand.NewPCG(seed, 0))
 		m, before, after, doing := emptyMachine(), model{}, model{}, "open"
 		var cutPower func(m *machine, again bool)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // longestSilence is what a stream's client is promised.
@@ -57,7 +58,7 @@ func newClaudes(t *testing.T, on network, scripts ...script) *scripted {
 func TestAStreamHasBytesWhileItsProvidersAreSilent(t *testing.T) {
 	t.Parallel()
 	for path, body := range streamedCalls {
-		for _, seconds := range []time.Duration{0, 9, 14, 21, 23, 70, 119} {
+		for _, seconds := range suite.Size([]time.Duration{0, 21, 119}, []time.Duration{0, 9, 14, 21, 23, 70, 119}) {
 			wait := seconds * time.Second
 			answers := thinksFor(40 * time.Second)
 			for name, scripts := range map[string][]script{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/socket"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // talkUntilRefused has one turn after another, and returns the longest time from the end of a turn's audio to its outcome.
@@ -31,7 +32,7 @@ func (p *peer) talkUntilRefused() (longest time.Duration) {
 
 func TestASessionSpendsToItsLimitWithoutWaitingForItself(t *testing.T) {
 	t.Parallel()
-	for limit := int64(300); limit < 1500; limit += 97 {
+	for limit := int64(300); limit < 1500; limit += suite.Size[int64](4*97, 97) {
 		withSockets(t, limit, func(t *testing.T, r *socketRig) {
 			p := r.dial(voicePath)
 			p.update(`"instructions":"[[out=40]]","audio":{"input":{"transcription":{"model":"scribe"}}}`)
@@ -121,7 +122,7 @@ func TestASessionThatSendsWithoutEndWhileItIsHeldIsClosed(t *testing.T) {
 
 func TestAResponseGetsTheRestOfItsBudgetInSmallSteps(t *testing.T) {
 	t.Parallel()
-	for limit := int64(600); limit < 700; limit += 20 {
+	for limit := int64(600); limit < 700; limit += suite.Size[int64](60, 20) {
 		withSockets(t, limit, func(t *testing.T, r *socketRig) {
 			p := r.dial(voicePath)
 			p.update(`"instructions":"[[out=4000]]","audio":{"input":{"turn_detection":null}}`)

@@ -24,7 +24,7 @@ func TestAnAdoptionMovesNoPeriodThatHasBegun(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	latest := Newest().Release()
 	for _, file := range releases()[latest].File {
-		for range suite.Size(10, 100) {
+		for range suite.Size(2, 100) {
 			rules, at := Newest().Previous(), instant("2026-08-01T00:00:00Z")+r.Int64N(900*DayMS)
 			for _, release := range []string{latest, firstRelease, latest} { // back and forth, as further releases may
 				next := rules.Adopt(release, at)

@@ -94,7 +94,7 @@ func TestPeriodsOfEveryZoneAroundEveryNewYearAndClockChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		var instants []int64
-		for year := suite.Size(2020, 1975); year <= 2100; year++ {
+		for year := suite.Size(2020, 1975); year <= suite.Size(2045, 2100); year++ {
 			for _, edge := range edgesOf(loc, year) {
 				instants = append(instants, edge-1, edge)
 			}

@@ -137,12 +137,21 @@ func (s *jsonSchema) strayNulls(v any, at string) (found []string) {
 	return slices.Compact(found)
 }
 
+// served has the response to the first request for the OpenAPI document, which takes long to make and never changes.
+var served struct {
+	sync.Once
+	response *httptest.ResponseRecorder
+}
+
 // FetchDocument fetches /openapi.json.
 func FetchDocument(t *testing.T) map[string]any {
 	t.Helper()
-	a := NewHandler(api.Config{Machine: OpenMachine(t)})
-	rec := httptest.NewRecorder()
-	a.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))
+	served.Do(func() {
+		served.response = httptest.NewRecorder()
+		handler := NewHandler(api.Config{Machine: OpenMachine(t)})
+		handler.ServeHTTP(served.response, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))
+	})
+	rec := served.response
 	if rec.Code != http.StatusOK {
 		t.Fatalf("GET /openapi.json: %d %s", rec.Code, rec.Body)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // These tests plant markers in every setting that has a sample, and look for them in every response.
@@ -214,6 +215,10 @@ func TestNoRoleReadsAPlantedSecretOrAnErasedAddress(t *testing.T) {
 	p := newPlane(t)
 	p.Must("PUT", planAccount, peoplePseudonyms)
 	tokens := p.everyRole()
+	if !suite.Full() { // the roles that read most, and one that reads least
+		few := []string{"root", "auditor token", people.Owner, people.Ordinary}
+		maps.DeleteFunc(tokens, func(role, _ string) bool { return !slices.Contains(few, role) })
+	}
 	places := p.plantAddresses(t, p.plantSecrets(t))
 	before := p.readEverything(t, tokens)
 	wantSecretsKept(t, before)

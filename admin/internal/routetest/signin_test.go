@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/signin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 func TestAnInvitationIsAcceptedOnceAndSignsIn(t *testing.T) {
@@ -108,6 +109,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	ada.Must(0, "DELETE", "/v1/session", "")
+	perWorker := suite.Size(25, 500)
 	before, began := f.Cluster.Index, time.Now()
 	for _, email := range []string{"ada@acme.test", "nobody@acme.test"} {
 		var looked, locked atomic.Int32
@@ -115,7 +117,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 		for worker := range 20 {
 			eve := f.NewBrowser()
 			all.Go(func() {
-				for i := range 500 {
+				for i := range perWorker {
 					r := eve.Do((worker+i)%3, "POST", "/v1/session", admintest.CredentialsOf(email, fmt.Sprint("guess ", worker, " ", i), ""))
 					switch {
 					case r.Status == 401:
@@ -129,7 +131,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if looked.Load() != 5 || locked.Load() != 9_995 {
+		if looked.Load() != 5 || int(locked.Load()) != 20*perWorker-5 {
 			t.Errorf("%s: %d guesses were looked at, %d refused", email, looked.Load(), locked.Load())
 		}
 		if r := f.NewBrowser().Do(1, "POST", "/v1/session", admintest.CredentialsOf(email, admintest.GoodPassword, "")); r.Status != 429 {
@@ -146,7 +148,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 	entries := f.Cluster.Index - before
 	f.Cluster.Mu.Unlock()
 	if entries > 20 {
-		t.Errorf("%d log entries for 20,000 guesses", entries)
+		t.Errorf("%d log entries for %d guesses", entries, 2*20*perWorker)
 	}
 	if n := len(audited()); n == 0 || n > 10 {
 		t.Errorf("%d audit entries", n)

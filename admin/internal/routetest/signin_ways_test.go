@@ -57,7 +57,7 @@ func TestNobodyEntersWithoutTheStrongestFactor(t *testing.T) {
 		}
 	}
 	admintest.NewFront(t).Must("GET", "/v1/me", "") // what is made once for all tests must not belong to a bubble
-	for seed := range uint64(suite.Size(3, 60)) {
+	for seed := range uint64(suite.Size(1, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newSignInModel(t).run(rand.New(rand.NewPCG(seed, 147)), seed) })
 		})

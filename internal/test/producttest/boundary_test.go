@@ -345,7 +345,7 @@ func (g *boundaryGame) judge() {
 }
 
 func TestAKeySpendsExactlyWhereItsOwnerHasARole(t *testing.T) {
-	for seed := range uint64(suite.Size(2, 25)) {
+	for seed := range uint64(suite.Size(1, 25)) {
 		synctest.Test(t, func(t *testing.T) {
 			g := newBoundaryGame(t, seed)
 			g.steps = []string{fmt.Sprint("seed ", seed)}

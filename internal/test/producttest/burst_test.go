@@ -256,7 +256,7 @@ func TestWhatABurstIsBilledBuysAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { runBurst(t, b, rand.New(rand.NewPCG(0, 0))) })
 	}
-	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(2, 30))); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, suite.Size(1, 30))); seed++ {
 		random := rand.New(rand.NewPCG(seed, 0))
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runBurst(t, drawBurst(random), random) })
 	}
@@ -417,9 +417,9 @@ func TestABurstWaitsForSlowCallsThatRunAtTheirLimits(t *testing.T) {
 
 func TestGenerousLimitsCutNoStreamWhileTheBudgetHasRoom(t *testing.T) {
 	t.Parallel()
-	count := suite.Size(2, 20)
+	count := suite.Size(1, 20)
 	if testing.Short() { // with the race detector, all would outlast the package's deadline
-		count = 2
+		count = min(count, 2)
 	}
 	for seed := *firstSeed; seed < *firstSeed+uint64(cmp.Or(*seeds, count)); seed++ {
 		random := rand.New(rand.NewPCG(seed, 1))

@@ -414,7 +414,7 @@ func (o *orchard) judge() {
 }
 
 func TestChecksAndTheLedgerAgreeWithTheTreesRows(t *testing.T) {
-	eachSeed(t, suite.Size(2, 8), func(t *testing.T, dice *rand.Rand) {
+	eachSeed(t, suite.Size(1, 8), func(t *testing.T, dice *rand.Rand) {
 		o := newOrchard(t, dice)
 		for range 4 {
 			for range 15 {

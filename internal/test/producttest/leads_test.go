@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // What the owner of an office allows, in nano-dollars a month.
@@ -205,7 +206,7 @@ func (g *leadGame) judgeCalls(e *employee) {
 }
 
 func TestNoSequenceOfLeadsGivesMoreThanAnOwnerAllowed(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range uint64(suite.Size(1, 2)) {
 		synctest.Test(t, func(t *testing.T) {
 			g := newLeadGame(t, seed)
 			for range 1500 {

@@ -125,7 +125,7 @@ func (g *previewGame) namesOf(k client.Key) *regexp.Regexp {
 func TestAPreviewCoversEveryCallerThatAWriteStopsOrFrees(t *testing.T) {
 	t.Parallel()
 	flips := map[bool]int{}
-	for seed := range uint64(max(suite.Size(2, 6), *previewSeeds)) {
+	for seed := range uint64(max(suite.Size(1, 6), *previewSeeds)) {
 		synctest.Test(t, func(t *testing.T) {
 			g := newPreviewGame(t, *firstSeed+seed)
 			before := g.probe()

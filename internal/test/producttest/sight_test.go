@@ -44,7 +44,7 @@ func TestNoAnswerHasAnythingFromOutsideTheAskersPart(t *testing.T) {
 		isForNobody := must(regexp.MatchString(notSent+"|"+neverAccepted, r.String())) || !strings.Contains(r.path, "/v1/")
 		return isForNobody || r.method != "GET" && endsSession.MatchString(r.path)
 	})
-	for _, origin := range []string{"setup", "API", "upgrade"} {
+	for _, origin := range suite.Size([]string{"setup"}, []string{"setup", "API", "upgrade"}) {
 		t.Run(origin, func(t *testing.T) {
 			t.Parallel()
 			eachSeed(t, 1, func(t *testing.T, dice *rand.Rand) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // teamBudget is what the owner allows each team, in nano-dollars a month.
@@ -98,7 +99,7 @@ func (g *adminGame) spend(by *employee, key client.Key, id string) {
 }
 
 func TestNoSequenceOfTeamAdminsGivesATeamMoreThanItsOwnerAllowed(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range uint64(suite.Size(1, 2)) {
 		synctest.Test(t, func(t *testing.T) {
 			g := newAdminGame(t, seed)
 			for n := range 500 {
