@@ -23,7 +23,7 @@ func (m *Machine) VerifyLedger(ctx context.Context, account string, o verify.Opt
 }
 
 // OfflineState is the state of a stopped node, open for reading. It shows what the node had applied, and
-// changes nothing in the node's directory. It is safe for concurrent use.
+// changes no data in the node's directory. It is safe for concurrent use.
 type OfflineState struct {
 	store    *store.Store
 	segments *segment.Dir

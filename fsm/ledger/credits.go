@@ -11,8 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/store"
 )
 
-// CreditsUsed returns how much has been used of the budget that row's prepaid credits belong to. If the budget was
-// deleted, CreditsUsed returns the usage that the credits' monthly totals already include.
+// CreditsUsed returns the used amount of the budget that owns some prepaid credits. A deleted budget has no such
+// amount, so CreditsUsed then returns the usage that was last recorded in the credits (Credits.Booked).
 func CreditsUsed(row *schema.CreditRow, r kv.Reader) (int64, error) {
 	if row.Num == 0 {
 		return row.Credits.Booked, nil

@@ -33,8 +33,8 @@ func (r *Reader) List(filters []Filter, after uint64, limit int) (items []schema
 	})
 }
 
-// mergedPage reads one page of lines for each filter, and merges the pages. The merged page ends at the earliest cursor
-// of any page, so that the next page misses no line.
+// mergedPage reads one page of lines for each filter, and merges the pages. The merged page ends no later than the
+// earliest cursor of any page, so that the next page misses no line.
 func mergedPage(
 	filters []Filter, limit int, page func(*Filter) ([]schema.Line, uint64, error),
 ) (items []schema.Line, next uint64, err error) {

@@ -64,8 +64,8 @@ func (l *LineReader) readPacked(value []byte) error {
 	return nil
 }
 
-// Add adds the amount of the ledger line last read to used[target.Change], if the line's time lies in the target's
-// period. The total is the usage with which a new assignment (a configured limit) starts.
+// Add counts the ledger line last read toward the starting usage of target, a new budget. If the line lies in the
+// target's period, the line's amount of the target's capability is added to the target's entry in used.
 func (l *LineReader) Add(target BackfillTarget, used map[int]int64) {
 	if l.At < target.Start || l.At >= target.End {
 		return

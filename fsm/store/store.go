@@ -103,7 +103,7 @@ func Open(dir string, o Options) (*Store, error) {
 	return nil, Damaged(fmt.Errorf("open the store in %s: %w", dir, err))
 }
 
-// OpenReadOnly opens the current store in the state directory of a stopped node. It changes no file.
+// OpenReadOnly opens the current store in the state directory of a stopped node. It writes only the LOCK file.
 func OpenReadOnly(fs vfs.FS, dir string, log *slog.Logger) (*Store, error) {
 	name, err := readCurrent(fs, dir)
 	if err != nil {

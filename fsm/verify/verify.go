@@ -52,7 +52,7 @@ const (
 	FaultForeignAccount = "foreign_account"
 )
 
-// Fault describes one difference between a stored value and the value that follows from the ledger lines.
+// Fault describes one problem that a verification has found, such as a stored sum that the ledger lines contradict.
 type Fault struct {
 	Kind string
 	// Seq is the sequence number of the affected ledger line, or 0 if the fault concerns no line.

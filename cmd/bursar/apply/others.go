@@ -285,7 +285,7 @@ func (v *survey) budgetsOfKeys(ctx context.Context) (all []client.Assignment, id
 		if !isListed || !isSharedKey(&k) {
 			continue
 		}
-		delete(lists, name) // Apply writes only the first of several keys with the same name.
+		delete(lists, name) // Of an entity's stored API keys with this name, the file means only the first.
 		if k.CustomerManaged {
 			continue
 		}
