@@ -60,8 +60,8 @@ func TestADateStillNamesItsBudgetAfterItsZoneHasChanged(t *testing.T) {
 
 // Otherwise one row would have times of two zones.
 func TestEveryColumnWithATimeIsShownInTheAccountsZone(t *testing.T) {
-	withTime := regexp.MustCompile(`title: "([^"]+)",.* return at\(`)
-	files, _ := filepath.Glob("*.go")
+	withTime := regexp.MustCompile(`Title: "([^"]+)",.* return (?:cli\.)?FormatTime\(`)
+	files, _ := filepath.Glob("../*/*.go") // the commands are in the packages beside this one
 	found := 0
 	for _, name := range files {
 		source, err := os.ReadFile(name)
