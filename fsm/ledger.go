@@ -97,7 +97,7 @@ func (m *Machine) spellingsOf(account, subject, value string) (all []string, has
 func (m *Machine) Unattributed(
 	ctx context.Context, account string, from, to int64, after uint64,
 ) (page *ledger.UnattributedPage, err error) {
-	err = m.readHistory(ctx, account, func(l *ledger.Reader) error {
+	err = m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		page, err = l.Unattributed(from, to, after)
 		return err
 	})
