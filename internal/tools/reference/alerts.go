@@ -44,7 +44,7 @@ func AlertEvents(source fs.FS) (string, error) {
 	d := newDeclarations(source)
 	var events []string
 	for _, e := range d.table("fsm", "AlertEvents") {
-		events = append(events, d.text("fsm/schema", e))
+		events = append(events, d.text("fsm", e))
 	}
 	p := newPage("Alert events")
 	p.block("A [channel](../alerts.md#channels) chooses its events with `--events`, by name or as a group such as `budget.*`.")

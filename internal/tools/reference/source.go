@@ -76,6 +76,9 @@ func (d *declarations) eval(dir string, e ast.Expr) constants.Value {
 		if unit, ok := timeUnits[types.ExprString(e)]; ok {
 			return constants.MakeInt64(int64(unit))
 		}
+		if types.ExprString(e.X) == "schema" {
+			return d.eval("fsm/schema", e.Sel)
+		}
 	case *ast.CallExpr:
 		if types.ExprString(e.Fun) == "int64" {
 			return d.eval(dir, e.Args[0])
