@@ -201,7 +201,7 @@
 //	node.go          the cluster's settings and nodes
 //	account.go       accounts, their deletion, and tokens
 //	entity.go        entities, entity types and capabilities
-//	capability_*.go  capabilities that are derived from cost or priced by feature
+//	capability*.go   capabilities, also those that are derived from cost or priced by feature
 //	pseudonym*.go    the pseudonyms that replace personal names
 //	audit*.go        audit entries and their hashed documents
 //
