@@ -296,7 +296,9 @@ func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
 
 func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
 	n := pricedNode(t, schema.OldestServingVersion)
-	n.policies(map[string][]string{"cheap": {"alice"}}, blocks("cheap", "huge"))
+	cheap := blocks("cheap", "huge")
+	cheap.AllowUnpriced = true // the speed has no price
+	n.policies(map[string][]string{"cheap": {"alice"}}, cheap)
 	ctx := n.request(`{"account":"acme","entities":["alice"],"model":"small","price_as":["a/small","b/small"],"speed":"fast","region":"us",
 		"size":"1024x1024","quality":"hd","price_factor":"0.85","alternatives":[{"model":"large","service_tier":"flex"}],` + tenAndOne + "," + advisor + "}")
 	run := func() {
