@@ -191,7 +191,7 @@ func TestNoViewGetsPastWhatTheVendorSet(t *testing.T) {
 	for i, sp := range spenders {
 		w, random := newVendor(t), rand.New(rand.NewPCG(1, uint64(i)))
 		operations, sold := w.operationsOn(t, sp), w.terms()
-		for _, top := range []string{"globex", "sales", "acme"} {
+		for _, top := range suite.Size([]string{"globex", "acme"}, []string{"globex", "sales", "acme"}) {
 			screened, unscreened := w.view(top, butLedger...), w.view(top, people.Permissions...)
 			send := func(token string, op admintest.Operation, query string) {
 				r := w.Call(token, op.Method, strings.TrimSuffix(op.Path+"?"+query, "?"), op.Body)

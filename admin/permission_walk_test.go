@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // Every operation of the OpenAPI document is called for what belongs to a project, by those who have nothing
@@ -45,8 +46,11 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 		"a stranger":                    "bt_stranger",
 	}
 	wellFormed := 0
-	for _, op := range operations {
-		for _, who := range slices.Sorted(maps.Keys(callers)) {
+	for i, op := range operations {
+		for j, who := range slices.Sorted(maps.Keys(callers)) {
+			if !suite.Full() && (i+j)%3 > 0 { // every route still meets a third of the callers
+				continue
+			}
 			for _, query := range op.Queries {
 				before := changes(w)
 				r := w.Call(callers[who], op.Method, op.Path+"?"+query, op.Body)

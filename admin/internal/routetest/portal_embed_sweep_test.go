@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // What happens at the customer c0 is marked: its texts have the word okapi, and its amounts begin with 76543.
@@ -173,7 +174,7 @@ func (x *twoCustomers) wantUsage(want int64) {
 func TestNoRouteShowsAViewWhatANameUsedElsewhereBeforeItExisted(t *testing.T) {
 	t.Parallel()
 	for name, beside := range map[string][]string{"at another customer": {"c0"}, "at no customer": nil} {
-		for _, isSealed := range []bool{false, true} {
+		for _, isSealed := range suite.Size([]bool{true}, []bool{false, true}) {
 			t.Run(fmt.Sprint(name, ", sealed ", isSealed), func(t *testing.T) {
 				t.Parallel()
 				x := newTwoCustomers(t, "u7")
@@ -265,7 +266,7 @@ func TestNoRouteShowsAViewThePastOfAUserWhoHasMoved(t *testing.T) {
 
 func TestNoRouteShowsAViewTheEndUsersThatAnEntityHadElsewhere(t *testing.T) {
 	t.Parallel()
-	for _, isSealed := range []bool{false, true} {
+	for _, isSealed := range suite.Size([]bool{true}, []bool{false, true}) {
 		x := newTwoCustomers(t, "u0")
 		const values = "/v1/accounts/acme/defaults/users/subjects"
 		x.Must("PUT", "/v1/accounts/acme/defaults/users", `{"under":"u0","subject":"end_user","budgets":[{"capability":"tokens","limit":2000000000,"cadence":"month"}]}`)

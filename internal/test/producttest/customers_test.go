@@ -20,7 +20,6 @@ import (
 	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // readsOthers has the questions about one customer that read rows of others, with how many for each.
@@ -158,8 +157,7 @@ func (s *shop) costs(questions map[string]httpCall) map[string]readCost {
 }
 
 func TestAQuestionAboutOneCustomerReadsThatCustomer(t *testing.T) {
-	const few, slack = 40, 12
-	many := suite.Size(120, 400)
+	const few, many, slack = 40, 400, 12
 	eachSeed(t, 1, func(t *testing.T, dice *rand.Rand) {
 		s := newShop(t, dice)
 		s.grow(few)
@@ -178,7 +176,7 @@ func TestAQuestionAboutOneCustomerReadsThatCustomer(t *testing.T) {
 			isExcused := is.rows <= was.rows+slack
 			for pattern, each := range readsOthers {
 				if !isExcused && must(regexp.MatchString(pattern, name)) {
-					isExcused = is.rows <= was.rows+each*int64(many-few)
+					isExcused = is.rows <= was.rows+each*(many-few)
 					delete(unused, pattern)
 				}
 			}

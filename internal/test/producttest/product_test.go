@@ -133,7 +133,11 @@ func TestScripts(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no script matches %s (%v)", *scripts, err)
 	}
-	for _, file := range files {
+	isChosen := *scripts != flag.Lookup("scripts").DefValue
+	for i, file := range files {
+		if !isChosen && !suite.Full() && i%4 > 0 {
+			continue
+		}
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
 			script, err := Parse(string(must(os.ReadFile(file))))
