@@ -133,7 +133,7 @@ func TestScripts(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no script matches %s (%v)", *scripts, err)
 	}
-	isChosen := *scripts != flag.Lookup("scripts").DefValue
+	isChosen := *scripts != flag.Lookup("script").DefValue
 	for i, file := range files {
 		if !isChosen && !suite.Full() && i%4 > 0 {
 			continue
