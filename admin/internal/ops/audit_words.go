@@ -19,7 +19,7 @@ const maxAuditChanges = 100
 // auditedSettings has the declarations of the trail's documents, by the first word of their action.
 var auditedSettings = sync.OnceValue(func() map[string]*change.Setting {
 	return map[string]*change.Setting{
-		"account": change.Of[client.Account](), "assignment": change.Of[client.Assignment](), "channel": change.Of[client.Channel](),
+		"account": change.Of[auditedAccount](), "assignment": change.Of[client.Assignment](), "channel": change.Of[client.Channel](),
 		"cost_report": change.Of[client.CostReport](), "default": change.Of[client.Default](), "entity": change.Of[client.Entity](),
 		"entity_plan": change.Of[client.EntityPlan](),
 		"guardrail":   change.Of[client.Guardrail](), "invoice": change.Of[client.InvoiceSettings](), "key": change.Of[client.Key](),
@@ -27,6 +27,12 @@ var auditedSettings = sync.OnceValue(func() map[string]*change.Setting {
 		"sink": change.Of[client.Sink](), "trust": change.Of[client.Trust](), "": change.Of[auditedAmounts](),
 	}
 })
+
+// auditedAccount declares an account's document. The trail never changes, so it has a setting that accounts have lost.
+type auditedAccount struct {
+	client.Account
+	AlignBudgets *bool `json:"align_budgets,omitempty" unset:"false" label:"alignment of new budgets"`
+}
 
 // auditedAmounts declares the amounts in all other documents: of raises, requests, credits, corrections and statements.
 type auditedAmounts struct {
