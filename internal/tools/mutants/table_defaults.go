@@ -32,7 +32,7 @@ var defaultBugs = []bug{
 		breaks: "the event charges nothing to the subject, which can spend that again",
 		file:   "enforcer/ingest_early.go",
 		old:    "if err == nil && len(behind) > 0 {",
-		new:    "if err == nil && len(behind) > fsm.MaxSpenders {",
+		new:    "if err == nil && len(behind) > 1<<20 {",
 		test:   "TestAnEventIsAFirstCallAlsoWithoutALeader",
 	},
 	{
