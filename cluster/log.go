@@ -10,9 +10,10 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
-// hclogger lets raft log through slog. It drops raft's own "node", which is a server's name,
+// hclogger lets raft log through slog. It drops the attributes in which raft names itself, such as "node",
 // because the logger has the node id already.
 type hclogger struct {
 	log     *slog.Logger
@@ -53,6 +54,10 @@ func (h *hclogger) Log(l hclog.Level, msg string, args ...any) {
 	}
 	attrs := make([]any, 0, len(args)+1)
 	for _, a := range args {
+		if _, isSelf := a.(*raft.Raft); isSelf && len(attrs) > 0 {
+			attrs = attrs[:len(attrs)-1] // its key
+			continue
+		}
 		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
 			a = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
