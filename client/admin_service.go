@@ -23,7 +23,10 @@ type MCPServer struct {
 	CreatedAt     *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt     *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
+	Accounts    *[]string `json:"accounts,omitempty" omitted:"stays" replace:"keeps" doc:"of a shared server: the ids of the accounts that may use it besides the operators' account, or * for all. Empty: none; if omitted, they stay"`
+	NeedsPolicy *bool     `json:"needs_policy,omitempty" omitted:"stays" replace:"keeps" unset:"false" label:"need for a policy" doc:"every key needs a policy whose tools.allow names the server, as a customer's key always does; if omitted, it stays"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared, and accounts that the server cannot serve"`
 }
 
 // Guardrail is a service that gateways ask about the texts of calls, under policies that name it. Its secrets

@@ -49,6 +49,8 @@ func explainRefusal(why *CheckResponse) string {
 		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
 	case why.Code == CodeKeyDisabled && why.Detail != "":
 		return "This API key is disabled, because " + why.Detail + "."
+	case why.Code == CodeToolBlocked && why.Detail != "":
+		return "This call is refused: " + why.Detail + "."
 	case why.Code == CodeMemberBlocked && why.Detail != "":
 		return "This call is refused, because " + why.Detail + "."
 	case why.Code == CodeEntityArchived && why.Detail != "":

@@ -132,7 +132,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if c.identifiesKey() || c.asksAboutLimit() {
 		c.asked = true
 	}
-	refused := sc.refusesMember(c, d, ap) || e.refusesNames(c, d, sc)
+	refused := sc.refusesMember(c, d, ap) || e.refusesNames(c, d, sc) || e.refusesMCPServer(c, d, sc, ap)
 	if refused {
 		return nil
 	}

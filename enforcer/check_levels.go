@@ -168,6 +168,9 @@ type accountPlans struct {
 	// stopped and addresses are people.State.StoppedNames and ChangedAddresses. Neither map is ever changed.
 	stopped   map[string]bool
 	addresses map[string][]string
+
+	// mcpServers caches who may use each MCP server, by the server's ID. It is nil until a call names a tool.
+	mcpServers atomic.Pointer[map[string]mcpAccess]
 }
 
 // maxUnprovisioned bounds the names that are kept although no such entity exists. Beyond it, a new

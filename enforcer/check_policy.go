@@ -35,6 +35,7 @@ type guard struct {
 type bound struct {
 	rules  *rules
 	to     string
+	setAt  string // see access.Binding
 	limits []limiter
 
 	elsewhere *bound // what of it follows a team's members to their keys outside the team; may be nil
@@ -74,7 +75,9 @@ func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *schema.Entity) *guard {
 		if g.key != nil {
 			per = access.PerKey
 		}
-		g.bound = append(g.bound, e.bind(c, s.Policy(en.Account, b.Policy), en.ID, per))
+		bound := e.bind(c, s.Policy(en.Account, b.Policy), en.ID, per)
+		bound.setAt = b.SetAt
+		g.bound = append(g.bound, bound)
 	}
 	if en.ID == en.Account {
 		if p := s.Default(en.Account); p != nil {

@@ -19,6 +19,7 @@
 //	  check_named.go                      which of the entities that it names it may charge
 //	  check_customer.go                   the one customer that it pays
 //	  check_unprovisioned.go              what follows for a name that does not exist
+//	  check_mcp.go                        the MCP servers that are closed to it
 //	  check_policy.go                     what may refuse it before any budget is asked
 //	  check_stop.go                       that refusal for an entity or a key, without a call
 //	  check_levels.go, check_match.go     the entity's levels, and the assignments that the call charges

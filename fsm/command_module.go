@@ -285,6 +285,15 @@ func (x *Txn) Touch(account, entity string) { x.t.changes.tree(account, entity) 
 // TouchAccount is Touch for what the module says of a whole account. Every node then compiles the account again.
 func (x *Txn) TouchAccount(account string) { x.t.changes.account(account) }
 
+// TouchAllAccounts is TouchAccount for every account.
+func (x *Txn) TouchAllAccounts() { x.t.touchAllAccounts() }
+
+func (t *txn) touchAllAccounts() {
+	for account := range t.s.accounts {
+		t.changes.account(account)
+	}
+}
+
 // TouchTokens makes every node forget the tokens that it has recognised.
 func (x *Txn) TouchTokens() { x.t.changes.c.Tokens = true }
 

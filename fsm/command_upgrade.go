@@ -64,9 +64,10 @@ func (t *txn) applyUpgrade(c Upgrade) *schema.Error {
 		t.markUnguaranteedPools()
 	}
 	if ends(replay.ObservingPlansRefuse) {
-		for account := range t.s.accounts {
-			t.changes.account(account) // nodes compile their plans again
-		}
+		t.touchAllAccounts() // nodes compile their plans again
+	}
+	if ends(replay.MCPServersAreOpen) {
+		t.keepMCPCallers()
 	}
 	t.audit(schema.ActionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })

@@ -125,7 +125,8 @@ func (x *mcpExchange) read() (err error) {
 		return mcpError(http.StatusNotFound, "This gateway cannot load MCP servers. Its operator must start it with --master-key-file.")
 	}
 	if x.server = findMCPServer(known.MCPServers(x.who.Account), id); x.server == nil {
-		return mcpError(http.StatusNotFound, "There is no MCP server %.64q. Check the URL, or ask an admin to add the server.", id)
+		return mcpError(http.StatusNotFound, "There is no MCP server %.64q for this account. Check the URL, or ask an admin "+
+			"to add the server. An operator can open a shared server with `bursar mcp-server set ID --open-to ACCOUNT`.", id)
 	}
 	if x.server.Discarded {
 		return discardedError("MCP server", id)

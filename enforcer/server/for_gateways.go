@@ -169,7 +169,7 @@ func GatewaySetup(v *fsm.View, account string) (out nodeapi.Setup) {
 			Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
 		})
 	}
-	addServices(&out, s, account)
+	addServices(&out, v, account)
 	if k := vault.Of(v); k != nil {
 		settings, _ := v.Settings()
 		out.Keyset, out.Cluster = k.Wrapped, cmp.Or(k.Cluster, settings.ClusterID)

@@ -2,16 +2,24 @@ package server
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-// addServices adds an account's MCP servers and guardrails to its setup.
-func addServices(out *nodeapi.Setup, s *gateway.State, account string) {
-	for _, m := range append(s.MCPServers(account), s.MCPServers("")...) {
+// addServices adds an account's MCP servers and guardrails to its setup. A shared server that is closed to the account
+// is left out. Otherwise a gateway with an outdated setup could send it a call that a node has allowed for the
+// account's new server of the same ID.
+func addServices(out *nodeapi.Setup, v *fsm.View, account string) {
+	s := gateway.Of(v)
+	for _, m := range s.MCPServersFor(account) {
+		if !m.IsOpenTo(v, account) {
+			continue
+		}
 		out.MCPServers = append(out.MCPServers, nodeapi.SealedMCPServer{
 			MCPServer: WireMCPServer(m), Account: m.Account, Sealed: m.Sealed, SealedHeaders: m.SealedHeaders, SessionKey: m.SessionKey,
 		})
@@ -23,11 +31,18 @@ func addServices(out *nodeapi.Setup, s *gateway.State, account string) {
 
 // WireMCPServer returns an MCP server as both APIs show it, without its secrets.
 func WireMCPServer(m *gateway.MCPServer) client.MCPServer {
-	return client.MCPServer{
+	x := client.MCPServer{
 		ID: m.ID, URL: m.URL, CredentialSet: len(m.Sealed) > 0, HeaderNames: append([]string{}, m.Headers...), TimeoutMS: m.TimeoutMS,
 		Prices: m.PricesByTool(), FreeErrors: m.FreeErrors,
 		CreatedAt: new(time.UnixMilli(m.CreatedAt).UTC()), UpdatedAt: new(time.UnixMilli(m.UpdatedAt).UTC()),
 	}
+	if len(m.Accounts) > 0 {
+		x.Accounts = new(slices.Clone(m.Accounts))
+	}
+	if m.NeedsPolicy {
+		x.NeedsPolicy = new(true)
+	}
+	return x
 }
 
 // WireGuardrail returns a guardrail as both APIs show it, without its secrets.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
@@ -26,6 +27,10 @@ func (p *Policy) ToolLists() Lists {
 	}
 	return *p.Tools
 }
+
+// NamesMCPServer reports whether an item of a list of tools names a server by its ID. Only such an item of an allowlist
+// opens a server that is closed: a pattern such as * or */search was written without that server in mind.
+func NamesMCPServer(item, server string) bool { return modelname.ToolServer(item) == server }
 
 // CheckTools adds what is wrong with the form of a policy's lists of tools.
 func CheckTools(f *schema.Faults, l Lists) {

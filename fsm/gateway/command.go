@@ -15,7 +15,7 @@ const (
 )
 
 // Command changes one provider, sink, MCP server or guardrail, or the settings of an account, adds responses, or reports a key.
-// Exactly one field is set, apart from WithBudgets.
+// Exactly one field is set, apart from WithBudgets and MCPReach.
 type Command struct {
 	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps its credential, and without SealedHeaders its headers, if the server stays
 	DeleteProvider *Name      `msgpack:"dp,omitempty"`
@@ -32,6 +32,17 @@ type Command struct {
 	DeleteMCPServer *Name      `msgpack:"dm,omitempty"`
 	PutGuardrail    *Guardrail `msgpack:"pg,omitempty"`
 	DeleteGuardrail *Name      `msgpack:"dg,omitempty"`
+
+	// MCPReach says who may use the server of PutMCPServer. Nil keeps what is stored.
+	MCPReach *MCPReach `msgpack:"mr,omitempty"`
+}
+
+// Needs implements schema.Versioned.
+func (c Command) Needs() schema.Version {
+	if c.MCPReach != nil {
+		return schema.Version14
+	}
+	return 0
 }
 
 // Name names a provider, a sink, an MCP server or a guardrail.
@@ -66,9 +77,9 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *schema.Error)
 	case c.PutSink != nil:
 		return s.putSink(v, c.PutSink)
 	case c.PutMCPServer != nil:
-		return s.putMCPServer(v, c.PutMCPServer)
+		return s.putMCPServer(v, c.PutMCPServer, c.MCPReach)
 	case c.DeleteMCPServer != nil:
-		return remove(s.mcpServers, place{c.DeleteMCPServer.Account, c.DeleteMCPServer.ID}, s, rowMCPServer, "mcp_server")
+		return s.deleteMCPServer(c.DeleteMCPServer)
 	case c.PutGuardrail != nil:
 		return s.putGuardrail(v, c.PutGuardrail)
 	case c.DeleteGuardrail != nil:

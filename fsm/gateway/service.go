@@ -49,6 +49,8 @@ type MCPServer struct {
 	FreeErrors bool        `msgpack:"e,omitempty"` // results with isError cost nothing
 	// SessionKey lets every gateway tell whose a session is. It opens no session by itself, and never changes.
 	SessionKey []byte `msgpack:"s"`
+
+	MCPReach `msgpack:",inline"`
 }
 
 // ToolPrice is what one call of a tool costs.
@@ -138,6 +140,7 @@ func (m *MCPServer) Check(f *schema.Faults) {
 	const defaultTimeoutMS, maxTimeoutMS = 120_000, 3_600_000
 	m.TimeoutMS = cmp.Or(m.TimeoutMS, defaultTimeoutMS)
 	m.check(f, true, maxTimeoutMS)
+	m.checkAccounts(f)
 	if len(m.ID) > MaxServerIDBytes {
 		f.Add("id", "The MCP server's ID has %d bytes. Shorten it to at most %d.", len(m.ID), MaxServerIDBytes)
 	}
@@ -226,8 +229,15 @@ func (x *Service) succeed(old *Service, moved bool, f *schema.Faults) {
 	}
 }
 
-func (s *State) putMCPServer(v fsm.ModuleView, m *MCPServer) (fsm.Plan, *schema.Error) {
-	return plan(v, s.mcpServers, place{m.Account, m.ID}, MaxMCPServers, func(old *MCPServer, f *schema.Faults) {
+// putMCPServer stores a server. Without a reach, the server keeps the reach that it has.
+func (s *State) putMCPServer(v fsm.ModuleView, m *MCPServer, reach *MCPReach) (fsm.Plan, *schema.Error) {
+	stored := s.MCPServer(m.Account, m.ID)
+	if reach != nil {
+		m.MCPReach = *reach
+	} else if stored != nil {
+		m.MCPReach = stored.MCPReach
+	}
+	p, err := plan(v, s.mcpServers, place{m.Account, m.ID}, MaxMCPServers, func(old *MCPServer, f *schema.Faults) {
 		m.Check(f)
 		if m.CreatedAt, m.UpdatedAt = v.Now(), v.Now(); old != nil {
 			m.succeed(&old.Service, false, f)
@@ -236,6 +246,15 @@ func (s *State) putMCPServer(v fsm.ModuleView, m *MCPServer) (fsm.Plan, *schema.
 			}
 		}
 	}, m, s, rowMCPServer, "mcp_server")
+	if stored == nil || reach != nil {
+		p = changingReach(p, m.Account)
+	}
+	return p, err
+}
+
+func (s *State) deleteMCPServer(n *Name) (fsm.Plan, *schema.Error) {
+	p, err := remove(s.mcpServers, place{n.Account, n.ID}, s, rowMCPServer, "mcp_server")
+	return changingReach(p, n.Account), err
 }
 
 func (s *State) putGuardrail(v fsm.ModuleView, g *Guardrail) (fsm.Plan, *schema.Error) {
@@ -264,7 +283,14 @@ func (x *Service) documentWith(more map[string]any) any {
 }
 
 func (m *MCPServer) document() any {
-	return m.documentWith(map[string]any{"prices": m.PricesByTool(), "free_errors": m.FreeErrors})
+	d := map[string]any{"prices": m.PricesByTool(), "free_errors": m.FreeErrors}
+	if len(m.Accounts) > 0 {
+		d["accounts"] = m.Accounts
+	}
+	if m.NeedsPolicy {
+		d["needs_policy"] = true
+	}
+	return m.documentWith(d)
 }
 
 func (g *Guardrail) document() any {

@@ -59,6 +59,9 @@ func (s *State) Operators() string {
 }
 
 func (s *State) storeSetup(t *fsm.Txn, next setup) {
+	if next.Operators != s.setup.Operators {
+		t.TouchAllAccounts() // shared MCP servers are open to the operators' account
+	}
 	s.setup = next
 	t.Put(rowSetup, &next)
 }

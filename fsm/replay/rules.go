@@ -351,3 +351,9 @@ const (
 	// AdminsPromoteUnprovenMembers: A role that is given by hand needs no proof that the inviter is not the member.
 	AdminsPromoteUnprovenMembers Rule = 13
 )
+
+// Rules that ended with cluster version 14. Release 0.12.0 was the last to follow them.
+const (
+	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
+	MCPServersAreOpen Rule = 14
+)

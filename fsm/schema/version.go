@@ -22,7 +22,7 @@ const (
 	Version11         // added reservations that cover a call's output limit, and the price of cached audio
 	Version12         // made access end with its source: a token with its owner, a key with its member's role
 	Version13         // gave every account safe defaults
-	Version14         // has the same formats as version 13 so far
+	Version14         // closed MCP servers to other accounts and to customers
 
 	// LatestVersion is the highest cluster version that this program understands.
 	LatestVersion = Version14

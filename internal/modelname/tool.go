@@ -10,3 +10,8 @@ func Tool(name string) (tool string, ok bool) {
 	tool, ok = strings.CutPrefix(name, ToolPrefix)
 	return tool, ok && strings.Contains(tool, "/")
 }
+
+// ToolServer returns SERVER of SERVER/TOOL, or "" if the name has no slash.
+func ToolServer(tool string) string {
+	return tool[:max(0, strings.IndexByte(tool, '/'))]
+}

@@ -41,6 +41,15 @@ func (a *API) Use(box *fsm.Sandbox) {
 	}
 }
 
+// ClusterMachine returns the cluster's own state, also to a handler that serves a sandbox. A sandbox lacks the accounts
+// that a write does not change.
+func (a *API) ClusterMachine() *fsm.Machine {
+	if a.origin != nil {
+		return a.origin.Machine()
+	}
+	return a.Machine()
+}
+
 // sandboxCluster commits commands to a sandbox, and does nothing else.
 type sandboxCluster struct{ box *fsm.Sandbox }
 

@@ -135,10 +135,14 @@ func (p *run) checkTools(ctx context.Context, tools []string) {
 	if len(tools) == 0 || !p.readsAll(ctx, "provider:read") {
 		return
 	}
+	var stored []*gateway.MCPServer
+	p.box.Machine.View(func(v *fsm.View) { stored = gateway.Of(v).MCPServersFor(p.account) })
 	var servers []string
-	p.box.Machine.View(func(v *fsm.View) {
-		for _, s := range slices.Concat(gateway.Of(v).MCPServers(""), gateway.Of(v).MCPServers(p.account)) {
-			servers = append(servers, modelname.Fold(s.ID))
+	p.real.Machine().View(func(v *fsm.View) { // it knows the operators' account
+		for _, s := range stored {
+			if s.IsOpenTo(v, p.account) {
+				servers = append(servers, modelname.Fold(s.ID))
+			}
 		}
 	})
 	for _, tool := range tools {

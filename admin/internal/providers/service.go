@@ -32,6 +32,8 @@ type serviceKind[S, W any] struct {
 	wire    func(*S) W
 	put     func(ctx context.Context, account, id string, x *W) (stored.Command, error)
 	removal func(*stored.Name) stored.Command
+	// warn adds warnings to the response of a put. It may be nil.
+	warn func(account string, x *W)
 }
 
 func (h *Handlers) serviceRoutes() {
@@ -39,6 +41,7 @@ func (h *Handlers) serviceRoutes() {
 		name: "mcp-server", path: "/mcp-servers", noun: "MCP server", resource: "provider",
 		all: (*stored.State).MCPServers, one: (*stored.State).MCPServer, wire: server.WireMCPServer, put: h.putMCPServer,
 		removal: func(n *stored.Name) stored.Command { return stored.Command{DeleteMCPServer: n} },
+		warn:    h.warnOfMCPAccounts,
 	}
 	servers.clusterRoutes(h)
 	servers.accountRoutes(h, "account-")
@@ -139,7 +142,11 @@ func (k *serviceKind[S, W]) write(ctx context.Context, h *Handlers, account, id 
 	if err != nil {
 		return nil, err
 	}
-	return k.get(h, account, id)
+	out, err := k.get(h, account, id)
+	if err == nil && k.warn != nil {
+		k.warn(account, &out.Body)
+	}
+	return out, err
 }
 
 func (k *serviceKind[S, W]) remove(ctx context.Context, h *Handlers, account, id string) (*api.Done, error) {
@@ -162,7 +169,8 @@ func (h *Handlers) putMCPServer(ctx context.Context, account, id string, x *clie
 	if err != nil {
 		return stored.Command{}, err
 	}
-	return stored.Command{PutMCPServer: m}, h.sealService(ctx, &m.Service, x.Credential, x.Headers, stored.MCPCredentialField(id), stored.MCPHeadersField(id))
+	command := stored.Command{PutMCPServer: m, MCPReach: h.changedReach(account, old, x)}
+	return command, h.sealService(ctx, &m.Service, x.Credential, x.Headers, stored.MCPCredentialField(id), stored.MCPHeadersField(id))
 }
 
 // checkMCPServer returns the stored form of a valid server, without its secrets.

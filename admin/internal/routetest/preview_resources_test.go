@@ -42,7 +42,7 @@ const (
 	party    = `{"name":"Acme Ltd","address":["1 Road"],"tax_id":"GB1","contact":"ap@acme.test"}`
 	provider = `{"preset":"openai","kind":"openai","base_url":"https://llm.example/v1","credential":"sk-1","headers":{"X-Org":"7"},"models":["gpt-*"],"aliases":{"fast":"gpt-4o"},"apis":["chat"],
 		"websockets":["realtime"],"first_byte_timeout_ms":9000,"price_as":{"a":"b"},"price_factor":"0.9","price_prefix":"p","priority":2,"weight":3,"quirks":{"family":"kimi-k2"}}`
-	mcpServer  = `{"url":"https://mcp.example/mcp","credential":"k","headers":{"X-Org":"7"},"prices":{"search":5000000,"*":0},"timeout_ms":9000}`
+	mcpServer  = `{"url":"https://mcp.example/mcp","credential":"k","headers":{"X-Org":"7"},"prices":{"search":5000000,"*":0},"timeout_ms":9000,"needs_policy":true}`
 	costReport = `{"kind":"openai","admin_key":"k","base_url":"https://costs.example/v1","models":["gpt-*"],"providers":["x"],"tolerance":"2.00"}`
 )
 
@@ -74,8 +74,8 @@ var samples = map[string]sample{
 			"markups":[{"percent":"10"}],"numbers":{"digits":4,"next":5,"prefix":"A"},"tax":{"name":"VAT","percent":"19"},"tax_note":"Note"}`},
 	"put-key": {path: "accounts/acme/keys/$key", only: "name", one: `{"name":"other"}`, except: "own",
 		full: `{"name":"ci","entity":"team-a","leads_may_rotate":true,"expires_at":"2099-01-01T00:00:00Z","policies":["careful"],"budgets":` + budgets + `}`},
-	"put-mcp-server":         {path: "mcp-servers/x", full: mcpServer, only: "timeout_ms", one: `{"url":"https://mcp.example/mcp","timeout_ms":8000}`},
-	"put-account-mcp-server": {path: "accounts/acme/mcp-servers/x", full: mcpServer, only: "timeout_ms", one: `{"url":"https://mcp.example/mcp","timeout_ms":8000}`},
+	"put-mcp-server":         {path: "mcp-servers/x", full: `{"accounts":["acme"],` + mcpServer[1:], only: "timeout_ms", one: `{"url":"https://mcp.example/mcp","timeout_ms":8000}`},
+	"put-account-mcp-server": {path: "accounts/acme/mcp-servers/x", full: mcpServer, except: "accounts", only: "timeout_ms", one: `{"url":"https://mcp.example/mcp","timeout_ms":8000}`},
 	"put-member-roles":       {path: "accounts/acme/members/$member/roles", full: `{"roles":[{"role":"auditor","entity":"acme"}]}`, only: "roles", one: `{"roles":[{"role":"owner","entity":"acme"}]}`},
 	"put-policy": {path: "accounts/acme/policies/x", only: "models.block", one: `{"models":{"block":["o3*"]}}`, except: "allow_unpriced share_objects",
 		full: `{"name":"X","budgets":` + budgets + `,"concurrent":3,"fallbacks":[{"from":"a","to":"b"}],"guardrails":["pii"],"ips":{"allow":["10.0.0.0/8"],"block":["10.1.0.0/16"]},

@@ -1864,6 +1864,7 @@ export type LostNode = {
 };
 
 export type MCPServer = {
+  "accounts"?: Array<string>;
   "created_at"?: string;
   "credential"?: string;
   "credential_set"?: boolean;
@@ -1871,6 +1872,7 @@ export type MCPServer = {
   "header_names"?: Array<string>;
   "headers"?: Record<string, string>;
   "id"?: string;
+  "needs_policy"?: boolean;
   "prices"?: Record<string, Integer>;
   "timeout_ms"?: Integer;
   "updated_at"?: string;

@@ -58,8 +58,11 @@ func FillFromPreset(x *client.Provider) error {
 }
 
 func (c *fileCheck) mcpServer(_ context.Context, where string, m *client.MCPServer) {
-	service := fsmgateway.Service{ID: m.ID, URL: m.URL, TimeoutMS: m.TimeoutMS}
+	service := fsmgateway.Service{Account: c.part.account, ID: m.ID, URL: m.URL, TimeoutMS: m.TimeoutMS}
 	form := fsmgateway.MCPServer{Service: service, Prices: fsmgateway.ToolPrices(m.Prices)}
+	if m.Accounts != nil {
+		form.Accounts = *m.Accounts
+	}
 	c.fields(where, func(f *schema.Faults) { form.Check(f) })
 }
 

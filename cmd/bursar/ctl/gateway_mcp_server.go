@@ -1,9 +1,11 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -34,6 +36,21 @@ var mcpServerColumns = []cli.Column[client.MCPServer]{
 	}},
 }
 
+// mcpServerColumnsOf returns the columns for the servers of an account, or for shared servers if account is empty.
+func mcpServerColumnsOf(account string) []cli.Column[client.MCPServer] {
+	describeReach := func(m client.MCPServer) string {
+		who := []string{cmp.Or(account, "operators")}
+		if m.Accounts != nil {
+			who = append(who, *m.Accounts...)
+		}
+		if m.NeedsPolicy != nil {
+			return strings.Join(who, ",") + " (by policy)"
+		}
+		return strings.Join(who, ",")
+	}
+	return append(slices.Clone(mcpServerColumns), cli.Column[client.MCPServer]{Title: "OPEN TO", Cell: describeReach})
+}
+
 // secretFlags give the secrets of an MCP server or a guardrail.
 type secretFlags struct {
 	CredentialFile string            `names:"credential" help:"File that holds the credential. Use - to read it from standard input. Omit this flag to keep the stored credential, unless you are changing the URL." placeholder:"FILE"`
@@ -59,7 +76,7 @@ func (f *secretFlags) secrets() (credential string, headers map[string]string, e
 // mcpServerRef names an MCP server in a command.
 type mcpServerRef struct {
 	ID      string `arg:"" help:"ID of the server, of your choice."`
-	Account string `help:"Account that the server belongs to. Default: the whole cluster." placeholder:"ID"`
+	Account string `help:"Account that the server belongs to. Default: it is a shared server, which is open to the operators' account." placeholder:"ID"`
 }
 
 type mcpServerSetCmd struct {
@@ -68,6 +85,9 @@ type mcpServerSetCmd struct {
 	Price      map[string]string `names:"prices" mapsep:"none" help:"Price in dollars of one call to a tool, such as search=0.005; repeatable. Use '*=0' to make all other tools free." placeholder:"TOOL=DOLLARS"`
 	FreeErrors bool              `help:"Do not charge for tool calls that return an error (isError)."`
 	TimeoutMS  int64             `name:"timeout-ms" help:"How long to wait for data from the server during a request, in milliseconds. Default: 120000." placeholder:"MS"`
+
+	OpenTo      []string `sets:"accounts" help:"Open a shared server to this account, besides the operators' account; repeatable. Use '*' for all accounts." placeholder:"ACCOUNT"`
+	NeedsPolicy *bool    `negatable:"" help:"Close the server to every key without a policy whose --allow-tool names the server. Customers' keys always need such a policy."`
 	secretFlags
 	cli.AdminFlags
 	cli.ChangeFlags[client.MCPServer]
@@ -75,6 +95,7 @@ type mcpServerSetCmd struct {
 
 func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 	m := cli.CopyFlags(k, client.MCPServer{ID: c.ID, Prices: map[string]int64{}})
+	m.NeedsPolicy = c.NeedsPolicy
 	for tool, text := range c.Price {
 		if m.Prices[tool], err = cli.ParseAmount(text, usdDecimals); err != nil {
 			return cli.UsageError{Err: fmt.Errorf("--price %s: %w", tool, err)}
@@ -83,16 +104,20 @@ func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 	if m.Credential, m.Headers, err = c.secrets(); err != nil {
 		return err
 	}
-	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, mcpServerColumns).One(s.PutMCPServer(ctx, c.Account, m)) })
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, mcpServerColumnsOf(c.Account)).One(s.PutMCPServer(ctx, c.Account, m))
+	})
 }
 
 type mcpServerListCmd struct {
-	Account string `help:"List this account's own servers. Default: the servers that all accounts share." placeholder:"ID"`
+	Account string `help:"List this account's own servers. Default: the shared servers." placeholder:"ID"`
 	cli.AdminFlags
 }
 
 func (c *mcpServerListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, mcpServerColumns).All(s.MCPServers(ctx, c.Account)) })
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, mcpServerColumnsOf(c.Account)).All(s.MCPServers(ctx, c.Account))
+	})
 }
 
 type mcpServerGetCmd struct {
@@ -101,7 +126,9 @@ type mcpServerGetCmd struct {
 }
 
 func (c *mcpServerGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *cli.Conn) error { return cli.Table(s, mcpServerColumns).One(s.MCPServer(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *cli.Conn) error {
+		return cli.Table(s, mcpServerColumnsOf(c.Account)).One(s.MCPServer(ctx, c.Account, c.ID))
+	})
 }
 
 type mcpServerDeleteCmd struct {

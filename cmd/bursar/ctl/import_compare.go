@@ -336,7 +336,6 @@ func sameJSON(a, b map[string]any) bool {
 	return bytes.Equal(first, second)
 }
 
-// compareMCPServers adds no server while a key of an earlier import lacks the policy that keeps it from the server's tools.
 func (m *migration) compareMCPServers(ctx context.Context) error {
 	if len(m.plan.MCPServers) == 0 {
 		return nil
@@ -344,15 +343,6 @@ func (m *migration) compareMCPServers(ctx context.Context) error {
 	lacks, have, err := missing(m, "MCP servers", m.plan.MCPServers, m.conn.MCPServers(ctx, m.account), func(s client.MCPServer) string { return s.ID })
 	if m.mcpServers = lacks; len(have)+len(lacks) > gateway.MaxMCPServers {
 		m.problem("account "+m.account, "would have %d MCP servers, but the limit is %d", len(have)+len(lacks), gateway.MaxMCPServers)
-	}
-	unlimited := slices.IndexFunc(m.plan.Keys, func(k litellm.Key) bool {
-		key, exists := m.keys[k.SHA256]
-		return exists && k.LimitsTools && key.Status != string(access.Revoked) && !containsAll(key.Policies, k.Policies)
-	})
-	if unlimited >= 0 && len(lacks) > 0 {
-		m.mcpServers, m.counts[len(m.counts)-1].New = nil, 0
-		m.note(litellm.Refused, m.plan.Keys[unlimited].Where, "already exists in Bursar without its LiteLLM tool limits, so it could call every tool on the new MCP servers. These servers are therefore not imported. "+
-			"Limit your keys' tools with `bursar policy set --allow-tool`, then add the servers with `bursar mcp-server set`")
 	}
 	return err
 }

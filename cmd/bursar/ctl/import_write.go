@@ -136,8 +136,8 @@ func (m *migration) writeTree(ctx context.Context) error {
 	return nil
 }
 
-// writePolicies binds each entity that has no imported policy yet. The account's policy has only guardrails, so it is
-// bound beside an earlier one, which may lack some.
+// writePolicies binds each entity that has no imported policy yet. The account's policy has only guardrails and
+// tools, so it is bound beside an earlier one, which may lack some.
 func (m *migration) writePolicies(ctx context.Context) error {
 	if err := writeEach(ctx, m, "policies", m.policies, func(ctx context.Context, p client.Policy) error {
 		_, err := m.conn.PutPolicy(ctx, m.account, p)

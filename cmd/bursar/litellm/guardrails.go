@@ -229,10 +229,9 @@ func (p *planner) missingGuardrail(d *deployment) (name string, missing bool) {
 	return d.guardrails[i], true
 }
 
-// bindGuardrails plans the guardrails. The account gets those with default_on, and for each that deployments list, a copy
-// that scans only the calls to their providers.
-func (p *planner) bindGuardrails() {
-	var ofAccount []string
+// planGuardrails plans the guardrails, and returns the IDs of the account's: those with default_on, and for each that
+// deployments list, a copy that scans only the calls to their providers.
+func (p *planner) planGuardrails() (ofAccount []string) {
 	for _, g := range p.namedGuardrails {
 		p.Guardrails = append(p.Guardrails, g.Guardrail)
 		switch providers := p.guardedProviders[g.name]; {
@@ -256,9 +255,7 @@ func (p *planner) bindGuardrails() {
 	if len(ofAccount) > access.MaxGuardrails {
 		p.problem(p.config.file, "This file has %d guardrails that are set to default_on or attached to models, but at most %d of these can be imported. Remove some of them from the file.", len(ofAccount), access.MaxGuardrails)
 	}
-	if len(ofAccount) > 0 {
-		p.Bound[p.Account] = p.sharedPolicy(client.Policy{Guardrails: ofAccount}, []string{"guardrails " + strings.Join(ofAccount, " and ")})
-	}
+	return ofAccount
 }
 
 // guardrailsOf returns the ids of the guardrails that a row lists, and whether all of them are imported.

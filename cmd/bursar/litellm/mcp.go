@@ -16,8 +16,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
-// In LiteLLM a key reaches an MCP server only if it is granted; in Bursar, unless a policy forbids it. So each key that may not
-// call every imported tool gets an allowlist.
+// In LiteLLM a key reaches an MCP server only if it is granted. So an imported server needs a policy, unless all keys may
+// call all its tools. A key's allowlist opens what the key was granted. For later keys, a team's allowlist opens what
+// the team was granted, and the account's policy opens what all keys were granted.
 
 const maxMCPSeconds = 3600
 
@@ -29,6 +30,11 @@ type mcpServer struct {
 	forAllKeys   bool
 	allowed      []string // its tools; nil: all
 	blocked      []string
+}
+
+// needsPolicy reports whether a key without a permission is kept from any of the server's tools.
+func (s *mcpServer) needsPolicy() bool {
+	return !s.forAllKeys || s.allowed != nil || len(s.blocked) > 0
 }
 
 // permission is the object_permission of a key, team, user or organization.
@@ -55,14 +61,18 @@ func (p *planner) readMCPServers() {
 		p.mcpCredential(&x, item)
 		p.checkMCPServer(item.where, &x)
 		dismiss(item.get("description"), item.get("mcp_info", "description"), item.get("mcp_info", "server_name"), item.get("mcp_info", "logo_url"))
-		p.MCPServers, p.mcpServers = append(p.MCPServers, x), append(p.mcpServers, p.mcpAccess(x.ID, item))
+		server := p.mcpAccess(x.ID, item)
+		if server.needsPolicy() {
+			x.NeedsPolicy = new(true)
+		}
+		p.MCPServers = append(p.MCPServers, x)
+		p.mcpServers = append(p.mcpServers, server)
 	}
 	if len(p.MCPServers) > stored.MaxMCPServers {
 		p.problem(p.config.file, "This file has %d MCP servers, but an account can have at most %d. Remove some from mcp_servers.", len(p.MCPServers), stored.MaxMCPServers)
 	}
 	if len(p.MCPServers) > 0 {
 		p.note(Refused, p.config.file, "Update your MCP clients to call each server at /mcp/ID, with that server's own tool names. Bursar has no shared /mcp endpoint.")
-		p.note(Unlimited, p.config.file, "Keys that are not part of this import can call every MCP tool, unless you restrict them with `bursar policy set --allow-tool`.")
 	}
 }
 
@@ -233,11 +243,45 @@ func (s *mcpServer) tools(rows []*row) (tools []string, limited bool) {
 	return tools, limited
 }
 
-// toolLists returns the lists of tools for a key's policy, or nil if the key may call all.
-func (p *planner) toolLists(key *row) *client.ToolLists {
-	if key.Token == "" || len(p.mcpServers) == 0 {
+// toolLists returns the lists of tools for the policy of a key or a team, or nil if the row needs none.
+func (p *planner) toolLists(r *row) *client.ToolLists {
+	switch {
+	case len(p.mcpServers) == 0:
 		return nil
+	case r.Token != "":
+		return p.toolListsOfKey(r)
+	case p.grantsToLaterKeys(r):
+		return p.toolListsOfKey(&row{TeamID: r.TeamID, where: r.where})
 	}
+	return nil
+}
+
+// grantsToLaterKeys reports whether a row is a team whose permission alone decides what a new key of the team reaches.
+// Such a key then reaches all that any key of the team does.
+func (p *planner) grantsToLaterKeys(r *row) bool {
+	team := p.export.rows[kindTeam][r.TeamID]
+	isTeam := team != nil && team.where == r.where // r may be a copy, and a project's row names its team too
+	if !isTeam || !r.listsServers() {
+		return false
+	}
+	if p.flag(p.config.top.get("general_settings", "require_key_mcp_access_defined"), false) {
+		return false
+	}
+	for _, user := range p.export.rows[kindUser] {
+		if user.listsServers() { // that would limit the user's new keys, of which Bursar does not know the user
+			return false
+		}
+	}
+	for _, key := range p.export.rows[kindKey] {
+		hasOtherOrg := cmp.Or(key.KeyOrgID, key.OrgID, r.OrgID) != r.OrgID
+		if key.TeamID == r.TeamID && hasOtherOrg { // the team's lists have the limits of the team's organization
+			return false
+		}
+	}
+	return true
+}
+
+func (p *planner) toolListsOfKey(key *row) *client.ToolLists {
 	rows := p.export.rows
 	team, org := rows[kindTeam][key.TeamID], cmp.Or(key.KeyOrgID, key.OrgID)
 	if team != nil {
@@ -245,36 +289,73 @@ func (p *planner) toolLists(key *row) *client.ToolLists {
 	}
 	ceilings := []*row{rows[kindUser][key.UserID], rows[kindOrg][org]}
 	all := append([]*row{key, team}, ceilings...)
-	lists, limitsAny := client.ToolLists{Allow: []string{access.HostedMCP}}, false // LiteLLM passes providers' own MCP tools
+	lists := client.ToolLists{Allow: []string{access.HostedMCP}} // LiteLLM passes providers' own MCP tools
+	limitsAny := false
 	for _, s := range p.mcpServers {
-		tools, limited := s.tools(all)
 		if !p.reaches(s, key, team, ceilings) {
 			limitsAny = true
 			continue
 		}
-		if limitsAny = limitsAny || limited; limited {
-			tools = append(tools, "method:*")
-		} else {
-			tools = []string{"*"}
-		}
-		for _, tool := range tools {
-			lists.Allow = append(lists.Allow, s.id+"/"+tool)
-		}
-		for _, tool := range s.blocked {
-			lists.Block = append(lists.Block, s.id+"/"+tool)
-		}
+		tools, limited := s.tools(all)
+		limitsAny = limitsAny || limited
+		s.addTo(&lists, tools, limited)
 	}
 	if !limitsAny {
+		if !slices.ContainsFunc(p.mcpServers, (*mcpServer).needsPolicy) {
+			return nil
+		}
+		lists.Allow[0] = anyOpenTool
+	}
+	p.checkToolLists(key.where, &lists)
+	return &lists
+}
+
+// anyOpenTool makes an allowlist refuse nothing, so that its other items only open servers.
+const anyOpenTool = "*"
+
+// toolListsOfAccount returns the lists that hold for every key, including later ones, or nil if none are needed.
+func (p *planner) toolListsOfAccount() *client.ToolLists {
+	lists := client.ToolLists{Allow: []string{anyOpenTool}}
+	for _, s := range p.mcpServers {
+		if s.forAllKeys && s.needsPolicy() {
+			s.addTo(&lists, s.allowed, s.allowed != nil)
+		} else {
+			s.addBlocked(&lists)
+		}
+	}
+	if len(lists.Allow) == 1 {
 		lists.Allow = nil
 	}
 	if len(lists.Allow)+len(lists.Block) == 0 {
 		return nil
 	}
+	p.checkToolLists(p.config.file, &lists)
+	return &lists
+}
+
+// addTo allows some tools of the server, or all tools unless limited is set, and blocks those that nobody may call.
+func (s *mcpServer) addTo(lists *client.ToolLists, tools []string, limited bool) {
+	allowed := []string{"*"}
+	if limited {
+		allowed = append(slices.Clone(tools), "method:*")
+	}
+	for _, tool := range allowed {
+		lists.Allow = append(lists.Allow, s.id+"/"+tool)
+	}
+	s.addBlocked(lists)
+}
+
+func (s *mcpServer) addBlocked(lists *client.ToolLists) {
+	for _, tool := range s.blocked {
+		lists.Block = append(lists.Block, s.id+"/"+tool)
+	}
+}
+
+func (p *planner) checkToolLists(where string, lists *client.ToolLists) {
 	var faults schema.Faults
 	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
 	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
 	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {
-		p.problem(key.where, "This key's list of MCP tools is too long or has an invalid name. Change the list to have at most %d tools, with names of 1 to %d bytes.", access.MaxListed, access.MaxPatternBytes)
+		p.problem(where, "This list of MCP tools is too long or has an invalid name. Change the list to have at most %d tools, with names of 1 to %d bytes.", access.MaxListed, access.MaxPatternBytes)
 	}
-	return &lists
 }

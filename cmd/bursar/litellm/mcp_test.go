@@ -49,11 +49,46 @@ mcp_servers:
 		p := planOf(map[string]string{"config.yaml": config, "rows.json": fmt.Sprintf(`[{"token": %q, "team_id": "t", "object_permission": {%s}},
 			{"team_id": "t", "organization_id": "o", "object_permission": {%s}}, {"organization_id": "o", "object_permission": {%s}}]`, strings.Repeat("a", 64), c.key, c.team, c.org)})
 		i := slices.IndexFunc(p.Policies, func(x client.Policy) bool { return slices.Contains(p.Keys[0].Policies, x.ID) })
-		if len(p.Problems) > 0 || i < 0 || !p.Keys[0].LimitsTools {
+		if len(p.Problems) > 0 || i < 0 {
 			t.Fatal(c, p.Problems, p.Policies)
 		}
 		if got := strings.Join(p.Policies[i].Tools.Allow, " "); got != strings.TrimSpace("hosted:mcp "+c.want) {
 			t.Errorf("%+v: allowed are %s", c, got)
+		}
+	}
+}
+
+func TestALaterKeyReachesOnlyWhatLiteLLMGrantsToAllKeysOrToItsTeam(t *testing.T) {
+	const config = `
+mcp_servers:
+  open: {url: "https://a/mcp", allow_all_keys: true}
+  wiki: {url: "https://b/mcp", allow_all_keys: true, allowed_tools: [find]}
+  jira: {url: "https://c/mcp", disallowed_tools: [drop]}
+`
+	const team = `{"team_id": "t", "object_permission": {"mcp_servers": ["jira"]}}`
+	for _, c := range []struct{ settings, rows, ofTeam string }{
+		{rows: team, ofTeam: "&{[hosted:mcp jira/* open/* wiki/find wiki/method:*] [jira/drop]}"},
+		{rows: team, settings: "general_settings: {require_key_mcp_access_defined: true}"},
+		{rows: team + `, {"user_id": "u", "object_permission": {"mcp_servers": ["open"]}}`},
+		{rows: `{"team_id": "t"}`},
+	} {
+		p := planOf(map[string]string{"config.yaml": config + c.settings, "rows.json": "[" + c.rows + "]"})
+		listsAt := func(entity string) string {
+			if i := slices.IndexFunc(p.Policies, func(x client.Policy) bool { return x.ID == p.Bound[entity] }); i >= 0 {
+				return fmt.Sprint(p.Policies[i].Tools)
+			}
+			return ""
+		}
+		for _, s := range p.MCPServers {
+			if isOpen := s.NeedsPolicy == nil; isOpen != (s.ID == "open") {
+				t.Errorf("%s is open without a policy: %v", s.ID, isOpen)
+			}
+		}
+		if got := listsAt("acme"); got != "&{[* wiki/find wiki/method:*] [jira/drop]}" || len(p.Problems) > 0 {
+			t.Errorf("%+v: the account has the lists %s, %v", c, got, p.Problems)
+		}
+		if got := listsAt("team:t"); got != c.ofTeam {
+			t.Errorf("%+v: the team has the lists %s", c, got)
 		}
 	}
 }

@@ -51,9 +51,8 @@ type Budget struct {
 // Key is an API key. Its Disabled says whether LiteLLM has blocked it, or its team.
 type Key struct {
 	client.KeyImport
-	Spending    []Budget // the same as Budgets, without an entity
-	LimitsTools bool     // its policy keeps it from some tools of the MCP servers
-	Where       string
+	Spending []Budget // the same as Budgets, without an entity
+	Where    string
 }
 
 // Remark is a note or a problem.
@@ -140,8 +139,9 @@ func (e *Export) Plan(o Options) *Plan {
 		p.providers()
 		p.providerBudgets()
 	}
-	p.bindGuardrails()
+	guardrails := p.planGuardrails()
 	p.readMCPServers()
+	p.bindAccountPolicy(guardrails)
 	p.tree()
 	p.checkPolicies()
 	p.noteLeftovers()

@@ -61,6 +61,21 @@ func (p *planner) policy(r *row) string {
 	return p.sharedPolicy(x, words)
 }
 
+// bindAccountPolicy gives the account the guardrails and the lists of tools that hold for all its keys.
+func (p *planner) bindAccountPolicy(guardrails []string) {
+	x := client.Policy{Guardrails: guardrails, Tools: p.toolListsOfAccount()}
+	var words []string
+	if len(guardrails) > 0 {
+		words = append(words, "guardrails "+strings.Join(guardrails, " and "))
+	}
+	if x.Tools != nil {
+		words = append(words, "MCP tools")
+	}
+	if len(words) > 0 {
+		p.Bound[p.Account] = p.sharedPolicy(x, words)
+	}
+}
+
 // sharedPolicy counts one more binding of a policy with x's content, and returns its id. The words become its name.
 func (p *planner) sharedPolicy(x client.Policy, words []string) string {
 	content, _ := json.Marshal(x) // it has only strings and integers

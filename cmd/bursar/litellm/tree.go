@@ -250,7 +250,7 @@ func (p *planner) key(digest string, r *row) {
 		k.Budgets = append(k.Budgets, b.terms())
 	}
 	if policy := p.policy(r); policy != "" {
-		k.Policies, k.LimitsTools = []string{policy}, p.toolLists(r) != nil
+		k.Policies = []string{policy}
 	}
 	p.noteUnused(r)
 	p.Keys = append(p.Keys, k)

@@ -13,6 +13,8 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // ReplicatedProviders are the providers and sinks of the cluster, for the gateway of a node. The node's
@@ -25,9 +27,17 @@ type ReplicatedProviders struct {
 	Log     *slog.Logger
 
 	mu       sync.Mutex
-	state    *stored.State
-	changes  uint64
+	source   setupSource
 	accounts map[string]setup
+}
+
+// setupSource identifies the state from which setups were made. The operators and the version decide which accounts
+// get the shared MCP servers.
+type setupSource struct {
+	state     *stored.State
+	changes   uint64
+	operators string
+	version   schema.Version
 }
 
 // Refresh implements gateway.Refresher. A call must not go to another provider than the one that its
@@ -67,8 +77,10 @@ func (r *ReplicatedProviders) setup(account string) setup {
 	defer r.mu.Unlock()
 	var sealed *nodeapi.Setup
 	r.Machine.View(func(v *fsm.View) {
-		if s := stored.Of(v); s != r.state || s.Changes() != r.changes {
-			r.state, r.changes, r.accounts = s, s.Changes(), map[string]setup{}
+		state := stored.Of(v)
+		if source := (setupSource{state, state.Changes(), people.Of(v).Operators(), v.Version()}); source != r.source {
+			r.source = source
+			r.accounts = map[string]setup{}
 		}
 		if s, known := r.accounts[account]; !known || s.refusal != nil {
 			sealed = new(server.GatewaySetup(v, account))

@@ -22,6 +22,7 @@ var bugs = slices.Concat(
 	copyBugs,
 	reservationBugs,
 	waitBugs,
+	mcpBugs,
 	savingBugs,
 	productBugs,
 	teamBugs,

@@ -13,7 +13,7 @@ test("an MCP server gets its prices, a policy its tools, and spend shows by tool
   await dialog.getByRole("textbox", { name: "Name" }).fill("exa");
   await dialog.getByRole("textbox", { name: "URL" }).fill(`${await serveServices()}/mcp`);
   await dialog.getByLabel("API key", { exact: true }).fill("very-secret");
-  await dialog.getByText("Only for this account").click();
+  await expect(dialog.getByLabel("Only for this account")).toBeChecked();
   await dialog.getByRole("button", { name: "Test and save" }).click();
   await expect(dialog.getByRole("alert")).toContainText("2 tools have no price");
   await dialog.getByLabel("Dollars per call of search").fill("half a cent");

@@ -2107,6 +2107,7 @@ ListLogin = TypedDict("ListLogin", {
 })
 
 MCPServer = TypedDict("MCPServer", {
+    "accounts": NotRequired[list[str]],
     "created_at": NotRequired[str],
     "credential": NotRequired[str],
     "credential_set": NotRequired[bool],
@@ -2114,6 +2115,7 @@ MCPServer = TypedDict("MCPServer", {
     "header_names": NotRequired[list[str]],
     "headers": NotRequired[dict[str, str]],
     "id": NotRequired[str],
+    "needs_policy": NotRequired[bool],
     "prices": NotRequired[dict[str, int]],
     "timeout_ms": NotRequired[int],
     "updated_at": NotRequired[str],

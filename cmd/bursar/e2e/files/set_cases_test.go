@@ -150,6 +150,8 @@ var setCases = []setCase{
 		header_names   adds  --header=X-A=1            --header=X-B=2
 		header_names   value -                         --no-headers
 		prices         adds  --price=search=1          --price=crawl=2
+		accounts       grants --open-to=acme           --open-to=other
+		needs_policy   value --needs-policy            --no-needs-policy
 		free_errors    value --free-errors             --free-errors=false
 		timeout_ms     value --timeout-ms=9000         --timeout-ms=8000`},
 	{command: "guardrail set acme pii", path: "~/guardrails/pii", setting: change.Of[client.Guardrail](), unfilled: "region guardrail_id guardrail_version", flags: `

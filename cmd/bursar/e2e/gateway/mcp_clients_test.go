@@ -57,7 +57,7 @@ func TestTheMCPConformanceSuiteGivesTheSameResultsAsDirectly(t *testing.T) {
 				}
 				return err
 			})
-			g.MustBursar(0, "mcp-server", "set", revision, "--url", "http://"+addr, "--price", "*=0.001")
+			g.MustBursar(0, "mcp-server", "set", revision, "--url", "http://"+addr, "--price", "*=0.001", "--open-to", "acme")
 			direct := conformance(t, dir, revision, "http://"+addr)
 
 			// The suite cannot send a key, so a proxy adds it. It takes turns between the two gateways.
@@ -144,7 +144,7 @@ func TestClaudeCodeSpendsOneBudgetOnAModelAndATool(t *testing.T) {
 	defer provider.Close()
 	g.MustBursar(0, "provider", "set", "anthropic", "--kind", "anthropic", "--base-url", provider.URL)
 	g.MustBursar(0, "prices", "set", "m", "--in", "1", "--out", "2")
-	g.MustBursar(0, "mcp-server", "set", "exa", "--url", tools.url, "--credential-file", writeFile(t, "key", toolServerKey), "--price", "search=1.20")
+	g.MustBursar(0, "mcp-server", "set", "exa", "--url", tools.url, "--credential-file", writeFile(t, "key", toolServerKey), "--price", "search=1.20", "--open-to", "acme")
 
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -118,7 +118,7 @@ func TestToolsUnderPoliciesAndBudgetsAtAnyGateway(t *testing.T) {
 	e2e.NotShort(t)
 	g, server, issuer := startTwoGateways(t), startToolServer(t), testissuer.New(t)
 	file := writeFile(t, "bursar.yaml", fmt.Sprintf(`
-mcp_servers: [{id: exa, url: %q, credential: %s, prices: {search: 0.005, "delete_*": 0}}]
+mcp_servers: [{id: exa, url: %q, credential: %s, accounts: [acme, globex], prices: {search: 0.005, "delete_*": 0}}]
 accounts:
   - id: acme
     assignments:

@@ -210,8 +210,8 @@ func TestARepeatedImportOpensNothingToTheKeysOfTheFirst(t *testing.T) {
 	}
 	report, code := run("openai/gpt-4o-mini", "mcp_servers: {wiki: {url: 'https://wiki.example.com/mcp'}}\n")
 	servers, err := client.Collect(admin.MCPServers(t.Context(), "acme"))
-	if err != nil || code != e2e.ExitDone || len(servers) > 0 || !strings.Contains(report, "the new MCP servers. These servers are therefore not imported") {
-		t.Fatalf("%d servers that no key was granted, %v:\n%s", len(servers), err, report)
+	if err != nil || code != e2e.ExitDone || len(servers) != 1 || servers[0].NeedsPolicy == nil {
+		t.Fatalf("a server that no key was granted must need a policy: %+v, %v:\n%s", servers, err, report)
 	}
 	bound := false
 	for p, err := range admin.Policies(t.Context(), "acme") {

@@ -31,6 +31,8 @@ var assumed = map[string]string{
 	"bursar provider set openai --webs":    "bursar provider set openai --preset openai --credential-file openai.key --websockets realtime",
 	"bursar provider set openai --pres":    "bursar provider delete openai",
 	"bursar policy set acme residency":     "for id in azure-eu bedrock-eu-1; do bursar provider set $id --kind demo --models $id; done",
+	"bursar mcp-server set exa --open-to":  asOperator + "bursar account create research Research",
+	"bursar policy set acme customer-s":    "bursar entity set acme umbrella customer",
 	"bursar policy set acme tools":         "bursar mcp-server set github --url https://github.invalid/mcp",
 	"bursar account freeze initech":        asOperator + "bursar account create initech Initech",
 }

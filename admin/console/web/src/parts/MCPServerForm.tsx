@@ -31,7 +31,9 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   const { id: account } = useAccount();
   const { operates } = useMe();
   const [id, setID] = useState(was?.id ?? "");
-  const [own, setOwn] = useState(was?.own ?? !operates);
+  const [own, setOwn] = useState(was?.own ?? true);
+  const [accounts, setAccounts] = useState(was?.accounts ?? []);
+  const [needsPolicy, setNeedsPolicy] = useState(!!was?.needs_policy);
   const [url, setURL] = useState(was?.url ?? "");
   const [freeErrors, setFreeErrors] = useState(!!was?.free_errors);
   const [timeout, setTimeoutMS] = useState(was?.timeout_ms);
@@ -44,6 +46,9 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   const exists = !was && taken.some((s) => s.id === id && s.own === own);
   const body: Schemas["MCPServer"] = {
     url, prices, credential: credential.value, headers: sent.length || dropsHeaders ? Object.fromEntries(sent) : undefined, free_errors: freeErrors || undefined, timeout_ms: timeout,
+    // A write that leaves these out keeps them, so the form states them once they are set.
+    accounts: !own && (accounts.length || was?.accounts) ? accounts : undefined,
+    needs_policy: needsPolicy || was?.needs_policy ? needsPolicy : undefined,
   };
   const test = async () => {
     const result = await testMCPServer(own ? account : undefined, id, body);
@@ -60,6 +65,9 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   const cli = `mcp-server set ${quote(id || "ID")}${flags({
     account: own && account, url: url || "URL", "credential-file": credential.value && "credential.txt", price: Object.entries(prices).map(([tool, usd]) => `${tool}=${typed("usd", usd)}`),
     header: sent.map(([name]) => `${name}=…`), "no-headers": dropsHeaders && !sent.length, "free-errors": freeErrors, "timeout-ms": timeout && String(timeout),
+    "open-to": own ? [] : accounts,
+    "needs-policy": needsPolicy,
+    "no-needs-policy": !needsPolicy && !!was?.needs_policy,
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(sent.map(([name]) => [name, "…"])) };
   const isTaken = exists || form.taken;
@@ -72,7 +80,21 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
       {fields(<SmallButton disabled={!id || !url || !valid || !headersValid} loading={listing.isPending} onClick={() => listing.mutate()}>List its tools</SmallButton>)}
       {listing.data && listed?.url === url && <Objected to={listing.data} />}
       <Failure error={listing.error} />
-      {!was && operates && <Check label="Only for this account" description="Otherwise all accounts can call it." checked={own} onChange={setOwn} />}
+      {!was && operates && <Check label="Only for this account" description="Otherwise it is shared, and you choose the accounts that can call it." checked={own} onChange={setOwn} />}
+      {!own && (
+        <TagsInput
+          label="Other accounts that can call it"
+          description="Enter account IDs, or * for all. The operators’ account always can. All callers see the same data."
+          value={accounts}
+          onChange={setAccounts}
+        />
+      )}
+      <Check
+        label="Every key needs a policy"
+        description="Customers’ keys always need a policy that allows this server’s tools by the server’s name. Turn this on to require that of your own keys too."
+        checked={needsPolicy}
+        onChange={setNeedsPolicy}
+      />
       <details className="proof">
         <summary>More options</summary>
         <Stack gap="sm" mt="xs">

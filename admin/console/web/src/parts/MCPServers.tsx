@@ -24,6 +24,12 @@ function priceLines({ prices = {} }: MCPServer): string[] {
   return [...named.slice(0, maxPricesShown), ...(more > 0 ? [`and ${more} more`] : []), `${named.length ? "Other" : "All"} tools: ${rest === undefined ? "no price, so dollar budgets refuse them" : cost(rest)}`];
 }
 
+/** The words that say who can call a server. */
+function reachOf({ own, accounts = [], needs_policy }: MCPServer): string {
+  const shared = accounts.includes("*") ? "All accounts" : ["The operators’ account", ...accounts].join(", ");
+  return (own ? "This account" : shared) + (needs_policy ? ", by policy" : "");
+}
+
 export function MCPServers() {
   const { id: account } = useAccount();
   const { query, set } = useAddress();
@@ -50,7 +56,7 @@ export function MCPServers() {
               <th scope="row">
                 {s.id}
                 <Text size="xs" c="dimmed" fw={400}>{s.url.replace(/^https:\/\//, "")}</Text>
-                <Text size="xs" c="dimmed" fw={400}>{s.own ? "This account" : "All accounts"} · {s.credential_set || s.header_names?.length ? "credential encrypted" : "no credential"}</Text>
+                <Text size="xs" c="dimmed" fw={400}>{reachOf(s)} · {s.credential_set || s.header_names?.length ? "credential encrypted" : "no credential"}</Text>
               </th>
               <HealthCell of={health.find((h) => h.id === s.id && h.own === s.own)} />
               <td className="text"><Text size="xs" miw="8rem" style={{ whiteSpace: "pre-line" }}>{priceLines(s).join("\n")}</Text></td>
@@ -64,7 +70,7 @@ export function MCPServers() {
       {deleting && (
         <Confirm title={`Delete the MCP server “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)}
           same={{ cli: `mcp-server delete ${quote(deleting.id!)}${deleting.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${deleting.own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${deleting.id}` } }}>
-          {deleting.own ? "This account’s" : "All accounts’"} agents lose its tools, and its credential is deleted. Calls in progress finish.
+          {deleting.own ? "This account’s" : "All"} agents lose its tools, and its credential is deleted. Calls in progress finish.
         </Confirm>
       )}
     </Card>
