@@ -164,5 +164,10 @@ func (a *Admin) CreditStatements(ctx context.Context, account string, q CreditQu
 // PutSubjectValue gives a value of a default's subject its budgets, as its first call would. So an end user can be
 // granted credits before that call. A value that has its budgets keeps them.
 func (a *Admin) PutSubjectValue(ctx context.Context, account, id, value string) (SubjectValue, error) {
-	return write[SubjectValue](ctx, a, http.MethodPut, defaultPath(account, id)+"/subjects?"+url.Values{"value": {value}}.Encode(), repeatable, nil)
+	return a.PutSubjectValueWithin(ctx, account, id, "", value)
+}
+
+// PutSubjectValueWithin is PutSubjectValue for one customer below the default.
+func (a *Admin) PutSubjectValueWithin(ctx context.Context, account, id, customer, value string) (SubjectValue, error) {
+	return write[SubjectValue](ctx, a, http.MethodPut, subjectValuePath(account, id, customer, value), repeatable, nil)
 }

@@ -18,7 +18,7 @@ type Default struct {
 	Budgets   []Budget   `json:"budgets" nullable:"false" minItems:"1" maxItems:"16"`
 	Max       int        `json:"max,omitempty" unset:"100000" label:"most values" minimum:"1" maximum:"10000000" doc:"how many values the subject may have; default 100000"`
 	IdleDays  int        `json:"idle_days,omitempty" unset:"35" minimum:"1" maximum:"3650" doc:"days without spend after which a value is forgotten; default 35"`
-	Values    *int       `json:"values,omitempty" readOnly:"true" doc:"how many values the subject has"`
+	Values    *int       `json:"values,omitempty" readOnly:"true" doc:"how many values the subject has, outside and within customers; max applies within each customer"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -47,6 +47,7 @@ type TeamLimit struct {
 type SubjectValue struct {
 	Value    string    `json:"value"`
 	Subject  string    `json:"subject" doc:"name and value, as an exception names it: end_user:u-17"`
+	Customer string    `json:"customer,omitempty" doc:"the customer within which the value has these budgets; absent outside customers"`
 	LastSeen time.Time `json:"last_seen" doc:"the start of the day, in UTC"`
 	Balances []Balance `json:"balances" nullable:"false"`
 }
@@ -75,16 +76,36 @@ func (a *Admin) DeleteDefault(ctx context.Context, account, id string) error {
 	return a.remove(ctx, defaultPath(account, id))
 }
 
-// SubjectValues lists the values of a default's subject that begin with prefix, ascending.
+// SubjectValues lists the values of a default's subject that begin with prefix, ascending. The values outside customers
+// come first, and then those of each customer.
 func (a *Admin) SubjectValues(ctx context.Context, account, id, prefix string) iter.Seq2[SubjectValue, error] {
+	return a.SubjectValuesWithin(ctx, account, id, "", prefix)
+}
+
+// SubjectValuesWithin is SubjectValues for one customer below the default.
+func (a *Admin) SubjectValuesWithin(
+	ctx context.Context, account, id, customer, prefix string,
+) iter.Seq2[SubjectValue, error] {
 	q := url.Values{}
+	setText(q, "customer", customer)
 	setText(q, "prefix", prefix)
 	return pages[SubjectValue](ctx, a, defaultPath(account, id)+"/subjects", q)
 }
 
 // ForgetSubjectValue deletes a value with its budgets and exceptions. Its next call is a first call again.
 func (a *Admin) ForgetSubjectValue(ctx context.Context, account, id, value string) error {
-	return a.remove(ctx, defaultPath(account, id)+"/subjects?"+url.Values{"value": {value}}.Encode())
+	return a.ForgetSubjectValueWithin(ctx, account, id, "", value)
+}
+
+// ForgetSubjectValueWithin is ForgetSubjectValue for one customer below the default.
+func (a *Admin) ForgetSubjectValueWithin(ctx context.Context, account, id, customer, value string) error {
+	return a.remove(ctx, subjectValuePath(account, id, customer, value))
+}
+
+func subjectValuePath(account, id, customer, value string) string {
+	q := url.Values{"value": {value}}
+	setText(q, "customer", customer)
+	return defaultPath(account, id) + "/subjects?" + q.Encode()
 }
 
 // DefaultSimulation is the body of POST …/default-simulations: one budget of a default, to be tried on past usage.

@@ -53,6 +53,8 @@ func explainRefusal(why *CheckResponse) string {
 		return "This call is refused: " + why.Detail + "."
 	case why.Code == CodeMemberBlocked && why.Detail != "":
 		return "This call is refused, because " + why.Detail + "."
+	case why.Code == CodeEntityBlocked && why.Detail != "":
+		return "This call is refused, because " + why.Detail + "."
 	case why.Code == CodeEntityArchived && why.Detail != "":
 		return "This call is refused, because " + why.Detail + "."
 	case why.Code == CodeEntityUnknown && why.Detail != "":

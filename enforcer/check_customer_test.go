@@ -30,6 +30,22 @@ func TestCustomersAndUnknownNamesCostACheckNoAllocation(t *testing.T) {
 	}
 }
 
+func TestATagWithinACustomerCostsACheckNoAllocation(t *testing.T) {
+	n := newSoloNode(t).withCustomers()
+	ample := schema.Assignment{Capability: schema.CapRequests, Limit: 1e9, Cadence: schema.Cadence{Every: schema.EveryDay, Timezone: "UTC"}}
+	n.commit(fsm.PutDefault{Default: schema.Default{Account: "acme", ID: "tags", Subject: "job", Budgets: []schema.Assignment{ample}}})
+	ample.ID, ample.Entity, ample.Subject = "asg_shared", "acme", "job:shared"
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: ample}}})
+	for _, subjects := range []string{"job:1\n", "job:shared\n"} {
+		c, d := callFor([]string{"x"}, 0, reqs(1)), new(Decision)
+		c.Subjects = schema.Subjects(subjects)
+		n.decides(t, c, d)
+		if allocs := testing.AllocsPerRun(200, func() { n.decides(t, c, d) }); allocs != 0 && !raceEnabled {
+			t.Errorf("a check of %q allocates %v times", subjects, allocs)
+		}
+	}
+}
+
 func TestAnEventKeepsTheCustomerOfItsExpiredReservation(t *testing.T) {
 	for parent, want := range map[string][]string{"y": {"x", "acme"}, "x": {"x", "acme", "x-ada"}} {
 		n := newSoloNode(t).withCustomers()

@@ -43,7 +43,12 @@ func (e *Enforcer) matchCall(ctx context.Context, c *Call, d *Decision, sc *scra
 	if sc.ready != 0 && sc.ready > e.applied.Load() {
 		return false, e.awaitDefaults(ctx, c, sc, ap, at)
 	}
-	return false, sc.match(e)
+	if err := sc.match(e); err != nil || !sc.escapesAllLimits() {
+		return false, err
+	}
+	d.Code, d.Detail = CodeEntityBlocked, escapedDetail
+	sc.targets = sc.targets[:0]
+	return true, nil
 }
 
 // tryWithoutPlace asks the limits and budgets that exist already, so that a call which they refuse takes no
@@ -61,10 +66,8 @@ func (e *Enforcer) tryWithoutPlace(ctx context.Context, call *Call, d *Decision,
 	sc.observed = append(sc.observed, trial.observed...)
 	e.m.View(func(v *fsm.View) { // a gateway shows no dollars to a caller who has a budget of credits
 		for _, sp := range sc.behind {
-			for _, def := range v.DefaultsUnder(string(c.Account), sp.Entity) {
-				for i := 0; i < len(def.Budgets) && def.Subject == sp.SubjectName(); i++ {
-					sc.unmet = append(sc.unmet, def.Budgets[i].Capability)
-				}
+			for _, b := range v.BudgetsOf(string(c.Account), sp) {
+				sc.unmet = append(sc.unmet, b.Capability)
 			}
 		}
 	})

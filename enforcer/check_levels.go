@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -48,7 +49,7 @@ type compiled struct {
 	// default budgets are still to be applied, it is the largest index, named "behind"; see check_defaults.go.
 	ready uint64
 	// pools has one entry for each subject, such as the end user, whose values have budgets at this entity.
-	pools []*pool
+	pools []poolAt
 	// defaultTypes has the entity types that have defaults under this entity.
 	defaultTypes []string
 	// idleFrom is when a subject's value, such as an end user, must have its defaults applied again; see fsm.Value.
@@ -67,8 +68,10 @@ type compiled struct {
 	defaulted bool
 	// costs is set if a budget here is in dollars, or in a capability that can be derived from dollars.
 	costs bool
-	// endUser is set if the level is that of an end user, and not of an entity.
-	endUser bool
+	// isOlderCustomer is fsm.View.IsOlderCustomer.
+	isOlderCustomer bool
+	// tag is set if the level is that of a subject's value, and not of an entity.
+	tag *tagValue
 	// guard has the entity's key, policies and archived state. It is nil if only budgets can refuse a call here.
 	guard *guard
 	// items has the entity's assignments.
@@ -153,6 +156,8 @@ type accountPlans struct {
 	pseudonyms bool
 	// capitalized is set if end users' addresses may have budgets under capitals. No new such spelling arises once it is unset.
 	capitalized bool
+	// separatesTags is set once the cluster no longer follows replay.CustomersShareTags.
+	separatesTags bool
 	// levels has the entities that exist, by id.
 	levels *lookup[level]
 	// pools has the levels of subjects' values, by entity and subject.
@@ -232,6 +237,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 			frozen:         a.Frozen,
 			pseudonyms:     a.Pseudonyms != nil,
 			capitalized:    v.HasCapitalizedEndUsers(a.ID),
+			separatesTags:  !v.Old(replay.CustomersShareTags),
 			levels:         newLookup[level](),
 			pools:          newLookup[pool](),
 			unprovisioned:  newLookup[level](),
@@ -317,6 +323,7 @@ func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *schema.E
 	at.id = en.ID
 	at.provisioned = true
 	at.mayBeCustomer = v.MayBeCustomer(en)
+	at.isOlderCustomer = v.IsOlderCustomer(en)
 	at.defaultTypes = v.DefaultTypes(ap.id, en.ID)
 	at.kind = en.Type
 	at.parent = en.Parent

@@ -113,6 +113,14 @@ type scratch struct {
 	lapsed *Call
 	// values has the levels of the call's subjects, such as its end user.
 	values []*compiled
+	// tags says within which customer the call counts its subjects.
+	tags tagPlaces
+	// sparesAllCredits is set if a member's own key spares the credits of every tag, and not only those of end users.
+	sparesAllCredits bool
+	// escapes is set if the call has left out a hard budget that belongs to somebody else.
+	escapes bool
+	// lacksValue is set if the check only asks, and so lacks the budgets that a new value would get.
+	lacksValue bool
 	// ready is the highest compiled.ready of the call's levels.
 	ready uint64
 	// behind lists the entities and values whose default budgets are still to be applied.
@@ -138,8 +146,10 @@ type scratch struct {
 	admitted int64
 	// keyGone is set if a child key in the reservation's chain has been removed since.
 	keyGone bool
-	// exempt is set if the call was admitted without drawing on its end user's credits; see chainExempt.
+	// exempt is set if the call was admitted without drawing on its tags' credits; see chainExempt.
 	exempt bool
+	// confinement is that of the call's key when the call was admitted.
+	confinement confinement
 }
 
 // unitAmount is how much a call uses of one capability.
@@ -192,6 +202,9 @@ func putScratch(sc *scratch) {
 	sc.call = nil
 	sc.event = nil
 	sc.values = sc.values[:0]
+	sc.tags = tagPlaces{}
+	sc.escapes = false
+	sc.lacksValue = false
 	sc.ready = 0
 	sc.behind = nil
 	sc.full = ""
@@ -204,6 +217,7 @@ func putScratch(sc *scratch) {
 	sc.admitted = 0
 	sc.keyGone = false
 	sc.exempt = false
+	sc.confinement = undecided
 	scratchPool.Put(sc)
 }
 
@@ -302,7 +316,7 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 				if it.scoped && !sc.inChain(it.terms.Scope) {
 					continue
 				}
-				if at.endUser && sc.skipsEndUserBudget(e, it) {
+				if at.tag != nil && sc.leavesOut(e, at, i) {
 					continue
 				}
 				if it.rest && sc.hasAllocation(it.terms) {

@@ -156,30 +156,6 @@ func (e *Enforcer) hasCredits(it *planItem) bool {
 	return s.Budget().Credits != nil
 }
 
-// exemptsEndUsers reports whether the call draws on no end user's credits; see fsm/credit_end_user.go.
-func (sc *scratch) exemptsEndUsers() bool {
-	if sc.exempt || len(sc.owner()) == 0 {
-		return sc.exempt
-	}
-	enforced, _ := sc.ownNamesPolicies()
-	return enforced != nil || !sc.namesAny()
-}
-
-// skipsEndUserBudget reports whether the call leaves out a budget of its end user.
-func (sc *scratch) skipsEndUserBudget(e *Enforcer, it *planItem) bool {
-	if !sc.exemptsEndUsers() {
-		return false
-	}
-	s := e.slotAt(&it.meter, it.terms, e.now())
-	if s == nil {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	b := s.Budget()
-	return it.terms.IsPrepaid(b.Limit-b.Raised, b.Credits != nil)
-}
-
 // refusesNames reports whether a policy refuses an entity that a check names, and says so in the decision.
 func (e *Enforcer) refusesNames(c *Call, d *Decision, sc *scratch) bool {
 	if b := sc.namesRefusedBy; b != nil {

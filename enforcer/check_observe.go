@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -46,7 +47,18 @@ func (sc *scratch) observesBudget(t *target) bool {
 	if !sc.mayObserve || t.item.terms.OfOperator {
 		return false
 	}
-	return t.item.observed || sc.observesAt(t.level.id)
+	return t.item.observed || sc.observesAt(cmp.Or(t.inheritedFrom(), t.level.id))
+}
+
+// inheritedFrom returns the entity of the default above a customer that the target's budget follows, or "". The limit is
+// that entity's, so it holds while the customer observes.
+func (t *target) inheritedFrom() string {
+	for i := 0; t.level.tag != nil && i < len(t.level.items); i++ {
+		if t.item == &t.level.items[i] {
+			return t.level.tag.budgets[i].InheritedFrom
+		}
+	}
+	return ""
 }
 
 // setObservedAside moves the observed budgets from sc.targets to sc.observed. A soft limit stays, and warns as usual.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
@@ -19,6 +18,16 @@ type pool struct {
 	values atomic.Pointer[lookup[level]] // by Spender.Subject; replaced when it is full or old
 	count  atomic.Int64
 	begun  atomic.Int64 // Unix milliseconds
+}
+
+// poolAt is a pool as one compiled level of its entity has it.
+type poolAt struct {
+	*pool
+	// isCallers is schema.IsCallersSubject of the pool's name.
+	isCallers bool
+	// inherited and hasOwnDefault are fsm.View.InheritedDues.
+	inherited     []fsm.DueID
+	hasOwnDefault bool
 }
 
 const (
@@ -39,13 +48,15 @@ func (p *pool) reset(now int64) {
 func poolKey(entity, name string) string { return entity + "\x00" + name }
 
 // poolsOf returns the pools of an entity as of a view.
-func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools []*pool) {
+func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools []poolAt) {
 	for _, name := range v.SubjectNames(ap.id, entity) {
 		if name == schema.SubjectProvider && entity != ap.id { // only the root has such budgets; older data may have more
 			continue
 		}
 		if !schema.IsUnknownSubject(name) { // no tag reaches those
-			pools = append(pools, e.pool(ap, entity, name))
+			p := poolAt{pool: e.pool(ap, entity, name), isCallers: schema.IsCallersSubject(name)}
+			p.inherited, p.hasOwnDefault = v.InheritedDues(ap.id, schema.Spender{Entity: entity, Subject: name + ":"})
+			pools = append(pools, p)
 		}
 	}
 	return pools
@@ -120,6 +131,7 @@ func (e *Enforcer) spellEventsEndUser(ap *accountPlans, ev *schema.Event) {
 
 // addSpenders adds the levels of the call's subjects, and notes what the call has to wait for.
 func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects schema.Subjects, member []byte, now int64) {
+	isPlaced := false
 	for i, at := range sc.path {
 		if !at.defaulted || len(sc.named) > 1 && slices.IndexFunc(sc.path, func(o *compiled) bool { return o.id == at.id }) < i {
 			continue
@@ -127,16 +139,20 @@ func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects schema.Su
 		if sc.ready = max(sc.ready, at.ready); at.ready == behind {
 			sc.behind = append(sc.behind, schema.Spender{Entity: at.id})
 		}
-		for _, p := range at.pools {
+		if len(at.pools) > 0 && !isPlaced {
+			sc.placeTags(e, ap, member)
+			isPlaced = true
+		}
+		for n := range at.pools {
+			p := &at.pools[n]
 			var subject []byte
 			if p.name != schema.SubjectMember {
 				subject = subjects.Pair(p.name)
 			} else if len(member) > 0 {
-				sc.name = policy.FoldInto(append(sc.name[:0], schema.SubjectMember+":"...), member)
-				subject = sc.name
+				subject = sc.memberSubject(member)
 			}
 			if len(subject) > 0 {
-				sc.addValue(e, ap, at, p, subject, now)
+				sc.addValue(e, ap, at, p.pool, subject, sc.needAt(e, ap, at, p, subject, now), now)
 			}
 		}
 	}
@@ -180,17 +196,24 @@ func (sc *scratch) meetsOperatorsCap() bool {
 	return false
 }
 
-func (sc *scratch) addValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, subject []byte, now int64) {
-	var at *compiled
-	if l := lookUp(p.values.Load(), subject); l != nil {
-		at = l.now.Load()
+func (sc *scratch) addValue(
+	e *Enforcer, ap *accountPlans, under *compiled, p *pool, subject []byte, need valueNeed, now int64,
+) {
+	if at := sc.valueLevel(e, ap, under, p, subject, need, now); at != nil {
+		sc.values, sc.ready = append(sc.values, at), max(sc.ready, at.ready)
 	}
-	if at == nil || at.idleFrom <= now {
-		if at = sc.compileValue(e, ap, under, p, schema.Spender{Entity: under.id, Subject: string(subject)}, now); at == nil {
-			return
+}
+
+// valueLevel returns the level of a value, or nil as compileValue does.
+func (sc *scratch) valueLevel(
+	e *Enforcer, ap *accountPlans, under *compiled, p *pool, subject []byte, need valueNeed, now int64,
+) *compiled {
+	if l := lookUp(p.values.Load(), subject); l != nil {
+		if at := l.now.Load(); at != nil && at.idleFrom > now && at.tag.serves(need) {
+			return at
 		}
 	}
-	sc.values, sc.ready = append(sc.values, at), max(sc.ready, at.ready)
+	return sc.compileValue(e, ap, under, p, schema.Spender{Entity: under.id, Subject: string(subject)}, need, now)
 }
 
 // mayTakePlace reports whether the call may add a value to a pool. A question may only where that locks nobody out.
@@ -205,11 +228,23 @@ func (sc *scratch) mayTakePlace(p *pool) bool {
 
 // compileValue compiles the level of a value, unless the value is behind or has no place. Neither is
 // cached: both can end without an entry that names the value.
-func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, sp schema.Spender, now int64) (at *compiled) {
+func (sc *scratch) compileValue(
+	e *Enforcer, ap *accountPlans, under *compiled, p *pool, sp schema.Spender, need valueNeed, now int64,
+) (at *compiled) {
 	e.m.View(func(v *fsm.View) {
 		value := v.Value(ap.id, sp)
+		tag := &tagValue{name: p.name, isCallers: schema.IsCallersSubject(p.name), budgets: v.TagBudgets(ap.id, sp)}
+		if p.name == schema.SubjectMember {
+			inherited, _ := v.InheritedDues(ap.id, sp)
+			tag.inherits = len(inherited) > 0
+		}
+		mayReach := slices.ContainsFunc(tag.budgets, func(b fsm.TagBudget) bool { return b.MayReach() })
 		switch {
+		case need == needsIndividual && !mayReach: // the call neither makes the value, nor keeps it from being forgotten
+			tag = &tagValue{name: tag.name, isCallers: tag.isCallers, isBlank: true}
+			value.IdleFrom = schema.Forever
 		case !value.Known && value.Max > 0 && !value.Full && !sc.mayTakePlace(p):
+			sc.lacksValue = true
 			return // a question must not use up a place
 		case value.Full && sc.observesAt(under.id):
 			sc.wouldRefuse = cmp.Or(sc.wouldRefuse, &Decision{Code: CodeTooManySubjects})
@@ -224,9 +259,11 @@ func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, 
 			}
 			return
 		}
-		at = e.compileItems(v, ap, sp)
+		if at = newCompiled(0); !tag.isBlank {
+			at = e.compileItems(v, ap, sp)
+		}
 		at.id, at.kind, at.parent, at.idleFrom = under.id, under.kind, under.parent, value.IdleFrom
-		at.endUser = p.name == schema.SubjectEndUser
+		at.tag = tag
 		if p.count.Add(1) > maxCachedValues {
 			p.reset(now)
 		}

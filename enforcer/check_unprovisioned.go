@@ -187,7 +187,7 @@ func (sc *scratch) addUnknownValue(e *Enforcer, ap *accountPlans, under *compile
 	}
 	sc.name = append(append(append(sc.name[:0], p.name...), ':'), name...)
 	had, full := len(sc.values), sc.full
-	sc.addValue(e, ap, under, p, sc.name, now)
+	sc.addValue(e, ap, under, p, sc.name, needsAll, now)
 	switch {
 	case sc.full != full && name != schema.SharedUnknownName:
 		sc.full = full

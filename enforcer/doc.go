@@ -17,6 +17,7 @@
 //	  check.go, check_call.go             read the call
 //	  check_key.go, check_owner.go        which API key it shows, and whose call it is
 //	  check_named.go                      which of the entities that it names it may charge
+//	  check_subjects_caller.go            which budgets of its tags it may charge, and within which customer
 //	  check_customer.go                   the one customer that it pays
 //	  check_unprovisioned.go              what follows for a name that does not exist
 //	  check_mcp.go                        the MCP servers that are closed to it

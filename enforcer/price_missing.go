@@ -80,7 +80,7 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 				if !it.refuses() || !sc.followsCost(e, it.unit) {
 					continue
 				}
-				if at.endUser && sc.skipsEndUserBudget(e, it) {
+				if at.tag != nil && sc.leavesOut(e, at, i) {
 					continue
 				}
 				needsNoPrice := it.listed || sc.find(it.unit) >= 0 // it is for some models, or the call states its amount

@@ -24,10 +24,17 @@ const (
 	chainNamed byte = 1 << iota // the call names the entity
 	chainChild                  // it is a child key
 
-	// chainExempt marks the first entity of a call that has reserved none of its end user's credits. Its event must not
+	// chainExempt marks the first entity of a call that has reserved none of its tags' credits. Its event must not
 	// overdraw them if the policy ends, or the key is handed over, while it runs.
 	chainExempt
+
+	// chainConfined and chainUnconfined mark the first entity of a call within a customer. Its event must charge the
+	// budgets of its tags that it has reserved, even if a policy begins or ends while it runs.
+	chainConfined
+	chainUnconfined
 )
+
+var flagOfConfinement = [...]byte{confined: chainConfined, unconfined: chainUnconfined}
 
 const chainHeadBytes = 8
 
@@ -50,8 +57,11 @@ func (sc *scratch) pinChain(e *Enforcer) chain {
 		if at.isChild() {
 			flags |= chainChild
 		}
-		if i == 0 && len(sc.values) > 0 && sc.exemptsEndUsers() {
+		if i == 0 && len(sc.values) > 0 && sc.sparesCredits() {
 			flags |= chainExempt
+		}
+		if i == 0 {
+			flags |= flagOfConfinement[sc.confinement]
 		}
 		b = append(append(b, flags, byte(len(at.id))), at.id...)
 	}
@@ -138,6 +148,12 @@ func (sc *scratch) addChain(e *Enforcer, cat *catalog, ap *accountPlans, c chain
 		at := e.level(cat, ap, rest[2:end])
 		rest, named = rest[end:], named || flags&chainNamed != 0
 		sc.exempt = sc.exempt || flags&chainExempt != 0
+		switch {
+		case flags&chainConfined != 0:
+			sc.confinement = confined
+		case flags&chainUnconfined != 0:
+			sc.confinement = unconfined
+		}
 		if flags&chainChild != 0 && at.key() == nil {
 			keyGone = true
 			continue

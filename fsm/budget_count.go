@@ -28,7 +28,22 @@ func (s *state) backfillFor(tn *accountState, sp schema.Spender, b *schema.Assig
 	if customer := (&View{s: s}).CustomerOf(tn.ID, sp.Entity); customer != nil && customer.ID != sp.Entity {
 		sum.Within = customer.ID
 	}
+	sum.Calls = s.callsCountedBy(tn, sp, b.Default)
 	return sum
+}
+
+// callsCountedBy returns the calls that a spender's new budget counts. from is the ID of its default, or "".
+func (s *state) callsCountedBy(tn *accountState, sp schema.Spender, from string) schema.TagCalls {
+	d := tn.defaults.byID[from]
+	switch {
+	case !s.hasCustomersApart(tn) || !isInheritable(sp.SubjectName()):
+		return schema.AllCalls
+	case d != nil && d.Under != sp.Entity:
+		return schema.CallsWithinCustomer
+	case d != nil || s.isMember(tn, sp):
+		return schema.CallsOutsideCustomers
+	}
+	return schema.AllCalls
 }
 
 // backfillOf returns the sum that a stored budget counts, without its amount.
@@ -39,6 +54,7 @@ func (s *state) backfillOf(r *assignmentRecord) schema.BackfillSum {
 	sum.Start, sum.End = s.period(terms.Cadence, r.created)
 	if r.value != nil {
 		sum.Subject = r.value.subject
+		sum.Calls = s.callsCountedBy(s.accounts[r.account()], sum.Spender(), terms.Default)
 	}
 	return sum
 }
@@ -63,6 +79,7 @@ func (t *txn) takeBackfills(tn *accountState, h *schema.SealedLines) *schema.Err
 	}
 	sums := slices.Clone(h.Used)
 	all, names := sumsBySpender(sums), t.names(tn)
+	isAmong := func(e *schema.Event, sum *schema.BackfillSum) bool { return t.s.isAmongCalls(tn, e, sum) }
 	var packed schema.LineDecoder
 	_ = t.Scan(schema.LedgerKey(tn.ID, h.Through+1), schema.LedgerKey(tn.ID, ledger.AllLines), false,
 		func(_, value []byte) (bool, error) { // an error fails the whole Apply call
@@ -73,7 +90,7 @@ func (t *txn) takeBackfills(tn *accountState, h *schema.SealedLines) *schema.Err
 			if t.old(replay.BudgetsStartAtZero) {
 				all.AddToEachInChain(&line.Event)
 			} else {
-				all.Add(names, line.Event)
+				all.Add(names, line.Event, isAmong)
 			}
 			return true, nil
 		})
@@ -194,6 +211,9 @@ func (s *state) eachCounting(tn *accountState, e *schema.Event, visit func(r *as
 		sp.Subject = (&View{s: s}).SpelledSubject(tn.ID, sp.Subject)
 		for r := range tn.records(sp) {
 			if r.terms.Count == schema.BackfillNone {
+				continue
+			}
+			if !s.old(replay.CustomersShareTags) && s.leavesOut(tn, e, r) {
 				continue
 			}
 			sum := s.backfillOf(r)

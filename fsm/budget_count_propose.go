@@ -90,7 +90,7 @@ func (s *state) eachBackfillDue(
 	for _, step := range s.steps(tn, sp) {
 		isNew := step.r == nil && step.to.backfills
 		if isNew || s.mayLackUsage(tn, step) {
-			visit(s.backfillFor(tn, sp, step.to.Assignment))
+			visit(s.backfillFor(tn, sp, step.to.assignment(sp, nil, s.now)))
 		}
 	}
 	for _, step := range s.policySteps(tn, sp) {
@@ -144,7 +144,7 @@ func (m *Machine) addNewLines(
 	return origin.ReadLedger(ctx, account, func(l *ledger.Reader) error {
 		names := origin.Names(account)
 		err := l.Each(&ledger.Filter{}, h.Through, ledger.AllLines, func(line *schema.Line) error {
-			sums.Add(names, line.Event)
+			sums.Add(names, line.Event, origin.callTest(account))
 			h.Through = line.Seq
 			return nil
 		})
@@ -180,34 +180,67 @@ func compareSpenders(a, b schema.Spender) int {
 	return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Subject, b.Subject))
 }
 
-// BusiestValues returns the values of a default's subject that have used the most of its limits in their present periods,
-// the busiest first. They are at most half of what the default admits, so that new callers find a place. If ctx ends, it
-// chooses among those that it has found.
-func (m *Machine) BusiestValues(ctx context.Context, d *schema.Default) (values []schema.Spender) {
-	all := schema.Spender{Entity: d.Under, Subject: d.Subject + ":"}
+// maxCountedCustomers bounds the customers in which BusiestValues looks, because each takes a pass over the ledger.
+const maxCountedCustomers = 200
+
+// placesOfValues returns a default's entity, and then the first customers that count its tag for themselves.
+func (s *state) placesOfValues(tn *accountState, d *schema.Default) []string {
+	places := []string{d.Under}
+	if !schema.IsCallersSubject(d.Subject) || !s.hasCustomersApart(tn) {
+		return places
+	}
+	tn.walk(d.Under, func(e *schema.Entity, level int) bool {
+		if level > 0 && e.Type == TypeCustomer {
+			places = append(places, e.ID)
+		}
+		return len(places) <= maxCountedCustomers
+	})
+	return places
+}
+
+// noteShares notes the largest share of a default's limits that each value at an entity has used in the present periods.
+func (m *Machine) noteShares(ctx context.Context, d *schema.Default, place string, shares map[schema.Spender]float64) {
+	all := schema.Spender{Entity: place, Subject: d.Subject + ":"}
 	limits := map[schema.BackfillKey]int64{}
 	var wanted []schema.BackfillSum
 	m.View(func(v *View) {
 		tn := v.s.liveAccount(d.Account)
 		for i := 0; tn != nil && i < len(d.Budgets); i++ {
-			if b := v.s.defaultBudget(tn, all, d, &d.Budgets[i]); v.s.backfills(d, b) {
+			b := v.s.defaultBudget(tn, schema.Spender{Entity: d.Under, Subject: all.Subject}, d, &d.Budgets[i])
+			if v.s.backfills(d, b) {
 				sum := v.s.backfillFor(tn, all, b)
+				sum.Calls = v.s.callsCountedBy(tn, all, d.ID)
 				limits[sum.Key()] = b.Limit
 				wanted = append(wanted, sum)
 			}
 		}
 	})
 	if len(wanted) == 0 {
-		return nil
+		return
 	}
 	_, found, _ := m.countUsage(ctx, d.Account, wanted, 0)
-	shares := map[schema.Spender]float64{}
 	for _, sum := range found {
 		key := sum.Key()
 		key.Spender = all
 		if sum.Amount > 0 {
 			shares[sum.Spender()] = max(shares[sum.Spender()], float64(sum.Amount)/float64(max(1, limits[key])))
 		}
+	}
+}
+
+// BusiestValues returns the values of a default's subject that have used the most of its limits in their present periods,
+// the busiest first. They are at most half of what the default admits, so that new callers find a place. If ctx ends, it
+// chooses among those that it has found.
+func (m *Machine) BusiestValues(ctx context.Context, d *schema.Default) (values []schema.Spender) {
+	var places []string
+	m.View(func(v *View) {
+		if tn := v.s.liveAccount(d.Account); tn != nil {
+			places = v.s.placesOfValues(tn, d)
+		}
+	})
+	shares := map[schema.Spender]float64{}
+	for i := 0; i < len(places) && ctx.Err() == nil; i++ {
+		m.noteShares(ctx, d, places[i], shares)
 	}
 	values = slices.SortedFunc(maps.Keys(shares), func(a, b schema.Spender) int {
 		return cmp.Or(cmp.Compare(shares[b], shares[a]), compareSpenders(a, b))
@@ -237,10 +270,21 @@ func (m *Machine) countUsage(
 		if h.Through, err = l.LastSeq(); err != nil {
 			return err
 		}
-		found, err = count.Run(l, names)
+		found, err = count.Run(l, names, m.callTest(account))
 		return err
 	})
 	return h, found, err
+}
+
+// callTest returns state.isAmongCalls for a caller that does not hold the lock.
+func (m *Machine) callTest(account string) ledger.CallTest {
+	return func(e *schema.Event, sum *schema.BackfillSum) (isAmong bool) {
+		m.View(func(v *View) {
+			tn := v.s.accounts[account]
+			isAmong = tn != nil && v.s.isAmongCalls(tn, e, sum)
+		})
+		return isAmong
+	}
 }
 
 // withinSince returns a time from which all of an entity's lines have a customer in their chains. The customer may be "".

@@ -160,7 +160,7 @@ func (t *txn) defaultsChanged(tn *accountState, top string) {
 func (t *txn) defaultChanged(tn *accountState, d *schema.Default) {
 	spenders, areFew := tn.fewSpendersOf(d)
 	isForAll := d.Under == tn.ID && !d.CustomerManaged
-	if !areFew || isForAll {
+	if !areFew || isForAll || t.s.isInheritedBelow(tn, d) {
 		t.defaultsChanged(tn, d.Under)
 		return
 	}

@@ -70,24 +70,33 @@ func (t *txn) spendersOf(account string, spenders []schema.Spender) (*accountSta
 type due struct {
 	from *schema.Default
 	*schema.Assignment
-	team string // whose team limit it has; empty: none
+	index int    // in from.Budgets
+	team  string // whose team limit it has; empty: none
 
 	ceiling   *schema.Assignment // what the nearest of the vendor's defaults gives; may be nil
 	backfills bool               // a new budget begins with its period's usage
 }
 
-// dues returns what the defaults give a spender. Of several with one meter, the nearest counts; but see due.meet.
-func (s *state) dues(tn *accountState, sp schema.Spender) (all []due) {
+func (x due) id() DueID { return DueID{x.from.ID, x.index} }
+
+// dues returns what the defaults give a spender.
+func (s *state) dues(tn *accountState, sp schema.Spender) []due {
 	team := ""
 	if tn.defaults.withTeams > 0 {
 		team = s.teamOf(tn, sp)
 	}
+	return s.withInheritedDues(tn, sp, s.ownDues(tn, sp, team))
+}
+
+// ownDues is dues without what a customer inherits for a tag. Of several dues with one meter, the nearest counts; but
+// see due.meet.
+func (s *state) ownDues(tn *accountState, sp schema.Spender, team string) (all []due) {
 	isUnknown := schema.IsUnknownSubject(sp.SubjectName()) && !s.old(replay.UnknownNamesHaveNoLimits)
 	add := func(d *schema.Default) {
 		for i := range d.Budgets {
 			b, limitedBy := tn.budgetForTeam(d, i, team)
 			b = s.defaultBudget(tn, sp, d, b)
-			next := due{from: d, Assignment: b, team: limitedBy, backfills: s.backfills(d, b)}
+			next := due{from: d, Assignment: b, index: i, team: limitedBy, backfills: s.backfills(d, b)}
 			if !d.CustomerManaged {
 				next.ceiling = b
 			}
@@ -318,8 +327,10 @@ func (v *View) BudgetsOf(account string, sp schema.Spender) (all []*schema.Assig
 			all = append(all, a.Detached(v.s.now))
 		}
 	}
+	_, isMember := sp.MemberEmail()
 	for _, s := range steps {
-		if s.r == nil {
+		// A member's own calls do not meet what a customer inherits for the names that its keys send.
+		if s.r == nil && (!isMember || s.to.from.Under == sp.Entity) {
 			all = append(all, s.to.assignment(sp, nil, v.s.now))
 		}
 	}

@@ -173,7 +173,7 @@ func (m *Machine) tidyValues(account string, values []schema.Spender, now int64,
 			case tn == nil || tn.value(sp) == nil:
 			case len(v.s.steps(tn, sp)) > 0:
 				behind = append(behind, sp)
-			case tn.forgettable(sp, now, held):
+			case v.s.forgettable(tn, sp, now, held):
 				idle = append(idle, sp)
 			}
 		}

@@ -150,7 +150,7 @@ func (v *View) creditedIn(tn *accountState, d *schema.Default, b *schema.Assignm
 		}
 		switch known := len(one) > 0; {
 		case known && kind.Cadence == one[0].Cadence || !b.DiffersAtMostInZone(&kind):
-		case !tn.gives(d, r) || !r.hasCreditBalance(v.s.zoneRules(), v.s.now):
+		case !tn.gives(d, r, v.s.hasCustomersApart(tn)) || !r.hasCreditBalance(v.s.zoneRules(), v.s.now):
 		case known:
 			return nil
 		default:

@@ -99,8 +99,8 @@ func (tn *accountState) unhangValue(r *assignmentRecord) {
 
 // bounds returns how many values a pool may have, and for how many days they may be idle. Of several
 // defaults the lowest maximum counts, and the longest time. Both are 0 if there is no default.
-func (tn *accountState) bounds(k schema.PoolKey) (most, idleDays int) {
-	for _, d := range tn.defaults.under[k.Entity] {
+func (s *state) bounds(tn *accountState, k schema.PoolKey) (most, idleDays int) {
+	for _, d := range s.defaultsForTagsAt(tn, k.Entity) {
 		if d.Subject == k.Name {
 			if most == 0 || d.Max < most {
 				most = d.Max
@@ -115,19 +115,25 @@ func (tn *accountState) bounds(k schema.PoolKey) (most, idleDays int) {
 	return most, idleDays
 }
 
+// defaultsForTagsAt returns some defaults, among which are all that give budgets to values at an entity.
+func (s *state) defaultsForTagsAt(tn *accountState, entity string) []*schema.Default {
+	if inherited := s.inheritedDefaults(tn, entity); len(inherited) > 0 {
+		return append(inherited, tn.defaults.under[entity]...)
+	}
+	return tn.defaults.under[entity]
+}
+
 // admits reports whether a new value gets budgets from a default. The account's members always do, so names
 // that callers invent cannot take their places.
 func (s *state) admits(tn *accountState, sp schema.Spender) bool {
-	most, _ := tn.bounds(sp.Pool())
+	most, _ := s.bounds(tn, sp.Pool())
 	if len(tn.pools[sp.Pool()]) < most {
 		return len(sp.Subject) <= schema.MaxSubjectNameBytes+1+schema.MaxSubjectValueBytes
 	}
 	if sp.IsSharedByUnknownNames() {
 		return most > 0
 	}
-	email, isMember := sp.MemberEmail()
-	directory, _ := s.memberDirectory()
-	return isMember && most > 0 && directory != nil && directory.HasMember(tn.ID, email)
+	return most > 0 && s.isMember(tn, sp)
 }
 
 // seen notes that a value is in use. It writes once a day, and reads nothing, so events may call it.
@@ -139,8 +145,8 @@ func (t *txn) seen(account, entity string, v *subjectValue) {
 }
 
 // idleFrom returns the time from which a value counts as behind. It may be forgotten a day later.
-func (tn *accountState) idleFrom(sp schema.Spender, v *subjectValue) int64 {
-	_, days := tn.bounds(sp.Pool())
+func (s *state) idleFrom(tn *accountState, sp schema.Spender, v *subjectValue) int64 {
+	_, days := s.bounds(tn, sp.Pool())
 	if days == 0 {
 		return schema.Forever
 	}
@@ -153,9 +159,9 @@ const idleGrace = schema.HourMS
 
 // forgettable reports whether a value has been idle for long enough, has nothing of its own, has spent
 // nothing in a period that goes on, and is in no row. held is heldAssignments, which reads every row.
-func (tn *accountState) forgettable(sp schema.Spender, now int64, held func() map[uint64]bool) bool {
+func (s *state) forgettable(tn *accountState, sp schema.Spender, now int64, held func() map[uint64]bool) bool {
 	v := tn.value(sp)
-	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), schema.DayMS) {
+	if v == nil || now < saturate.Add(s.idleFrom(tn, sp, v), schema.DayMS) {
 		return false
 	}
 	for r := v.first; r != nil; r = r.next {
@@ -195,7 +201,7 @@ func (t *txn) applyForgetValues(c ForgetValues) *schema.Error {
 	held := sync.OnceValue(t.s.heldAssignments)
 	for _, sp := range c.Spenders {
 		v := tn.value(sp)
-		if v == nil || !c.Force && !tn.forgettable(sp, t.s.now, held) {
+		if v == nil || !c.Force && !t.s.forgettable(tn, sp, t.s.now, held) {
 			continue
 		}
 		for v.first != nil {
@@ -235,7 +241,7 @@ func (v *View) SubjectNames(account, entity string) (names []string) {
 		return nil
 	}
 	names = slices.Clone(tn.poolNames[entity])
-	for _, d := range tn.defaults.under[entity] {
+	for _, d := range v.s.defaultsForTagsAt(tn, entity) {
 		if d.Subject != "" {
 			names = append(names, d.Subject)
 		}
@@ -279,9 +285,9 @@ func (v *View) Value(account string, sp schema.Spender) Value {
 		return x
 	}
 	x.Values = len(tn.pools[sp.Pool()])
-	x.Max, _ = tn.bounds(sp.Pool())
+	x.Max, _ = v.s.bounds(tn, sp.Pool())
 	if known := tn.value(sp); known != nil {
-		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*schema.DayMS, tn.idleFrom(sp, known)
+		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*schema.DayMS, v.s.idleFrom(tn, sp, known)
 	}
 	x.Full = !x.Known && x.Max > 0 && !v.s.admits(tn, sp)
 	return x

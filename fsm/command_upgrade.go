@@ -43,6 +43,9 @@ func (t *txn) applyUpgrade(c Upgrade) *schema.Error {
 	if ends(replay.PeriodsHaveNoSeries) && len(t.s.accounts) > 0 {
 		s.SeriesSince = t.s.now
 	}
+	if ends(replay.CustomersShareTags) {
+		t.separateCustomers(&s)
+	}
 	t.adoptZones(&s, from)
 	t.putSettings(&s)
 	if ends(replay.AuditHasNoAccountChains) {

@@ -75,10 +75,12 @@ func (tn *accountState) prepaidNear(d *schema.Default) (prepaid []*assignmentRec
 	return prepaid
 }
 
-// gives reports whether r's spender is one of those that d gives budgets to.
-func (tn *accountState) gives(d *schema.Default, r *assignmentRecord) bool {
+// gives reports whether r's spender is one of those that d gives budgets to. separates is
+// state.hasCustomersApart.
+func (tn *accountState) gives(d *schema.Default, r *assignmentRecord, separates bool) bool {
 	if r.value != nil {
-		return r.of.ID == d.Under && isForSubjectOf(d, r)
+		inherits := separates && r.terms.Default == d.ID && r.of.Type == TypeCustomer && tn.isAbove(d.Under, r.of)
+		return (r.of.ID == d.Under || inherits) && isForSubjectOf(d, r)
 	}
 	return r.of.Type == d.Type && r.of.ID != d.Under && tn.within(r.of.ID, d.Under)
 }
@@ -88,8 +90,8 @@ func isForSubjectOf(d *schema.Default, r *assignmentRecord) bool {
 }
 
 // strands reports whether b, a new hard budget of d, would take the place of r or stand in its way.
-func (tn *accountState) strands(d *schema.Default, b *schema.Assignment, r *assignmentRecord) bool {
-	gives := tn.gives(d, r)
+func (s *state) strands(tn *accountState, d *schema.Default, b *schema.Assignment, r *assignmentRecord) bool {
+	gives := tn.gives(d, r, s.hasCustomersApart(tn))
 	if r.terms.Capability != b.Capability || gives && r.measures(b) {
 		return false
 	}
@@ -117,7 +119,8 @@ func (t *txn) checkStrandsNoCredits(tn *accountState, d *schema.Default) *schema
 		}
 		var oldest *assignmentRecord
 		for _, r := range tn.prepaidNear(d) {
-			if (oldest == nil || r.num < oldest.num) && tn.strands(d, b, r) && r.hasCreditBalance(t.s.zoneRules(), t.s.now) {
+			if (oldest == nil || r.num < oldest.num) && t.s.strands(tn, d, b, r) &&
+				r.hasCreditBalance(t.s.zoneRules(), t.s.now) {
 				oldest = r
 			}
 		}

@@ -120,7 +120,7 @@ func (p *assignmentPut) checkView() *schema.Error {
 			return err
 		}
 		if sp := ch.next.Spender(); sp.Subject != "" && p.tn.value(sp) == nil {
-			most, _ := p.tn.bounds(sp.Pool())
+			most, _ := p.t.s.bounds(p.tn, sp.Pool())
 			most = cmp.Or(most, schema.DefaultMaxValues)
 			newValues[sp.Pool()]++
 			if len(p.tn.pools[sp.Pool()])+newValues[sp.Pool()] > most {

@@ -74,10 +74,11 @@ func (t *txn) move(tn *accountState, e *schema.Entity, parent string) {
 	t.storeEntity(tn, &to)
 	t.subtreeChanged(tn, to.ID)
 	t.guaranteeNewPools(tn, to.ID)
+	mayHoldCustomers := t.s.hasCustomersApart(tn) && !t.isKey(to.Type)
 	switch mayHoldTeams := tn.defaults.withTeams > 0 && !t.isKey(to.Type); {
 	case mayHoldTeams: // their members' budgets are further up
 		t.defaultsChanged(tn, tn.ID)
-	case tn.defaults.typed > 0: // other defaults may apply to what is below it
+	case tn.defaults.typed > 0, mayHoldCustomers && len(tn.defaults.byID) > 0: // other defaults may apply to what is below it
 		t.defaultsChanged(tn, to.ID)
 	}
 	t.audit(schema.ActionEntityMove, tn.ID, to.ID, from, to.Document())

@@ -103,7 +103,8 @@ func (s *state) isObserved(r *assignmentRecord, calledAt int64) bool {
 	if r.terms.OfOperator {
 		return false
 	}
-	return s.observesAt(s.accounts[r.account()], r.of, calledAt) || s.isOfObservingPlan(r, calledAt)
+	tn := s.accounts[r.account()]
+	return s.observesAt(tn, s.placeOfLimit(tn, r), calledAt) || s.isOfObservingPlan(r, calledAt)
 }
 
 // Observes reports whether the nearest switch at or above an entity observes.

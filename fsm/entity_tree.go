@@ -115,6 +115,9 @@ func (t *accountState) fileEntity(m *treeNode) {
 	if isNew := len(t.entities) > known; isNew { // spares a store that is being loaded a second look-up
 		t.order.insert(m)
 		t.capitals.add(&m.Entity)
+		if m.Type == TypeCustomer {
+			t.customers++
+		}
 	}
 }
 
@@ -125,6 +128,9 @@ func (t *accountState) removeEntity(id string) {
 	t.forgetNames(id)
 	t.order.remove(m)
 	t.capitals.remove(id)
+	if m.Type == TypeCustomer {
+		t.customers--
+	}
 	delete(t.entities, id)
 }
 

@@ -94,6 +94,7 @@ type accountState struct {
 	schema.Account
 	purging   bool // see account_delete.go
 	hasSwitch bool // some entity has had a Switch
+	customers int  // how many entities have the type customer
 	entities  map[string]*treeNode
 	order     byID // all entities, by id
 	names     runFilters

@@ -236,19 +236,27 @@ func (s *State) disown(k *Key) {
 	}
 }
 
-var _ fsm.OwnKeyKeeper = (*State)(nil)
+var _ fsm.KeyKeeper = (*State)(nil)
 
-// SparesEndUsers implements fsm.OwnKeyKeeper.
-func (s *State) SparesEndUsers(v fsm.ModuleView, account, entity string) bool {
-	if k := s.Key(account, entity); k == nil || k.Member == "" {
-		return false
+// KindOfKey implements fsm.KeyKeeper.
+func (s *State) KindOfKey(v fsm.ModuleView, account, entity string) fsm.KeyKind {
+	k := s.Key(account, entity)
+	if k == nil {
+		return fsm.Unconfined
+	}
+	kind := fsm.SharedKey
+	if k.Member != "" {
+		kind = fsm.OwnKey
 	}
 	namesAny := v.Old(replay.ProtectionsNeedPolicies)
 	for p := range s.Enforced(v, account, entity) {
 		if p.OwnNames {
-			return true
+			return kind
 		}
 		namesAny = namesAny || p.AnyNames
 	}
-	return !namesAny
+	if namesAny {
+		return fsm.Unconfined
+	}
+	return kind
 }

@@ -94,8 +94,11 @@ func (n *finder) ofAccount(v *fsm.View) {
 		if d.Subject != "" {
 			own := subjects
 			own.max = d.Max
-			n.addOf("default", d.ID, own,
-				v.Value(n.account, schema.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values)
+			fullest := 0 // each customer has the maximum for itself
+			for _, place := range append(v.CustomersWithValues(d), d.Under) {
+				fullest = max(fullest, v.Value(n.account, schema.Spender{Entity: place, Subject: d.Subject + ":"}).Values)
+			}
+			n.addOf("default", d.ID, own, fullest)
 		}
 	}
 

@@ -47,6 +47,7 @@ func NewBackfillCount(
 		s.Unfinished = true
 		g := sumGroup{
 			schema.Interval{Start: s.Start, End: s.End}, s.Entity, s.Spender().SubjectName(), s.Within, s.Key().Scope,
+			s.Calls,
 		}
 		if c.groups[g] == nil {
 			c.groups[g] = SpenderSums{}
@@ -61,7 +62,8 @@ func NewBackfillCount(
 // Run computes the past usage of each new budget into the sums given to NewBackfillCount. After an error, the
 // incomplete sums stay Unfinished. A sum whose Subject has no value, such as "end_user:", stands for every value of
 // that tag. For such a sum, the result found has a separate sum for each value that has usage.
-func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.BackfillSum, err error) {
+func (c *BackfillCount) Run(reader *Reader, names *Names, isAmong CallTest) (found []*schema.BackfillSum, err error) {
+	c.counter.isAmong = isAmong
 	c.counter.Reader = reader
 	c.counter.names = names
 	for g, members := range c.groups {
@@ -77,10 +79,21 @@ func (c *BackfillCount) Run(reader *Reader, names *Names) (found []*schema.Backf
 	return found, nil
 }
 
+// CallTest reports whether an event is among the schema.BackfillSum.Calls of a sum. Only the entity tree can tell.
+type CallTest func(e *schema.Event, sum *schema.BackfillSum) bool
+
+// add adds an event to a sum of the past usage of one of its spenders.
+func (isAmong CallTest) add(sum *schema.BackfillSum, e *schema.Event) {
+	if sum.Calls == schema.AllCalls || isAmong(e, sum) {
+		sum.Amount = saturate.Add(sum.Amount, sum.AmountOf(e))
+	}
+}
+
 // usageCounter holds what all passes of a BackfillCount share: the ledger reader, and the bound on the lines read.
 type usageCounter struct {
 	*Reader
-	names *Names
+	names   *Names
+	isAmong CallTest
 	// placedAt gives the time from which all of an entity's ledger lines are also charged to a customer entity. In the
 	// key, ID is the entity, and Account holds the customer's ID rather than an account.
 	placedAt map[schema.EntityID]int64
@@ -94,6 +107,7 @@ type usageCounter struct {
 type sumGroup struct {
 	schema.Interval
 	entity, subjectName, within, scope string
+	calls                              schema.TagCalls
 }
 
 // groupReading is one pass over the ledger. It computes the past usage of new budgets that differ only in their member
@@ -146,7 +160,7 @@ func (r *groupReading) read() error {
 	_, firstHour := schema.BucketHour.Period(r.zone,
 		min(whole.End, max(r.Start, r.placedAt[schema.EntityID{Account: r.within, ID: r.entity}]))-1)
 	lastHour, _ := schema.BucketHour.Period(r.zone, whole.End)
-	if !isExact || firstHour >= lastHour {
+	if !isExact || r.calls != schema.AllCalls || firstHour >= lastHour {
 		return r.readLines(stored, whole)
 	}
 	err = r.eachSum(stored, schema.Interval{Start: firstHour, End: lastHour}, func(subject, model string) SumTarget {
@@ -277,7 +291,7 @@ func (r *groupReading) addLine(e schema.Event) error {
 	}
 	for _, subject := range subjects {
 		for _, sum := range r.sumsOf(subject) {
-			sum.Amount = saturate.Add(sum.Amount, sum.AmountOf(&e))
+			r.isAmong.add(sum, &e)
 		}
 	}
 	return nil
@@ -312,11 +326,11 @@ type SpenderSums map[schema.Spender][]*schema.BackfillSum
 
 // Add adds a ledger line's event to the sums of every entity, member and tag value that the event is charged to. Add
 // first replaces the event's pseudonyms with names.
-func (all SpenderSums) Add(names *Names, e schema.Event) {
+func (all SpenderSums) Add(names *Names, e schema.Event, isAmong CallTest) {
 	names.Reveal(&e)
 	e.EachSpender(true, func(sp schema.Spender) {
 		for _, sum := range all[sp.Folded()] {
-			sum.Amount = saturate.Add(sum.Amount, sum.AmountOf(&e))
+			isAmong.add(sum, &e)
 		}
 	})
 }

@@ -82,6 +82,15 @@ func (s *State) TeamByEmail(account, email string) string {
 	return ""
 }
 
+// RolePlace returns the entity of a member's nth role. ok is false beyond the last role, and for a stranger.
+func (s *State) RolePlace(account, email string, n int) (entity string, ok bool) {
+	m := s.MemberByAnyAddress(account, email)
+	if m == nil || n >= len(m.Grants) {
+		return "", false
+	}
+	return m.Grants[n].Entity, true
+}
+
 // placeOf returns the entity of the role that best says where somebody works, or "" if they have none.
 func placeOf(grants []Grant) string {
 	for _, role := range []string{Ordinary, TeamLead, ProjectAdmin} {

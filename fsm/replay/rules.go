@@ -350,6 +350,9 @@ const (
 	KeysIgnoreTimeResets Rule = 13
 	// AdminsPromoteUnprovenMembers: A role that is given by hand needs no proof that the inviter is not the member.
 	AdminsPromoteUnprovenMembers Rule = 13
+	// CustomersShareTags: A tag's value has one budget in a default, whichever customer calls, and a member's own key
+	// spares only the credits of end users.
+	CustomersShareTags Rule = 14
 )
 
 // Rules that ended with cluster version 14. Release 0.12.0 was the last to follow them.

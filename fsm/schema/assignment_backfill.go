@@ -48,6 +48,8 @@ type BackfillSum struct {
 	Subject string   `msgpack:"u,omitempty"`
 	Models  Models   `msgpack:"m,omitempty"`
 	Scope   []string `msgpack:"p,omitempty"`
+	// Calls says which of the calls with Subject at Entity count.
+	Calls TagCalls `msgpack:"k,omitempty"`
 
 	// From is zero unless some of the ledger lines to sum no longer exist. From is then a time in Unix milliseconds,
 	// and Amount covers only the usage since that time.
@@ -55,6 +57,19 @@ type BackfillSum struct {
 	// Unfinished is true if the node that summed the ledger lines ran out of time. Amount is then meaningless.
 	Unfinished bool `msgpack:"x,omitempty"`
 }
+
+// TagCalls selects among the calls that have a tag's value, by the customer within which they count the tag.
+type TagCalls uint8
+
+// The calls that the budget of a tag's value can count.
+const (
+	// AllCalls is every call, whichever customer makes it.
+	AllCalls TagCalls = iota
+	// CallsOutsideCustomers leaves out the calls that count the tag within a customer below the budget's entity.
+	CallsOutsideCustomers
+	// CallsWithinCustomer is the calls that count the tag within the budget's entity, which is a customer.
+	CallsWithinCustomer
+)
 
 // Spender returns the entity, or the tag value at an entity, whose usage is summed.
 func (s *BackfillSum) Spender() Spender { return Spender{s.Entity, s.Subject} }

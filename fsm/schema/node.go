@@ -62,6 +62,9 @@ type Settings struct {
 	// SeriesSince is when an upgrade changed how the IDs of plan periods are formed (replay.PeriodsHaveNoSeries). A
 	// period that opened earlier keeps the old form of ID, even if it is rebuilt after a restore from a backup.
 	SeriesSince int64 `msgpack:"ss,omitempty"`
+	// TagsSharedUntil is when an upgrade began to count tags within each customer (replay.CustomersShareTags). Some
+	// older budgets stay shared; see fsm/budget_subject_upgrade.go.
+	TagsSharedUntil int64 `msgpack:"tsu,omitempty"`
 
 	// PeriodsHeldUntil is the time until which no plan period closes after a restore; see fsm/plan_close.go.
 	PeriodsHeldUntil int64 `msgpack:"ph,omitempty"`

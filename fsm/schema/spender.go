@@ -76,6 +76,12 @@ func IsUnknownSubject(name string) bool {
 	return name == SubjectUnknownEntity || name == SubjectUnknownCustomer
 }
 
+// IsCallersSubject reports whether a tag is one that callers make up, such as end_user, and not a built-in one. Each
+// customer has its own values of such a tag.
+func IsCallersSubject(name string) bool {
+	return name != "" && name != SubjectMember && name != SubjectProvider && !IsUnknownSubject(name)
+}
+
 // Detached returns a copy of the assignment that no longer follows a default budget. The spender keeps the copy after
 // the default is gone.
 func (a Assignment) Detached(now int64) *Assignment {

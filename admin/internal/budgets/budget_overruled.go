@@ -29,7 +29,7 @@ func overruledWarnings(ctx context.Context, budgets *budgetIndex, a *schema.Assi
 		}
 		for _, o := range others {
 			isItself := o.ID == a.ID && o.Default == a.Default
-			if isItself || !o.Leased() || o.Capability != a.Capability || !o.CountsCallsOf(a) {
+			if isItself || !o.Leased() || o.Capability != a.Capability || !o.CountsCallsOf(a) || v.StandsInFor(a, o) {
 				continue
 			}
 			lower, cadence, origin := periodLimit(v, o)

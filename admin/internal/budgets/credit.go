@@ -310,45 +310,6 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 		})}, nil
 }
 
-type putValueInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-	Value   string `query:"value" required:"true" maxLength:"256"`
-}
-
-func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Response[client.SubjectValue], error) {
-	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write")
-	if err != nil {
-		return nil, err
-	}
-	sp, err := h.valueOf(d, in.Value)
-	if err != nil {
-		return nil, err
-	}
-	if err := schema.CheckSubjectValue([]byte(in.Value)); err != nil {
-		return nil, api.InvalidField("value", "%v", err)
-	}
-	h.Machine().View(func(v *fsm.View) { api.Exists(ctx, v.Value(in.Account, sp).Known) })
-	if err := h.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []schema.Spender{sp}, Called: true}); err != nil {
-		return nil, err
-	}
-	var value fsm.Value
-	var budgets []schema.Assignment
-	h.Machine().View(func(v *fsm.View) {
-		value = v.Value(in.Account, sp)
-		for _, x := range v.BudgetsOf(in.Account, sp) {
-			budgets = append(budgets, *x)
-		}
-	})
-	if !value.Known {
-		return nil, api.Conflict("The default budget %q already covers its maximum of %d users or tag values. Raise the maximum, or remove a user or tag value that you no longer need.", d.ID, value.Max)
-	}
-	index, balances, err := h.BalancesOf(ctx, budgets)
-	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{
-		Value: sp.Subject[len(d.Subject)+1:], Subject: sp.Subject, LastSeen: api.Moment(value.SeenAt), Balances: api.OrNone(balances),
-	}}, err
-}
-
 func wireCreditGrant(g *credit.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
 		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: api.MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: api.MomentOrNull(g.CreatedAt),

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -300,107 +299,6 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 	return &api.Done{Index: h.Applied()}, nil
 }
 
-// valueOf returns the spender that a value of a default's subject is.
-func (h *Handlers) valueOf(d *schema.Default, value string) (schema.Spender, error) {
-	if d.Subject == "" {
-		return schema.Spender{}, api.InvalidField("id", "This default budget applies to each %s, so it has no end users or tag values to list or change. To see the budgets that it created, open the budget tree.", d.Type)
-	}
-	return schema.Spender{Entity: d.Under, Subject: schema.NormalSubject(h.BookedSubject(d.Account, d.Subject+":"+value))}, nil
-}
-
-type listValuesInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-	Prefix  string `query:"prefix" maxLength:"256" doc:"only values that begin with this"`
-	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"the next cursor of the previous page"`
-}
-
-// withReaddressed merges into a page of members those whom the prefix finds by a later address than their first.
-func (h *Handlers) withReaddressed(in *listValuesInput, d *schema.Default, page []schema.Spender, next string) ([]schema.Spender, string) {
-	h.Machine().View(func(v *fsm.View) {
-		for address, all := range people.Of(v).ChangedAddresses(d.Account) {
-			sp := schema.Spender{Entity: d.Under, Subject: api.MemberPrefix + all[0]}
-			isFound := strings.HasPrefix(address, strings.ToLower(in.Prefix)) && sp.Subject > in.After
-			if isFound && len(v.BudgetsOf(d.Account, sp)) > 0 {
-				page = append(page, sp)
-			}
-		}
-	})
-	sorting.By(page, func(a, b schema.Spender) int { return cmp.Compare(a.Subject, b.Subject) })
-	page = slices.Compact(page)
-	if len(page) > in.Limit {
-		return page[:in.Limit], page[in.Limit-1].Subject
-	}
-	return page, next
-}
-
-func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Response[client.List[client.SubjectValue]], error) {
-	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:read")
-	if err != nil {
-		return nil, err
-	}
-	like, err := h.valueOf(d, in.Prefix)
-	if err != nil {
-		return nil, err
-	}
-	spenders, next, err := api.FillPage(ctx, in.After, in.Limit, func(after string, limit int) ([]schema.Spender, string, error) {
-		return h.listValuesSeen(ctx, in.Account, like, after, limit)
-	})
-	if err != nil {
-		return nil, err
-	}
-	if d.Subject == schema.SubjectMember && in.Prefix != "" {
-		spenders, next = h.withReaddressed(in, d, spenders, next)
-	}
-	items, place := make([]client.SubjectValue, len(spenders)), map[string]int{}
-	var budgets []schema.Assignment
-	h.Machine().View(func(v *fsm.View) {
-		for i, sp := range spenders {
-			place[sp.Subject] = i
-			items[i] = client.SubjectValue{
-				Value: strings.TrimPrefix(sp.Subject, d.Subject+":"), Subject: sp.Subject,
-				LastSeen: api.Moment(v.Value(in.Account, sp).SeenAt), Balances: []client.Balance{},
-			}
-			for _, x := range v.BudgetsOf(in.Account, sp) {
-				budgets = append(budgets, *x)
-			}
-		}
-	})
-	index, balances, err := h.BalancesOf(ctx, budgets)
-	for _, b := range balances {
-		item := &items[place[b.Subject]]
-		item.Balances = append(item.Balances, b)
-	}
-	return &api.Response[client.List[client.SubjectValue]]{Index: index, Body: client.List[client.SubjectValue]{Items: items, Next: api.OrNull(next)}}, err
-}
-
-type forgetValueInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-	Value   string `query:"value" required:"true" maxLength:"256"`
-}
-
-func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.Done, error) {
-	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write")
-	if err != nil {
-		return nil, err
-	}
-	sp, err := h.valueOf(d, in.Value)
-	if err != nil {
-		return nil, err
-	}
-	known := false
-	h.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
-	if !known {
-		return nil, api.NotFound("The default budget %q has not been applied to %q, so there is nothing to remove.", d.ID, api.Shown(in.Value))
-	}
-	if err := h.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []schema.Spender{sp}, Force: true}); err != nil {
-		return nil, err
-	}
-	return &api.Done{Index: h.Applied()}, nil
-}
-
 // wireDefault leaves out the count of values at an entity that has arrived, because it includes a former customer's.
 func wireDefault(v *fsm.View, d *schema.Default, arrivals report.Arrivals) client.Default {
 	x := client.Default{
@@ -418,7 +316,10 @@ func wireDefault(v *fsm.View, d *schema.Default, arrivals report.Arrivals) clien
 		x.ApprovalLimits = api.AmountsOf(d.ApprovalLimits)
 	}
 	if _, hasArrived := arrivals[d.Under]; d.Subject != "" && !hasArrived {
-		values := v.Value(d.Account, schema.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values
+		values := 0
+		for _, place := range listedPlaces(v, d) {
+			values += v.Value(d.Account, schema.Spender{Entity: place, Subject: d.Subject + ":"}).Values
+		}
 		x.Values = &values
 	}
 	return x

@@ -12,7 +12,7 @@
 //	budget_guarantee.go, budget_pool.go   allocations: guaranteed, and written by an embedded view
 //	budget_overruled.go   the warning of a write whose limit a lower one overrules
 //	budget_overspend.go   by how much a budget was passed
-//	default*.go           default budgets
+//	default*.go           default budgets, and their values
 //	raise.go              temporary raises
 //	raise_rights.go       who may make one: those who set the budget, and those who approve for it
 //	credit.go             credit grants, and their monthly statements

@@ -22,7 +22,9 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 		found := []schema.Spender{{Entity: in.Account, Subject: schema.SubjectProvider + ":"}} // providers have budgets without a default
 		for _, d := range v.DefaultsNear(in.Account, fsm.PartAt(in.Subtree)) {
 			if d.Subject != "" {
-				found = append(found, schema.Spender{Entity: d.Under, Subject: d.Subject + ":"})
+				for _, place := range append(v.CustomersWithValues(d), d.Under) {
+					found = append(found, schema.Spender{Entity: place, Subject: d.Subject + ":"})
+				}
 			}
 		}
 		for _, like := range found {

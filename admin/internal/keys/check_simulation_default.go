@@ -71,6 +71,11 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	if slices.ContainsFunc(d.Budgets, func(b schema.Assignment) bool { return b.Carries() }) {
 		out.Warnings = append(out.Warnings, "Carry-over is not simulated, so each period starts with just its limit.")
 	}
+	h.Machine().View(func(v *fsm.View) {
+		if schema.IsCallersSubject(d.Subject) && v.IsInheritedBelow(d) {
+			out.Warnings = append(out.Warnings, "A value that several customers use is simulated as one, although each customer has its own budget for it. For exact numbers, simulate the default under one customer.")
+		}
+	})
 	return &api.Response[client.SimulatedDefault]{Index: index, Body: out}, nil
 }
 

@@ -170,6 +170,8 @@ func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.Budg
 				others = append(others, all[schema.Spender{Entity: e.ID, Subject: b.Subject}]...)
 			}
 		}
+		isReplaced := func(o *fsm.BudgetState) bool { return v.StandsInFor(&b.Assignment, &o.Assignment) }
+		others = slices.DeleteFunc(others, isReplaced)
 	})
 	for _, o := range others {
 		if o == b || o == twin || !o.Leased() || !o.CountsCallsOf(&b.Assignment) {

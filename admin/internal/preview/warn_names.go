@@ -193,7 +193,10 @@ func (p *run) checkSubject(name string) {
 			meant = "the type " + name
 		}
 		d := v.Default(p.account, p.id)
-		inUse = p.kind == kindDefault && d != nil && v.Value(p.account, schema.Spender{Entity: d.Under, Subject: name + ":"}).Values > 0
+		if p.kind == kindDefault && d != nil {
+			outside := v.Value(p.account, schema.Spender{Entity: d.Under, Subject: name + ":"})
+			inUse = outside.Values > 0 || len(v.CustomersWithValues(d)) > 0
+		}
 	})
 	switch {
 	case inUse:

@@ -3077,6 +3077,7 @@ export type StoredPrices = {
 
 export type SubjectValue = {
   "balances": Array<Balance>;
+  "customer"?: string;
   "last_seen": string;
   "subject": string;
   "value": string;

@@ -366,7 +366,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Forget a value with its budgets and exceptions; its next call starts with full budgets. */
-  forgetSubjectValue(account: string, id: string, query: { "value": string }): Promise<void> {
+  forgetSubjectValue(account: string, id: string, query: { "customer"?: string; "value": string }): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query });
   }
 
@@ -1041,7 +1041,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List the values of a default's subject with their balances, ascending. */
-  iterSubjectValues(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "prefix"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.SubjectValue, void> {
+  iterSubjectValues(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "customer"?: string; "prefix"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.SubjectValue, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query: { limit: 1000, ...query } });
   }
 
@@ -1406,7 +1406,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List the values of a default's subject with their balances, ascending. */
-  listSubjectValues(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "prefix"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListSubjectValue> {
+  listSubjectValues(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "customer"?: string; "prefix"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListSubjectValue> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query });
   }
 
@@ -1666,7 +1666,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Give a value its budgets before its first call, so that it can be granted credits. */
-  putSubjectValue(account: string, id: string, query: { "value": string }, options?: PutOptions): Promise<c.SubjectValue> {
+  putSubjectValue(account: string, id: string, query: { "customer"?: string; "value": string }, options?: PutOptions): Promise<c.SubjectValue> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/defaults/{id}/subjects", ids: { "account": account, "id": id }, query, createOnly: options?.createOnly });
   }
 

@@ -283,15 +283,16 @@ func (c *creditStatementCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type defaultAdmitCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	ID      string `arg:"" help:"ID of the default budget."`
-	Value   string `arg:"" help:"The end user, session or tag value, such as u-17."`
+	Account  string `arg:"" help:"ID of the account."`
+	ID       string `arg:"" help:"ID of the default budget."`
+	Value    string `arg:"" help:"The end user, session or tag value, such as u-17."`
+	Customer string `env:"-" help:"The customer whose calls name the value. Each customer below the default has its own values." placeholder:"ID"`
 	cli.AdminFlags
 }
 
 func (c *defaultAdmitCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *cli.Conn) error {
-		value, err := s.PutSubjectValue(ctx, c.Account, c.ID, c.Value)
+		value, err := s.PutSubjectValueWithin(ctx, c.Account, c.ID, c.Customer, c.Value)
 		columns := append([]cli.Column[balanceRow]{{Title: "BUDGET", Cell: func(r balanceRow) string { return r.Assignment }}}, balanceColumns...)
 		row := func(b client.Balance) balanceRow { return balanceRow{b, s.Decimals(ctx, b.Capability)} }
 		return cli.TableOf(s, columns, row).List(value.Balances, err)

@@ -154,7 +154,8 @@ func (c *defaultDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type defaultValuesCmd struct {
 	defaultArgs
-	Prefix string `help:"Only end users, sessions or tag values that begin with this text." placeholder:"TEXT"`
+	Customer string `env:"-" help:"Only the values within this customer." placeholder:"ID"`
+	Prefix   string `help:"Only end users, sessions or tag values that begin with this text." placeholder:"TEXT"`
 	cli.AdminFlags
 }
 
@@ -176,18 +177,22 @@ func (c *defaultValuesCmd) Run(ctx context.Context, k *kong.Context) error {
 					r.Cadence.Period()), r.Models)
 			})},
 			{Title: "BUDGET", Cell: each(func(r balanceRow) string { return r.Assignment })},
-		}).All(s.SubjectValues(ctx, c.Account, c.ID, c.Prefix))
+			{Title: "CUSTOMER", Cell: func(v client.SubjectValue) string { return v.Customer }},
+		}).All(s.SubjectValuesWithin(ctx, c.Account, c.ID, c.Customer, c.Prefix))
 	})
 }
 
 type defaultForgetCmd struct {
 	defaultArgs
-	Value string `arg:"" help:"The end user, session or tag value, such as u-17."`
-	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
+	Value    string `arg:"" help:"The end user, session or tag value, such as u-17."`
+	Customer string `env:"-" help:"The customer within which to forget the value, if several have it." placeholder:"ID"`
+	Yes      bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	cli.AdminFlags
 }
 
 func (c *defaultForgetCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Delete the budgets of %q and reset their usage? The next call starts with full budgets.", c.Value)
-	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error { return s.ForgetSubjectValue(ctx, c.Account, c.ID, c.Value) })
+	return c.WithConfirmation(k, c.Yes, question, func(s *cli.Conn) error {
+		return s.ForgetSubjectValueWithin(ctx, c.Account, c.ID, c.Customer, c.Value)
+	})
 }

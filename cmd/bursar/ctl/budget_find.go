@@ -20,6 +20,8 @@ type budgetRef struct {
 
 	Metric string `env:"-" help:"If the owner has several budgets, choose the one with this metric, such as usd." placeholder:"METRIC"`
 	Period string `env:"-" help:"If the owner has several budgets, choose the one with this period, such as day." placeholder:"PERIOD"`
+
+	Customer string `env:"-" help:"If the owner is an end user, session or tag, choose its budget within this customer." placeholder:"ID"`
 }
 
 // budgetUse says what a command does with a budget.
@@ -48,6 +50,9 @@ func (ref *budgetRef) find(ctx context.Context, s *cli.Conn, use budgetUse) (cli
 	if general := slices.DeleteFunc(slices.Clone(all), func(b client.Assignment) bool { return len(b.Models)+len(b.Scope) > 0 }); len(general) > 0 {
 		all = general
 	}
+	if len(all) > 1 && ref.Customer == "" {
+		all = preferOutsideCustomers(ctx, s, ref.Account, all)
+	}
 	switch {
 	case len(all) == 0 && use.credits:
 		return client.Capability{}, message.New("No budget that can hold credits was found for %[1]q. Put %[1]q on a plan, or give them a budget that never resets. To check the name and see the existing budgets, run: %[2]s", ref.Assignment, input.Command("budget list %s", ref.Account))
@@ -60,13 +65,32 @@ func (ref *budgetRef) find(ctx context.Context, s *cli.Conn, use budgetUse) (cli
 			if b.Policy != "" {
 				name += " from policy " + b.Policy
 			}
+			if b.Subject != "" {
+				name += " at " + b.Entity
+			}
 			return b.ID + "  " + cli.Visible(name)
 		})
-		return client.Capability{}, cli.UsageError{Err: message.New("%q has %d budgets. Choose one with --metric or --period, or give its ID:\n  %s",
+		return client.Capability{}, cli.UsageError{Err: message.New("%q has %d budgets. Choose one with --metric, --period or --customer, or give its ID:\n  %s",
 			ref.Assignment, len(all), strings.Join(names, "\n  "))}
 	}
 	ref.Assignment = all[0].ID
 	return s.CapabilityByID(ctx, all[0].Capability)
+}
+
+// preferOutsideCustomers leaves out the budgets that customers have from a default above them, if others remain. So a
+// customer's key cannot change what a command means by naming the same value.
+func preferOutsideCustomers(
+	ctx context.Context, s *cli.Conn, account string, all []client.Assignment,
+) []client.Assignment {
+	defaults, _ := client.Collect(s.Defaults(ctx, account)) // a caller who may not read them has to choose
+	isInherited := func(b client.Assignment) bool {
+		isAbove := func(d client.Default) bool { return d.ID == b.Default && d.Under != b.Entity }
+		return b.Subject != "" && slices.ContainsFunc(defaults, isAbove)
+	}
+	if outside := slices.DeleteFunc(slices.Clone(all), isInherited); len(outside) > 0 {
+		return outside
+	}
+	return all
 }
 
 // budgets returns the budgets of whom the argument names. An entity's id may look like a subject's value, and comes first.
@@ -80,13 +104,14 @@ func (ref *budgetRef) budgets(ctx context.Context, s *cli.Conn, use budgetUse) (
 	if !strings.Contains(who, ":") {
 		who = schema.SubjectMember + ":" + who
 	}
-	all, err := client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
+	filter := client.AssignmentFilter{Entity: ref.Customer, Subject: who}
+	all, err := client.Collect(s.Assignments(ctx, ref.Account, filter))
 	if err != nil || len(all) > 0 {
 		return all, err
 	}
 	if use.adds {
-		if err = admitToOnlyDefault(ctx, s, ref.Account, who); err == nil {
-			all, err = client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
+		if err = admitToOnlyDefault(ctx, s, ref.Account, ref.Customer, who); err == nil {
+			all, err = client.Collect(s.Assignments(ctx, ref.Account, filter))
 		}
 	}
 	email, isMember := strings.CutPrefix(who, schema.SubjectMember+":")
@@ -120,7 +145,7 @@ func budgetsSeenByLead(ctx context.Context, s *cli.Conn, account, email string) 
 }
 
 // admitToOnlyDefault gives a subject's value its budgets before its first call, if it is clear from where.
-func admitToOnlyDefault(ctx context.Context, s *cli.Conn, account, subject string) error {
+func admitToOnlyDefault(ctx context.Context, s *cli.Conn, account, customer, subject string) error {
 	name, value, _ := strings.Cut(subject, ":")
 	defaults, err := client.Collect(s.Defaults(ctx, account))
 	if err != nil && !cli.IsHidden(err) {
@@ -133,7 +158,7 @@ func admitToOnlyDefault(ctx context.Context, s *cli.Conn, account, subject strin
 	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
 		return message.New("%s has no budget yet, and several default budgets could apply. Run this command, replacing DEFAULT with the ID of the default budget that you want: %s", cli.Visible(value), input.Command("default admit %s DEFAULT %s", account, value))
 	}
-	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
+	if _, err := s.PutSubjectValueWithin(ctx, account, defaults[0].ID, customer, value); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Warnings, "warning: %s has never made a call, so check that the name is spelled correctly. A budget was created for this name from the default budget %s.\n", cli.Visible(value), cli.Visible(defaults[0].ID))

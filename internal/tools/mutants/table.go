@@ -35,6 +35,7 @@ var bugs = slices.Concat(
 	authorityBugs,
 	signInBugs,
 	leadBugs,
+	tagBugs,
 	boundaryBugs,
 	modelBugs,
 	chargeBugs,

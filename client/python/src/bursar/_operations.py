@@ -301,9 +301,9 @@ class Operations(ControlPlane):
         """Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released, but prepaid credits are always released."""
         return self._json(Operation("POST", "/v1/cluster/nodes/{id}/forfeit", ids={"id": id}, body=body, repeatable=False))
 
-    def forget_subject_value(self, account: str, id: str, *, value: str) -> None:
+    def forget_subject_value(self, account: str, id: str, *, customer: str | None = None, value: str) -> None:
         """Forget a value with its budgets and exceptions; its next call starts with full budgets."""
-        self._send(Operation("DELETE", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}))
+        self._send(Operation("DELETE", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"customer": customer, "value": value}))
 
     def forgot_password(self, body: c.ForgotPassword) -> None:
         """Mail a link to reset a password; the response is the same whether or not the address has one."""
@@ -841,9 +841,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. The account's finalized statements, latest first, without their rows."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/statements", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.SubjectValue]:
+    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, customer: str | None = None, prefix: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.SubjectValue]:
         """Iterates over the items of all pages. List the values of a default's subject with their balances, ascending."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "prefix": prefix, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "customer": customer, "prefix": prefix, "limit": limit, "after": after}))
 
     def iter_sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, after: str | None = None) -> Iterator[c.UnattributedSum]:
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
@@ -1133,9 +1133,9 @@ class Operations(ControlPlane):
         """The account's finalized statements, latest first, without their rows."""
         return self._json(Operation("GET", "/v1/accounts/{account}/statements", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListSubjectValue:
+    def list_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, customer: str | None = None, prefix: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListSubjectValue:
         """List the values of a default's subject with their balances, ascending."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "prefix": prefix, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "customer": customer, "prefix": prefix, "limit": limit, "after": after}))
 
     def list_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTeamMember:
         """List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it."""
@@ -1341,9 +1341,9 @@ class Operations(ControlPlane):
         """Create or change a log export (sink): metadata, and content only with privacy false."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    def put_subject_value(self, account: str, id: str, *, value: str, create_only: bool = False) -> c.SubjectValue:
+    def put_subject_value(self, account: str, id: str, *, customer: str | None = None, value: str, create_only: bool = False) -> c.SubjectValue:
         """Give a value its budgets before its first call, so that it can be granted credits."""
-        return self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}, create_only=create_only))
+        return self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"customer": customer, "value": value}, create_only=create_only))
 
     def put_trust(self, account: str, id: str, body: c.Trust, *, create_only: bool = False) -> c.Trust:
         """Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim."""
@@ -1855,9 +1855,9 @@ class AsyncOperations(AsyncControlPlane):
         """Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released, but prepaid credits are always released."""
         return await self._json(Operation("POST", "/v1/cluster/nodes/{id}/forfeit", ids={"id": id}, body=body, repeatable=False))
 
-    async def forget_subject_value(self, account: str, id: str, *, value: str) -> None:
+    async def forget_subject_value(self, account: str, id: str, *, customer: str | None = None, value: str) -> None:
         """Forget a value with its budgets and exceptions; its next call starts with full budgets."""
-        await self._send(Operation("DELETE", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}))
+        await self._send(Operation("DELETE", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"customer": customer, "value": value}))
 
     async def forgot_password(self, body: c.ForgotPassword) -> None:
         """Mail a link to reset a password; the response is the same whether or not the address has one."""
@@ -2395,9 +2395,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. The account's finalized statements, latest first, without their rows."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/statements", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.SubjectValue]:
+    def iter_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, customer: str | None = None, prefix: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.SubjectValue]:
         """Iterates over the items of all pages. List the values of a default's subject with their balances, ascending."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "prefix": prefix, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "customer": customer, "prefix": prefix, "limit": limit, "after": after}))
 
     def iter_sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, after: str | None = None) -> AsyncIterator[c.UnattributedSum]:
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
@@ -2687,9 +2687,9 @@ class AsyncOperations(AsyncControlPlane):
         """The account's finalized statements, latest first, without their rows."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/statements", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, prefix: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListSubjectValue:
+    async def list_subject_values(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, customer: str | None = None, prefix: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListSubjectValue:
         """List the values of a default's subject with their balances, ascending."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "prefix": prefix, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "customer": customer, "prefix": prefix, "limit": limit, "after": after}))
 
     async def list_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTeamMember:
         """List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it."""
@@ -2895,9 +2895,9 @@ class AsyncOperations(AsyncControlPlane):
         """Create or change a log export (sink): metadata, and content only with privacy false."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body, create_only=create_only))
 
-    async def put_subject_value(self, account: str, id: str, *, value: str, create_only: bool = False) -> c.SubjectValue:
+    async def put_subject_value(self, account: str, id: str, *, customer: str | None = None, value: str, create_only: bool = False) -> c.SubjectValue:
         """Give a value its budgets before its first call, so that it can be granted credits."""
-        return await self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"value": value}, create_only=create_only))
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"customer": customer, "value": value}, create_only=create_only))
 
     async def put_trust(self, account: str, id: str, body: c.Trust, *, create_only: bool = False) -> c.Trust:
         """Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim."""

@@ -2602,6 +2602,7 @@ ListString = TypedDict("ListString", {
 
 SubjectValue = TypedDict("SubjectValue", {
     "balances": list[Balance],
+    "customer": NotRequired[str],
     "last_seen": str,
     "subject": str,
     "value": str,

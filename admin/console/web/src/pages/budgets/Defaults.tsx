@@ -44,7 +44,7 @@ export function Defaults() {
               {writes && <Button onClick={() => set({ new: "default" })}>New default</Button>}
             </div>
           )} />
-        {open && (query.subject ? <ValuePanel key={query.subject} of={open} subject={query.subject} close={() => choose(open)} /> : <DefaultPanel key={open.id} of={open} close={() => choose()} />)}
+        {open && (query.subject ? <ValuePanel key={`${query.under} ${query.subject}`} of={open} subject={query.subject} under={query.under} close={() => choose(open)} /> : <DefaultPanel key={open.id} of={open} close={() => choose()} />)}
       </div>
       {query.new === "default" && writes && <DefaultForm close={(id) => set({ new: undefined, default: id, subject: undefined }, { replace: true })} />}
     </>

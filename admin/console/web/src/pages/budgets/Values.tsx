@@ -22,8 +22,8 @@ import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { lastArgument, quote } from "../../parts/Same";
 import { Loading, Note } from "../../parts/Say";
 
-const useValues = (d: Default, prefix: string, limit: number) =>
-  useAsk(["values", d.id, prefix, limit], (account) => get("/v1/accounts/{account}/defaults/{id}/subjects", { account, id: d.id! }, { prefix, limit }));
+const useValues = (d: Default, prefix: string, limit: number, customer?: string) =>
+  useAsk(["values", d.id, prefix, limit, customer], (account) => get("/v1/accounts/{account}/defaults/{id}/subjects", { account, id: d.id! }, { prefix, limit, customer }));
 
 const listed = 25;
 
@@ -37,12 +37,12 @@ export function Values({ of: d, may }: { of: Default; may: boolean }) {
       <Field size="xs" type="search" label={`Find ${/^[aeio]/.test(each(d)) ? "an" : "a"} ${each(d)}`} placeholder={d.subject === "member" ? "Email starts with…" : "Starts with…"} leftSection={<IconSearch size={14} />} maxLength={256} value={text} onChange={setText} />
       <Loading of={data} error={error} rows={3} />
       <ul aria-label="Values">
-        {data?.items.map(({ subject, balances }) => {
+        {data?.items.map(({ subject, customer, balances }) => {
           const b = tightest(balances);
           return (
-            <li key={subject}>
-              <To plain="above" page="budgets" q={{ view: "defaults", default: d.id, subject }}>
-                <span><span className="cut"><Holder of={{ entity: "", subject }} /></span>{balances.some((x) => !x.default) && <small>exception</small>}</span>
+            <li key={`${customer} ${subject}`}>
+              <To plain="above" page="budgets" q={{ view: "defaults", default: d.id, under: customer, subject }}>
+                <span><span className="cut"><Holder of={{ entity: "", subject }} /></span>{customer && <small><Holder of={{ entity: customer }} /></small>}{balances.some((x) => !x.default) && <small>exception</small>}</span>
                 {b ? <Bar budget={b} /> : <i />}
                 <span className="right">{b && !hasCredits(b) && <><Amount capability={b.capability} value={b.used} />{b.limit != null && <small> of <Amount capability={b.capability} value={b.limit} /></small>}</>}</span>
               </To>
@@ -65,28 +65,31 @@ function dueTo(value: string, d: Default, account: string) {
   return { name: value, entity, budgets: d.budgets.map((b, i) => ({ ...b, ...unused, assignment: `due_${i}` }) as unknown as Balance) };
 }
 
-export function ValuePanel({ of: d, subject, close }: { of: Default; subject: string; close: () => void }) {
+/** `under` is the entity at which the value has its budgets: a customer, or else the default's own. */
+export function ValuePanel({ of: d, subject, under, close }: { of: Default; subject: string; under?: string; close: () => void }) {
   const { id: account } = useAccount();
-  const may = useMayBudget(d.under, subject);
+  const entity = under ?? d.under ?? account;
+  const customer = entity === (d.under ?? account) ? undefined : entity;
+  const may = useMayBudget(entity, subject);
   const value = valueOf(subject);
-  const { data, error } = useValues(d, value, 1); // of those that begin with it, the value itself comes first
-  const found = data?.items.find((x) => x.subject === subject);
+  const { data, error } = useValues(d, value, 1, customer); // of those that begin with it, the value itself comes first
+  const found = data?.items.find((x) => x.subject === subject && x.customer === customer);
   const [forgetting, setForgetting] = useState(false);
   return (
-    <Beside title={<Holder of={{ entity: "", subject }} />} sub={<code>{subject}</code>} close={close}>
+    <Beside title={<Holder of={{ entity: "", subject }} />} sub={<><code>{subject}</code>{customer && <> at <Holder of={{ entity: customer }} /></>}</>} close={close}>
       <Loading of={data} error={error} rows={4} />
       {data && !found && <Note>No recent calls.</Note>}
       {found && (
         <>
-          <Text size="sm">Last seen {date(found.last_seen, "UTC")}. <To page="ledger" q={{ entity: d.under, ...(d.subject === "member" ? { member: value } : { subject }) }}>View calls</To></Text>
-          <Group><ChangeLimit of={{ name: value, entity: d.under ?? account, budgets: found.balances }} /></Group>
+          <Text size="sm">Last seen {date(found.last_seen, "UTC")}. <To page="ledger" q={{ entity, ...(d.subject === "member" ? { member: value } : { subject }) }}>View calls</To></Text>
+          <Group><ChangeLimit of={{ name: value, entity, budgets: found.balances }} /></Group>
           {found.balances.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
           {may && <Group><Button variant="light" color="red" onClick={() => setForgetting(true)}>Forget</Button></Group>}
         </>
       )}
       {forgetting && (
         <Confirm title={`Forget ${value}?`} action="Forget" close={() => setForgetting(false)} then={close}
-          same={{ cli: `default forget ${quote(account)} ${quote(d.id!)} ${lastArgument(value)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}/subjects?${new URLSearchParams({ value }).toString()}` } }}>
+          same={{ cli: `default forget ${quote(account)} ${quote(d.id!)} ${customer ? `--customer ${quote(customer)} ` : ""}${lastArgument(value)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}/subjects?${new URLSearchParams(customer ? { value, customer } : { value }).toString()}` } }}>
           Its budgets, including any custom limits, are deleted, so <b>its next call starts with a full budget</b>. The ledger keeps its calls.
         </Confirm>
       )}
