@@ -177,17 +177,26 @@ func (v *View) Inherits(entity string, d *schema.Default) bool {
 }
 
 // CustomersWithValues returns the customers that inherit a default and have values of its tag, ascending.
-func (v *View) CustomersWithValues(d *schema.Default) (customers []string) {
+func (v *View) CustomersWithValues(d *schema.Default) []string {
+	return v.CustomersWithValuesIn(d, d.Under)
+}
+
+// CustomersWithValuesIn is CustomersWithValues for one subtree, and reads no other customer. "" is the whole account.
+func (v *View) CustomersWithValuesIn(d *schema.Default, subtree string) (customers []string) {
 	tn := v.s.accounts[d.Account]
 	if tn == nil || !v.s.hasCustomersApart(tn) || !isInheritable(d.Subject) {
 		return nil
 	}
+	if subtree == "" || tn.within(d.Under, subtree) {
+		subtree = d.Under
+	}
 	add := func(m *treeNode) {
-		if m.Type == TypeCustomer && slices.Contains(tn.poolNames[m.ID], d.Subject) && tn.isAbove(d.Under, m) {
+		hasValues := m.Type == TypeCustomer && slices.Contains(tn.poolNames[m.ID], d.Subject)
+		if hasValues && tn.isAbove(d.Under, m) && tn.within(m.ID, subtree) {
 			customers = append(customers, m.ID)
 		}
 	}
-	if part, isSmall := v.smallPart(tn, PartAt(d.Under)); isSmall {
+	if part, isSmall := v.smallPart(tn, PartAt(subtree)); isSmall {
 		for _, m := range part {
 			add(m)
 		}

@@ -22,7 +22,7 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 		found := []schema.Spender{{Entity: in.Account, Subject: schema.SubjectProvider + ":"}} // providers have budgets without a default
 		for _, d := range v.DefaultsNear(in.Account, fsm.PartAt(in.Subtree)) {
 			if d.Subject != "" {
-				for _, place := range append(v.CustomersWithValues(d), d.Under) {
+				for _, place := range append(v.CustomersWithValuesIn(d, in.Subtree), d.Under) {
 					found = append(found, schema.Spender{Entity: place, Subject: d.Subject + ":"})
 				}
 			}

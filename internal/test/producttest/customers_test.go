@@ -194,6 +194,7 @@ func TestAQuestionAboutOneCustomerReadsThatCustomer(t *testing.T) {
 func TestALimitIsAnnouncedBeforeItIsReached(t *testing.T) {
 	eachSeed(t, 1, func(t *testing.T, dice *rand.Rand) {
 		s, most := newShop(t, dice), 5*(2+dice.IntN(5))
+		users := 1 // the customer comes with one
 		setMax := func(n int) {
 			s.do("PUT "+shopPath+"/defaults/users", object{"subject": "user", "max": n, "budgets": []object{{"capability": "usd", "limit": 1e9, "cadence": "month"}}})
 		}
@@ -204,27 +205,36 @@ func TestALimitIsAnnouncedBeforeItIsReached(t *testing.T) {
 				told = append(told, a.Event)
 			}
 			if near := must(s.root.Capacity(t.Context())).Limits; len(near) != limits || !slices.Equal(told, events) {
-				t.Fatalf("at %d of %d subjects: the limits %+v and the alerts %v, want %d and %v", len(s.Customers), most, near, told, limits, events)
+				t.Fatalf("at %d of %d subjects: the limits %+v and the alerts %v, want %d and %v", users, most, near, told, limits, events)
 			}
+		}
+		grow := func(n int) { // within one customer, because each has the maximum for itself
+			for ; users < n; users++ {
+				e := s.Event(&s.Customers[0], s.dice, time.Now())
+				e.ID, e.Model, e.Subjects = fmt.Sprint("user-", users), "small", client.Subjects{"user": fmt.Sprint(users)}
+				s.expect(httpCall{plane: dataPlane, method: "POST", target: "/v1/ingest", body: object{"events": []client.Event{e}}})
+			}
+			time.Sleep(20 * time.Second)
 		}
 		weekLater := func() {
 			s.restartAt(time.Now().Add(7*oneDay), true)
 			time.Sleep(20 * time.Second)
 		}
 		setMax(most)
-		s.grow(most*4/5 - 1)
+		s.grow(1)
+		grow(most*4/5 - 1)
 		want(0)
-		s.grow(most * 4 / 5)
+		grow(most * 4 / 5)
 		want(1, "capacity.low")
-		s.grow(most - 1)
+		grow(most - 1)
 		want(1, "capacity.low")
-		s.grow(most)
+		grow(most)
 		want(1, "capacity.full", "capacity.low")
 		weekLater()
 		want(1, "capacity.full", "capacity.full", "capacity.low")
 		setMax(2 * most)
 		want(0, "capacity.full", "capacity.full", "capacity.low")
-		s.grow(2 * most)
+		grow(2 * most)
 		want(1, "capacity.full", "capacity.full", "capacity.full", "capacity.low")
 	})
 }

@@ -306,6 +306,7 @@ func (x *sightRun) hiddenFrom(a asker, r *route) map[string]string {
 		}
 	}
 	if !a.seesCosts {
+		hidden[x.inherited] = "an inherited limit in dollars"
 		hidden[x.provider] = "the provider"
 		hidden[client.SubjectProvider] = "the providers' tag"
 	}

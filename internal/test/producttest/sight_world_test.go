@@ -59,6 +59,8 @@ type markedWorld struct {
 	provider string // the id of a shared provider
 	guest    string // a member of otherTeam who also has a role in team
 	guestID  string
+	// inherited begins the limit of the account's default for end users, which is each customer's own limit, too.
+	inherited string
 }
 
 func (w *markedWorld) word() string {
@@ -191,6 +193,10 @@ func (w *markedWorld) plant(p *markedPart) {
 	w.put("/policies/"+p.ids["policies"], object{"budgets": budgets})
 	w.put("/policies/"+p.ids["policies"]+"/bindings", object{"entities": []string{p.id}})
 	w.put("/channels/"+p.ids["channels"], object{"type": "webhook", "entity": p.id, "url": "https://" + p.secret + ".invalid/x"})
+	if p == w.root {
+		w.inherited = w.digits()
+		budgets = []object{{"capability": capability, "limit": limitOf(w.inherited), "cadence": "week"}}
+	}
 	w.put("/defaults/"+p.ids["defaults"], object{"under": p.id, "subject": "end_user", "budgets": budgets})
 	if p.kind == "team" {
 		p.ids["members"], _ = w.join(p.email(), "member", p.id)

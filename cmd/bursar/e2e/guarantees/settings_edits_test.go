@@ -71,7 +71,7 @@ func TestRaisesAndCreditsFindABudgetByWhoHasIt(t *testing.T) {
 		fails          bool
 	}{
 		{command: "budget set ACCOUNT shop usd 20 --every day"},
-		{command: "raise create ACCOUNT shop 5", shows: `"shop" has 2 budgets. Choose one with --metric or --period`, fails: true},
+		{command: "raise create ACCOUNT shop 5", shows: `"shop" has 2 budgets. Choose one with --metric, --period or --customer`, fails: true},
 		{command: "raise create ACCOUNT shop 5.25 --period day"},
 		{command: "raise list ACCOUNT shop --metric usd", shows: "5.25"},
 		{command: "credit grant ACCOUNT shop 70 --id pack", shows: "70"}, // only one of them never resets
