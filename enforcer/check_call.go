@@ -57,14 +57,15 @@ type Call struct {
 	growth *growth  // the call is one that goes on and needs more; nil: it begins
 	stands bool     // its reservation does
 
-	gathers  bool   // its settlement may wait; see reservation_gathered.go
-	headroom int64  // see check_headroom.go
-	padding  int64  // of its output; see check_output_limit.go
-	limited  bool   // its budgets have reserved its output limit, with or without padding
-	lapsed   bool   // its reservation has expired, and waits for its event on expiry
-	asked    bool   // nobody makes the call: see Ask
-	needed   needed // so far
-	probe    bool   // it leaves out values of subjects that have no place yet; see tryWithoutPlace
+	gathers  bool       // its settlement may wait; see reservation_gathered.go
+	list     *CheckList // in which it has come; may be nil
+	headroom int64      // see check_headroom.go
+	padding  int64      // of its output; see check_output_limit.go
+	limited  bool       // its budgets have reserved its output limit, with or without padding
+	lapsed   bool       // its reservation has expired, and waits for its event on expiry
+	asked    bool       // nobody makes the call: see Ask
+	needed   needed     // so far
+	probe    bool       // it leaves out values of subjects that have no place yet; see tryWithoutPlace
 
 	lastReport uint64 // the node's latest report on rate limits when the call came to them
 

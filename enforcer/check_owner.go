@@ -158,4 +158,7 @@ func (c *Call) onlyAsks() bool {
 
 // AmongMany notes that a check has come in a list. If it only asks about a provider's model, a gateway is listing the
 // models that a key may use. A policy that refuses one has refused no call.
-func (c *Call) AmongMany() { c.asked = len(c.Provider) > 0 && c.onlyAsks() }
+func (c *Call) AmongMany(list *CheckList) {
+	c.asked = len(c.Provider) > 0 && c.onlyAsks()
+	c.list = list
+}

@@ -48,7 +48,7 @@ func (e *Enforcer) reserve(c *Call, d *Decision, sc *scratch, ap *accountPlans, 
 	}) {
 		return ErrOverloaded
 	}
-	return e.announce(&rec, d)
+	return e.announce(&rec, d, c.list)
 }
 
 // record returns the reservation of a call. It points into sc.
@@ -75,8 +75,15 @@ func (sc *scratch) keepCaller(e *Enforcer, c *Call, at int64) {
 
 // announce journals a reservation that the table has, and names it in the decision. If that fails, the
 // reservation ends like any other: it may be on its way into the log already.
-func (e *Enforcer) announce(rec *journal.Reservation, d *Decision) error {
-	if err := e.journal.Reserve(rec); err != nil {
+// With a list, the record is written by EndList.
+func (e *Enforcer) announce(rec *journal.Reservation, d *Decision, list *CheckList) error {
+	var err error
+	if list == nil {
+		err = e.journal.Reserve(rec)
+	} else {
+		err = e.journal.Add(&list.records, rec)
+	}
+	if err != nil {
 		e.table.with(rec.ID, func(sh *tableShard, r *reservation, _ *ending) {
 			if r != nil {
 				r.ties = r.ties[:0] // the check returns them
@@ -90,6 +97,18 @@ func (e *Enforcer) announce(rec *journal.Reservation, d *Decision) error {
 	}
 	d.ReservationN = len(rec.ID.AppendText(d.Reservation[:0]))
 	d.ExpiresAt = rec.Expires
+	return nil
+}
+
+// CheckList lets the checks of one request share a write to the journal; see Call.AmongMany. The zero value is empty.
+type CheckList struct{ records journal.List }
+
+// EndList journals the reservations of a list's checks, and empties the list. Call it before any of those checks is
+// answered. After an error the caller must undo the reservations. Errors: ErrUnavailable.
+func (e *Enforcer) EndList(list *CheckList) error {
+	if err := e.journal.Commit(&list.records); err != nil {
+		return fmt.Errorf("%w: journal: %w", ErrUnavailable, err)
+	}
 	return nil
 }
 

@@ -219,7 +219,7 @@ func (e *Enforcer) makeRow(ctx context.Context, c *Call, d *Decision, sc *scratc
 	if !live {
 		return 0, errUndecided
 	}
-	return index, e.announce(&rec, d)
+	return index, e.announce(&rec, d, nil)
 }
 
 // row returns the row of a reservation as the replica has it, or nil.

@@ -20,5 +20,5 @@
 //	restore.go    reading it at a start                        compact.go    dropping what has ended
 //	forgot.go     what a crash of the machine leaves to do     kernel.go     how such a crash is noticed
 //	format.go     files of a newer program                     sync.go       making records durable
-//	scrub.go      removing the bytes of what has ended
+//	scrub.go      removing the bytes of what has ended    list.go  one write for a list of checks
 package journal
