@@ -3,8 +3,6 @@ package enforcer
 import (
 	"fmt"
 	"slices"
-
-	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // A caller that asks for a quorum is answered once its events are in the log. The outbox would add a sync and nothing
@@ -30,15 +28,8 @@ func (e *Enforcer) maySkipOutbox() bool {
 
 // queueUnwritten is store without the write. The shipments are of one batch, and none of them is undrawn.
 func (s *shipper) queueUnwritten(shipments []*shipment) {
-	for together := range slices.Chunk(shipments, maxRecordEvents) { // the sizes bound parts and the backlog
-		events := make([]*schema.Event, len(together))
-		for i, sh := range together {
-			events[i] = sh.ev
-		}
-		size := schema.BlockBytes(events) / len(together)
-		for _, sh := range together {
-			sh.size = size
-		}
+	for _, sh := range shipments {
+		sh.size = sh.ev.EstimatedBytes() // the sizes bound parts and the backlog
 	}
 	shipments[0].batch.unwritten = &unwrittenEvents{shipments: shipments}
 	s.enqueue(shipments)

@@ -78,9 +78,18 @@ func AppendEvents(b []byte, events []*Event) []byte {
 	return b
 }
 
-// BlockBytes returns the size in bytes of the block that AppendEvents would write for the events.
-func BlockBytes(events []*Event) (n int) {
-	packBlock(events, func(block []byte) { n = len(block) })
+// EstimatedBytes returns roughly how many bytes the event takes in a block, without packing the event. The estimate
+// counts each text that a sender chooses in full, so it is never far too low.
+func (e *Event) EstimatedBytes() int {
+	const fixedBytes, numberBytes, partBytes = 64, 5, 96
+	n := fixedBytes + len(e.ID) + len(e.Reservation) + len(e.Member) + len(e.Model) + len(e.Subjects)
+	n += numberBytes*(len(e.Chain)+len(e.Usage)+len(e.Charges)) + partBytes*len(e.Parts())
+	for _, entity := range e.Entities {
+		n += len(entity)
+	}
+	for name, value := range e.Metadata {
+		n += len(name) + len(value)
+	}
 	return n
 }
 
