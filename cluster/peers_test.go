@@ -98,7 +98,7 @@ func TestReconcileCommitsAndAnswersWithGrantsFromAnyNode(t *testing.T) {
 		r.startAll()
 		key := r.leased(1_000_000)
 		// Virtual time passes only when every goroutine waits. So all parts have arrived before this disk is done with the first.
-		r.leader().stores.hook.Store(func(int) { time.Sleep(batchWindow / 2) })
+		r.leader().stores.hook.Store(func(int) { time.Sleep(time.Millisecond) })
 		var wg sync.WaitGroup
 		var mu sync.Mutex
 		entries := map[uint64]int{} // parts by index

@@ -50,6 +50,7 @@
 //	  ingest_late.go                      an event that comes after its event on expiry
 //	outbox*.go        accepted events on disk, and their way into the log
 //	  outbox_format.go                    the versions of a record
+//	  outbox_round.go                     how callers come to share a part
 //	  outbox_stall.go                     events that the leader does not take
 //	  outbox_handover.go                  those of a node that was removed
 //	lease*.go         the node's account of each budget; package room has its numbers

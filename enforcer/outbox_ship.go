@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/gather"
 )
 
 // shipper carries accepted events from this node's disk into the log. An event passes these states:
@@ -51,6 +52,7 @@ type shipper struct {
 	intake   intake        // decides how many may wait
 	undrawn  []*shipment   // to draw and then queue, oldest first
 	queue    []*shipment   // to send, oldest first
+	round    partRound     // decides when the queue is sent
 	flight   []sending     // by time of sending
 	settled  []*shipment   // seen applied, not yet announced; see complete
 	late     []*shipment   // acknowledged, and refused perhaps for an event on expiry; see ingest_late.go
@@ -88,6 +90,7 @@ type shipment struct {
 	drawn   bool            // its charges are drawn, but the disk still has it undrawn
 	pending []pendingCharge // what the slots count for it
 
+	part      *sentPart // in which it was sent last
 	sends     int
 	passes    int       // how often a leader has committed it, and the replica has not shown it
 	parked    bool      // see outbox_ship_run.go
@@ -132,7 +135,6 @@ const (
 	maxPartEvents   = 256       // in one part
 	maxPartBytes    = 128 << 10 // encoded size of the events of one part; a single event may be larger
 	maxPartsSent    = 8         // parts in flight
-	shipGather      = 1 * time.Millisecond
 	resendAfter     = 500 * time.Millisecond
 	shipTick        = 100 * time.Millisecond // between looks at what to resend and what to remove from the outbox
 	partTimeout     = 2 * time.Second
@@ -175,6 +177,7 @@ func openShipper(c shipConfig) (*shipper, error) {
 		events: make(map[eventKey]*shipment), idle: make(chan struct{}),
 		wake: make(chan struct{}, 1), wakeEarly: make(chan struct{}, 1), wakeLate: make(chan struct{}, 1), slots: make(chan struct{}, maxPartsSent),
 	}
+	s.round.Window = gather.NodeWindow
 	now := time.Now()
 	// An id is claimed again only when its event is done. So of several with one id, the last counts.
 	last := make(map[eventKey]int, len(entries))
@@ -255,8 +258,11 @@ func (s *shipper) store(shipments []*shipment) error {
 	return nil
 }
 
+// enqueue queues the events of one caller. It wakes run if they are the first to wait, or if the queue is due.
 func (s *shipper) enqueue(shipments []*shipment) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := len(s.queue)
 	for _, sh := range shipments {
 		sh.stored = true
 		s.bytes += int64(sh.size)
@@ -267,8 +273,14 @@ func (s *shipper) enqueue(shipments []*shipment) {
 			s.queue = append(s.queue, sh)
 		}
 	}
-	s.mu.Unlock()
-	s.kick()
+	if len(s.queue) == before {
+		return
+	}
+	s.round.queued++
+	s.round.unanswered++
+	if before == 0 || s.gathering(time.Now()) <= 0 {
+		s.kick()
+	}
 }
 
 // watch returns a channel that is closed once all shipments are done, except those that are parked.
@@ -348,6 +360,7 @@ func (s *shipper) announceSettled(now time.Time) (unheard []*shipment) {
 		if !sh.parked {
 			s.intake.waited(now, sh.taken)
 		}
+		s.endPart(sh.part, now)
 		s.announce(sh)
 	}
 	if len(s.settled) > 0 {

@@ -11,14 +11,13 @@ import (
 )
 
 // run sends queued events until ctx ends, and returns when no part is in flight.
-//
-// If no part is in flight, it sends at once. Otherwise it gathers events for shipGather, because
-// the leader gathers too, and each part costs a message.
 func (s *shipper) run(ctx context.Context) {
 	var parts sync.WaitGroup
 	defer parts.Wait()
 	parts.Go(func() { s.runEarly(ctx) })
 	diskDue := time.Now()
+	window := time.NewTimer(0)
+	defer window.Stop()
 	for next := pause.Tick(shipTick); ; {
 		select {
 		case <-ctx.Done():
@@ -36,19 +35,22 @@ func (s *shipper) run(ctx context.Context) {
 				s.log.Error("outbox cannot be swept", "err", err)
 			}
 		case <-s.wake:
+		case <-window.C:
 		}
 		if !s.begun() || !s.backoff.over(time.Now()) {
 			continue // the next tick tries again
 		}
-		if len(s.slots) > 0 && !pause.For(ctx, shipGather) {
-			return
+		if wait := s.untilDue(time.Now()); wait > 0 {
+			window.Reset(wait)
+			continue
 		}
+		window.Stop()
 		for s.send(ctx, &parts) {
 		}
 	}
 }
 
-// send sends one part if something is queued and a slot is free. It reports whether it did.
+// send sends one part if something is queued and a slot is free. It reports whether it has left events in the queue.
 func (s *shipper) send(ctx context.Context, parts *sync.WaitGroup) bool {
 	select {
 	case s.slots <- struct{}{}:
@@ -56,7 +58,7 @@ func (s *shipper) send(ctx context.Context, parts *sync.WaitGroup) bool {
 		return false // the next part that comes back kicks
 	}
 	at := time.Now()
-	batch := s.take(at)
+	batch, sent, hasMore := s.take(at)
 	if len(batch) == 0 {
 		<-s.slots
 		return false
@@ -68,8 +70,7 @@ func (s *shipper) send(ctx context.Context, parts *sync.WaitGroup) bool {
 		part.Fenced = part.Fenced || sh.batch != nil && sh.batch.unwritten != nil
 	}
 	parts.Go(func() {
-		defer s.kick()
-		defer func() { <-s.slots }()
+		defer s.answered(sent)
 		ctx, cancel := context.WithTimeout(ctx, forEntry(s.peers, partTimeout))
 		defer cancel()
 		reply, err := s.peers.Reconcile(ctx, part)
@@ -87,14 +88,14 @@ func (s *shipper) send(ctx context.Context, parts *sync.WaitGroup) bool {
 			s.log.Debug("events sent with unknown outcome", "events", len(batch), "err", err)
 		}
 	})
-	return true
+	return hasMore
 }
 
-// take takes the events of one part off the queue and marks them as sent.
-func (s *shipper) take(now time.Time) []*shipment {
+// take takes the events of one part off the queue and marks them as sent. hasMore reports whether events are left.
+func (s *shipper) take(now time.Time) (batch []*shipment, sent *sentPart, hasMore bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	batch := make([]*shipment, 0, min(len(s.queue), maxPartEvents))
+	batch = make([]*shipment, 0, min(len(s.queue), maxPartEvents))
 	bytes, n := 0, 0
 	for _, sh := range s.queue {
 		if sh.done {
@@ -112,7 +113,15 @@ func (s *shipper) take(now time.Time) []*shipment {
 		s.flight = append(s.flight, sending{sh, now})
 	}
 	s.queue = dropFront(s.queue, n)
-	return batch
+	hasMore = len(s.queue) > 0
+	if len(batch) == 0 {
+		return nil, nil, false
+	}
+	sent = s.round.sent(!hasMore, now)
+	for _, sh := range batch {
+		sh.part = sent
+	}
+	return batch, sent, hasMore
 }
 
 // committed notes that a leader has the events in its log, at index.

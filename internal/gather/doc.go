@@ -1,4 +1,6 @@
-// Package gather has the times for which a gateway may hold a settlement back, and for which a node therefore holds a
+// Package gather says how long events may wait for each other. Round is the rule of nodes and of the leader.
+//
+// Every and MaxAge are the times for which a gateway may hold a settlement back, and for which a node therefore holds a
 // refusal back. The data API states them, so they cannot change. Package client, which imports nothing
 // of ours, repeats them.
 //

@@ -31,6 +31,7 @@ var bugs = slices.Concat(
 	purgeBugs,
 	pruneBugs,
 	shortcutBugs,
+	roundBugs,
 	erasureBugs,
 	authorityBugs,
 	signInBugs,
