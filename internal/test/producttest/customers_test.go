@@ -32,6 +32,9 @@ var readsOthers = map[string]int64{
 	`~/(ledger|statements/preview|uncertain|unattributed|assignments/{id}/overspend)\?`:         1,
 	`~/usage.*(entity_type=|=subject:user (by entity|with its token)|=\S+ by (member|subject))`: 1,
 
+	// Each customer has its own values of a tag. Without a customer, a prefix asks about all of them.
+	`~/defaults/{id}/subjects\? by prefix`: 3,
+
 	// No stored sum has the subjects of one entity, so their names come from its lines, too.
 	`~/usage/subjects\? (by entity|with its token)`:              1,
 	`~/choices/groupings\? (by entity|by member|with its token)`: 1,
@@ -93,6 +96,7 @@ func (s *shop) grow(customers int) {
 func (s *shop) questionsAbout(c company.Customer) map[string]httpCall {
 	filters := map[string]string{
 		"entity": c.ID, "subtree": c.ID, "target": c.ID, "member": c.ID, "prefix": c.ID, "key": c.KeyID, "subject": "user:" + c.ID, "event_id": c.ID + "-0",
+		"customer": c.ID,
 	}
 	own := strings.NewReplacer("entities/{id}", "entities/"+c.ID, "keys/{id}", "keys/"+c.KeyID, "assignments/{id}", "assignments/"+c.Budget, "{grant}", "allowance")
 	shared := strings.NewReplacer("{account}", s.Account, "policies/{id}", "policies/"+c.Plan, "defaults/{id}", "defaults/users")
