@@ -52,7 +52,8 @@
 //	gateway*.go      what one gateway adds to calls of fixed shapes
 //	compare.go       Bursar and others in alternating rounds; store.go: what the others can do; compare_report.go: ratios with their spread;
 //	                 compare_books.go: whether the ledger equals the load
-//	event_cost.go    the CPU time of an acknowledged event, in Bursar and in the others
+//	call_cost.go     the CPU time or the latency of a whole call, in Bursar and in the others; call_workload.go: the calls and their account;
+//	                 call_cluster.go: sending them to Bursar; call_profile.go: the nodes' profiles; call_report.go: the tables
 //	loop.go          the open and the closed loop; pace*.go: starting calls on time
 //	latency.go       histograms
 //	account.go       making an account

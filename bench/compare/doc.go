@@ -7,12 +7,12 @@
 // ledger and, with appendfsync everysec, forgets a second; PostgreSQL keeps a line and balances on one
 // machine.
 //
-// `compare events` (events.go) closes that gap for recording: it measures the CPU time of an event against a Redis
-// with two replicas, ten counters and a ledger line (redis_replicated.go).
+// `compare events` (events.go) closes that gap: it measures the CPU time of an event or a whole call against a Redis
+// with two replicas (redis_replicated.go) that keeps reservations, two counters a level and a ledger (redis_calls.go).
 //
 // Servers are used at an address that is given, or started on loopback if they are installed
 // (servers.go; owner_*.go keeps PostgreSQL from running as root). main.go has the flags. The measuring
-// itself is bench.Comparison.
+// itself is bench.Comparison and bench.CallCost.
 //
 // It is a program of its own so that no driver of a database is linked into bursar.
 package main

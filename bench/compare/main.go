@@ -27,7 +27,7 @@ import (
 // cli is the command line: to compare, and what the comparison starts itself.
 type cli struct {
 	Compare compareCmd `cmd:"" default:"withargs" help:"Measure Bursar against a bare HTTP handler, Redis and PostgreSQL in one run."`
-	Events  eventsCmd  `cmd:"" help:"Measure the CPU time of an acknowledged event against Redis, alone and doing the same work."`
+	Events  eventsCmd  `cmd:"" help:"Measure the CPU time of an event or a whole call against replicated Redis, or latencies at a fixed rate."`
 	Floor   floorCmd   `cmd:"" hidden:"" help:"Answer every check alike."`
 }
 
@@ -59,9 +59,6 @@ type compareCmd struct {
 	Depth       int           `help:"Levels of the tree, the account's root being the first." default:"5"`
 	Batch       int           `help:"Events in one recording." default:"100"`
 	Output      string        `short:"o" help:"text or json." enum:"text,json" default:"text"`
-
-	nodeFlags []string // of the nodes that are started
-	nodePIDs  []int    // their processes
 }
 
 // Help implements kong's HelpProvider.
@@ -174,29 +171,35 @@ func (c *compareCmd) target(ctx context.Context, progress io.Writer, started *se
 
 // startCluster starts nodes of --bursar, or of the program that it builds.
 func (c *compareCmd) startCluster(ctx context.Context, progress io.Writer, started *servers) (*sandbox.Cluster, error) {
-	program := c.Bursar
-	if program == "" {
-		dir, err := os.MkdirTemp("", "bursar-bench-*")
-		if err != nil {
-			return nil, err
-		}
-		*started = append(*started, removed(dir))
-		fmt.Fprintln(progress, "building bursar")
-		program = filepath.Join(dir, "bursar")
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", program, "github.com/bursar-dev/bursar/cmd/bursar").CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("building bursar (run this inside the checkout, or name a program with --bursar): %w\n%s", err, out)
-		}
+	program, err := programOrBuild(ctx, c.Bursar, progress, started)
+	if err != nil {
+		return nil, err
 	}
 	fmt.Fprintf(progress, "starting nodes of Bursar: %d\n", c.Nodes)
-	cluster, err := sandbox.StartNodes(ctx, program, c.Nodes, c.nodeFlags...)
+	cluster, err := sandbox.StartNodes(ctx, program, c.Nodes)
 	if err != nil {
 		return nil, err
 	}
 	*started = append(*started, cluster)
-	for _, node := range cluster.Nodes {
-		c.nodePIDs = append(c.nodePIDs, node.PID())
-	}
 	return cluster, nil
+}
+
+// programOrBuild returns the program that was named, or else builds this checkout's.
+func programOrBuild(ctx context.Context, named string, progress io.Writer, started *servers) (string, error) {
+	if named != "" {
+		return named, nil
+	}
+	dir, err := os.MkdirTemp("", "bursar-bench-*")
+	if err != nil {
+		return "", err
+	}
+	*started = append(*started, removed(dir))
+	fmt.Fprintln(progress, "building bursar")
+	program := filepath.Join(dir, "bursar")
+	if out, err := exec.CommandContext(ctx, "go", "build", "-o", program, "github.com/bursar-dev/bursar/cmd/bursar").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("building bursar (run this inside the checkout, or name a program with --bursar): %w\n%s", err, out)
+	}
+	return program, nil
 }
 
 // removed is a directory that closing removes.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -25,7 +26,7 @@ func TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing(t *testing.T) {
 		}
 	}
 	run := func(args ...string) (string, error) {
-		cmd := exec.Command(filepath.Join(programs, "compare"), append([]string{"--bursar", filepath.Join(programs, "bursar")}, args...)...)
+		cmd := exec.Command(filepath.Join(programs, "compare"), append(args, "--bursar", filepath.Join(programs, "bursar"))...)
 		cmd.Env = []string{"PATH=" + t.TempDir(), "TMPDIR=" + temporary}
 		out, err := cmd.CombinedOutput()
 		return string(out), err
@@ -37,6 +38,17 @@ func TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing(t *testing.T) {
 	for _, want := range []string{"Bursar check + reserve", "the floor", "Bursar ingest", "old Bursar ingest", "old Bursar accepted", "NOT MEASURED: redis-server is not installed", "NOT MEASURED: initdb is not installed"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
+		}
+	}
+	if runtime.GOOS == "linux" {
+		profiles := t.TempDir()
+		out, err := run("events", "--workloads", suite.Size("plans", "events,calls,single,plans"), suite.Size("--no-sealing", "--no-sealing=false"),
+			"--rounds", "1", "--each", "1s", "--warm-up", "0s", "--entities", "20", "--profiles", profiles)
+		if err != nil || !strings.Contains(out, "plans: batches of 16") || !strings.Contains(out, "NOT MEASURED: redis-server") {
+			t.Errorf("events: %v\n%s", err, out)
+		}
+		if _, err := os.Stat(filepath.Join(profiles, "plans-bursar-node3.pprof")); err != nil {
+			t.Error(err)
 		}
 	}
 	if left, err := os.ReadDir(temporary); err != nil || len(left) != 0 {

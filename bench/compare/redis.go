@@ -35,21 +35,22 @@ type Redis struct {
 	fsync  string
 	prefix string
 	chains [][]string // keys
-
-	replicated bool // Record waits until a replica has synced the events, too
-	ledger     bool // Record runs ledgerScript
 }
 
 const redisTimeout = 10 * time.Second
 
-// openRedis connects to a server by its URL (redis://host:port). Keys begin with prefix.
-func openRedis(ctx context.Context, url, prefix string, connections int) (*Redis, error) {
-	r := &Redis{prefix: prefix, pool: &redis.Pool{
+func newRedisPool(url string, connections int) *redis.Pool {
+	return &redis.Pool{
 		MaxIdle: connections, MaxActive: connections, Wait: true,
 		DialContext: func(ctx context.Context) (redis.Conn, error) {
 			return redis.DialURLContext(ctx, url, redis.DialReadTimeout(redisTimeout), redis.DialWriteTimeout(redisTimeout))
 		},
-	}}
+	}
+}
+
+// openRedis connects to a server by its URL (redis://host:port). Keys begin with prefix.
+func openRedis(ctx context.Context, url, prefix string, connections int) (*Redis, error) {
+	r := &Redis{prefix: prefix, pool: newRedisPool(url, connections)}
 	conn, err := r.pool.GetContext(ctx)
 	if err != nil {
 		return nil, err
@@ -60,7 +61,7 @@ func openRedis(ctx context.Context, url, prefix string, connections int) (*Redis
 	} else if r.fsync = "AOF " + config["appendfsync"]; config["appendonly"] != "yes" {
 		r.fsync = "no AOF"
 	}
-	return r, errors.Join(chargeScript.Load(conn), recordScript.Load(conn), ledgerScript.Load(conn))
+	return r, errors.Join(chargeScript.Load(conn), recordScript.Load(conn))
 }
 
 // pingRedis succeeds once a server answers commands.
@@ -75,16 +76,7 @@ func pingRedis(ctx context.Context, url string) error {
 }
 
 // Name implements bench.Store.
-func (r *Redis) Name() string {
-	name := "Redis Lua, " + r.fsync
-	if r.replicated {
-		name += ", two replicas"
-	}
-	if r.ledger {
-		name += ", ten counters, a ledger line"
-	}
-	return name
-}
+func (r *Redis) Name() string { return "Redis Lua, " + r.fsync }
 
 // Setup implements bench.Store.
 func (r *Redis) Setup(ctx context.Context, t bench.StoreBudgets) error {
@@ -131,16 +123,7 @@ func (r *Redis) Record(ctx context.Context, events []bench.StoreEvent) error {
 	}
 	defer conn.Close()
 	for _, e := range events {
-		script, keys := recordScript, []string{r.prefix + "event:" + e.ID}
-		if r.ledger {
-			script, keys = ledgerScript, append(keys, r.prefix+ledgerKey)
-		}
-		if err := script.SendHash(conn, r.args(keys, e)...); err != nil {
-			return err
-		}
-	}
-	if r.replicated {
-		if err := conn.Send("WAITAOF", 1, 1, replicaWait.Milliseconds()); err != nil {
+		if err := recordScript.SendHash(conn, r.args([]string{r.prefix + "event:" + e.ID}, e)...); err != nil {
 			return err
 		}
 	}
@@ -152,9 +135,6 @@ func (r *Redis) Record(ctx context.Context, events []bench.StoreEvent) error {
 		if err, failed := reply.(redis.Error); failed {
 			return err
 		}
-	}
-	if r.replicated {
-		return synced(replies[len(replies)-1], 1)
 	}
 	return nil
 }

@@ -9,29 +9,18 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// ledgerScript does for an event what Bursar does, but for the hash chain and the sums by hour. KEYS[1] remembers its
-// id, KEYS[2] is the ledger, and each of the others has a counter of tokens and one of requests.
-var ledgerScript = redis.NewScript(-1, `
-if not redis.call('SET', KEYS[1], 1, 'NX', 'EX', 86400) then return 0 end
-for i = 3, #KEYS do
-  redis.call('HINCRBY', KEYS[i], 'used', ARGV[1])
-  redis.call('HINCRBY', KEYS[i], 'requests', 1)
-end
-redis.call('XADD', KEYS[2], '*', 'id', KEYS[1], 'entity', KEYS[3], 'tokens', ARGV[1], 'requests', 1)
-return 1`)
-
 const (
-	ledgerKey   = "ledger"
-	replicas    = 2
-	replicaWait = redisTimeout - time.Second
+	maxRedisConnections = 512
+	replicas            = 2
+	replicaWait         = redisTimeout - time.Second
 )
 
 // startRedisServers starts a primary and its replicas, all with appendfsync always. It returns the primary's URL once
-// the replicas follow it.
-func startRedisServers(ctx context.Context, started *servers, replicas int) (url string, pids []int, err error) {
+// the replicas follow it. No server rewrites its AOF, since the forked process would run into another system's round.
+func startRedisServers(ctx context.Context, started *servers) (url string, pids []int, err error) {
 	flags := []string{"--repl-diskless-sync-delay", "0"}
 	for i := range 1 + replicas {
-		s, err := startRedis(ctx, "always", flags...)
+		s, err := startRedis(ctx, "always", append(flags, "--auto-aof-rewrite-percentage", "0")...)
 		if err != nil {
 			return "", nil, err
 		}
@@ -40,9 +29,6 @@ func startRedisServers(ctx context.Context, started *servers, replicas int) (url
 			host, port, _ := net.SplitHostPort(s.Addr) // the sandbox made it
 			url, flags = s.URL, []string{"--replicaof", host, port}
 		}
-	}
-	if replicas == 0 {
-		return url, pids, nil
 	}
 	conn, err := redis.DialURLContext(ctx, url)
 	if err != nil {

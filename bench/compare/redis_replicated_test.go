@@ -5,41 +5,38 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gomodule/redigo/redis"
-
 	"github.com/bursar-dev/bursar/bench"
 )
 
-func TestReplicatedRedisWritesBothCountersAndALineOnce(t *testing.T) {
+func TestReplicatedRedisReservesUpToTheLimitAndSettlesOnce(t *testing.T) {
 	var started servers
 	defer func() {
 		if err := started.close(); err != nil {
 			t.Error(err)
 		}
 	}()
-	url, pids, err := startRedisServers(t.Context(), &started, replicas)
+	chains := [][]string{{"alice", bench.CostedAccount}, {"bob", bench.CostedAccount}}
+	system, err := startCostedRedis(t.Context(), &started, bench.StoreBudgets{Chains: chains, Limit: 2 * bench.CostedReserve})
 	if errors.Is(err, errNotInstalled) || err != nil && strings.Contains(err.Error(), "unknown command") {
 		t.Skip(err)
 	}
-	if err != nil || len(pids) != 3 {
-		t.Fatalf("%d servers, %v", len(pids), err)
-	}
-	r, err := openRedis(t.Context(), url, "test:", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.pool.Close()
-	r.replicated, r.ledger = true, true
-	batch := []bench.StoreEvent{{ID: "1", Amount: 70}, {ID: "2", Caller: 1, Amount: 70}}
-	if err := errors.Join(r.Setup(t.Context(), small), r.Record(t.Context(), batch), r.Record(t.Context(), batch)); err != nil {
+	ctx, server := t.Context(), system.Server
+	calls := []bench.CostedCall{{ID: "1", Used: 70}, {ID: "2", Caller: 1, Used: 30}, {ID: "unreserved", Used: 5}}
+	if err := server.Reserve(ctx, 0, calls[:2]); err != nil {
 		t.Fatal(err)
 	}
-	conn := r.pool.Get()
-	defer conn.Close()
-	root, err := redis.Int64Map(conn.Do("HGETALL", "test:root"))
-	lines, linesErr := redis.Int(conn.Do("XLEN", "test:"+ledgerKey))
-	if err := errors.Join(err, linesErr); err != nil || root["used"] != 140 || root["requests"] != 2 || lines != 2 {
-		t.Errorf("the root has %v and the ledger %d lines, %v; want 140 tokens, 2 requests and 2 lines", root, lines, err)
+	if err := server.Reserve(ctx, 0, []bench.CostedCall{{ID: "3"}}); err == nil {
+		t.Error("a third call was reserved under a limit for two")
+	}
+	if err := errors.Join(server.Settle(ctx, 0, calls), server.Settle(ctx, 0, calls)); err != nil {
+		t.Fatal(err)
+	}
+	want := bench.Tally{Lines: 3, Requests: 3, Amount: 105}
+	if got, err := server.Tally(ctx); err != nil || got != want || len(system.PIDs) != 3 {
+		t.Errorf("%d servers have counted %+v, %v; want 3 and %+v", len(system.PIDs), got, err, want)
 	}
 }
 

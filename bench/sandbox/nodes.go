@@ -24,6 +24,7 @@ type Cluster struct {
 	Endpoints []string // of the data planes
 	Admins    []string // of the control planes
 	Gateways  []string // of the gateways, after InitNodes
+	Profilers []string // of pprof, after StartProfiledNodes
 	Token     string   // the root token
 
 	bursar        string
@@ -31,6 +32,7 @@ type Cluster struct {
 	settings      string // the directory that `bursar init` has written; empty: none
 	joined        int
 	roundTrip     time.Duration
+	isProfiled    bool
 }
 
 // Join starts one more node, and returns it once it decides calls, with its name and the URL of its control plane.
@@ -70,6 +72,12 @@ func StartNodes(ctx context.Context, bursar string, nodes int, flags ...string) 
 // StartFarNodes is StartNodes with a time added to each round trip between two nodes. Gossip is not delayed.
 func StartFarNodes(ctx context.Context, bursar string, nodes int, roundTrip time.Duration, flags ...string) (*Cluster, error) {
 	c := &Cluster{bursar: bursar, flags: flags, roundTrip: roundTrip}
+	return c.start(ctx, nodes)
+}
+
+// StartProfiledNodes is StartNodes with pprof on each node.
+func StartProfiledNodes(ctx context.Context, bursar string, nodes int, flags ...string) (*Cluster, error) {
+	c := &Cluster{bursar: bursar, flags: flags, isProfiled: true}
 	return c.start(ctx, nodes)
 }
 
@@ -119,6 +127,9 @@ func (c *Cluster) start(ctx context.Context, nodes int) (*Cluster, error) {
 		if c.settings != "" {
 			c.Gateways = append(c.Gateways, "http://"+r.server.gateway)
 		}
+		if c.isProfiled {
+			c.Profilers = append(c.Profilers, "http://"+r.server.profiler)
+		}
 	}
 	if failed != nil {
 		return nil, errors.Join(failed, c.Close())
@@ -145,6 +156,14 @@ func (c *Cluster) startNode(ctx context.Context, name, gossip string) (*Server, 
 		}
 		settings = []string{"--config", filepath.Join(c.settings, name+".yaml"), "--gateway-addr", gateway}
 	}
+	var profiler string
+	if c.isProfiled {
+		var err error
+		if profiler, err = FreeAddr(); err != nil {
+			return nil, "", err
+		}
+		settings = append(settings, "--pprof-addr", profiler)
+	}
 	var link net.Listener
 	if c.roundTrip > 0 {
 		var err error
@@ -165,6 +184,7 @@ func (c *Cluster) startNode(ctx context.Context, name, gossip string) (*Server, 
 	})
 	if err == nil {
 		server.link, server.gateway = link, gateway
+		server.profiler = profiler
 	} else if link != nil {
 		link.Close()
 	}

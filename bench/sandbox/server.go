@@ -38,7 +38,8 @@ type Server struct {
 	output *tail
 	link   net.Listener // by which other nodes reach it; nil: directly
 
-	gateway string // host:port of a node's gateway; empty: none
+	gateway  string // host:port of a node's gateway; empty: none
+	profiler string // host:port of a node's pprof; empty: none
 }
 
 // Start runs the program on what is in Dir and waits until it answers.
