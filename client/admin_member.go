@@ -69,12 +69,18 @@ type Member struct {
 	Person     string      `json:"person,omitempty" readOnly:"true" doc:"the id that the audit trail has for the member as an actor; absent until the invitation is accepted"`
 	Status     string      `json:"status,omitempty" enum:"invited,active,suspended" readOnly:"true"`
 	Roles      []HeldRole  `json:"roles" required:"false" nullable:"false" maxItems:"1000" doc:"those that the caller may see"`
-	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"the caller may not suspend, sign out or remove the member"`
+	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"the caller may not suspend, sign out or remove the member in the whole account"`
 	Invitation *Invitation `json:"invitation,omitempty" readOnly:"true" doc:"as long as it has not been accepted"`
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 
 	OutlastsRemoval bool `json:"outlasts_removal,omitempty" readOnly:"true" doc:"they have a role or other access that the caller may not take, so a removal by the caller takes only the caller's part"`
+
+	PartOnly bool `json:"part_only,omitempty" readOnly:"true" doc:"they also have a role that the caller does not manage, so the caller suspends them and revokes their keys only in the caller's part, and cannot sign them out or set their end date"`
+
+	SuspendedIn []string `json:"suspended_in,omitempty" readOnly:"true" doc:"the entities at and below which their roles and own keys are suspended, as far as the caller may see them"`
+
+	LimitsHidden bool `json:"limits_hidden,omitempty" readOnly:"true" doc:"they also have a role where the caller may not read spend, so the budgets that count their calls there are not shown"`
 
 	LedgerEmail string `json:"ledger_email,omitempty" readOnly:"true" doc:"after a change of address: the first one, which the ledger and budgets go on using"`
 
@@ -82,7 +88,7 @@ type Member struct {
 
 	Team string `json:"team,omitempty" readOnly:"true" doc:"the team or project whose limits and models the member has, or else the account. Only a move changes it. Absent if the caller may not read its members"`
 
-	ActiveKeys int `json:"active_keys,omitempty" readOnly:"true" doc:"how many of the member's own API keys work, without child keys; they stop when the member is suspended or removed"`
+	ActiveKeys int `json:"active_keys,omitempty" readOnly:"true" doc:"how many of the member's own API keys work in the caller's part, without child keys; they stop when the member is suspended or removed"`
 
 	LastSignInAt *time.Time `json:"last_sign_in_at,omitempty" readOnly:"true" doc:"absent if no sign-in is recorded, or the caller may not read the members of their team"`
 	SecondFactor string     `json:"second_factor,omitempty" enum:"none,totp,passkey,sso" readOnly:"true" doc:"what they need besides a password; a passkey counts only if the account requires 2FA or SSO. With sso, the identity provider decides"`
@@ -167,7 +173,7 @@ func (a *Admin) SetMemberEndDate(ctx context.Context, account, id string, at *ti
 }
 
 // SuspendMember shuts a member out of the account, until ResumeMember is called. When it returns, every
-// node refuses him.
+// node refuses him. If the member has PartOnly, only their roles and keys in the caller's part stop.
 func (a *Admin) SuspendMember(ctx context.Context, account, id string) (Member, error) {
 	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/suspend", repeatable, nil)
 }
@@ -178,6 +184,7 @@ func (a *Admin) ResumeMember(ctx context.Context, account, id string) (Member, e
 }
 
 // RevokeMemberKeys is SignOutMember, and also revokes all of the member's own keys. They stay a member.
+// If the member has PartOnly, it only revokes their keys in the caller's part.
 func (a *Admin) RevokeMemberKeys(ctx context.Context, account, id string) (Member, error) {
 	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/revoke-keys", repeatable, nil)
 }

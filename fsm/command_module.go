@@ -421,9 +421,12 @@ func (x *Txn) TrustEnded(account, trust, key string) {
 type OwnKeyStopper interface {
 	// RevokeOwnKeys revokes every key of which a member has a secret of their own.
 	RevokeOwnKeys(t *Txn, account, member string)
+	// RevokeOwnKeysAt revokes a member's own keys at some entities, and ends the logins and trusted tokens that spend there.
+	RevokeOwnKeysAt(t *Txn, account, member string, at func(entity string) bool)
 	// DisableOwnKeys disables a member's own keys at some entities.
 	DisableOwnKeys(t *Txn, account, member string, at func(entity string) bool)
-	// JudgeOwnKeys stops those of a member's own keys that have lost their role, and lets those work that have one again.
+	// JudgeOwnKeys stops those of a member's own keys that have lost their role or are in a part where the member is
+	// suspended, and lets the others work again.
 	JudgeOwnKeys(t *Txn, account, member string)
 	// JudgeKey is JudgeOwnKeys for one key, which may be a shared one.
 	JudgeKey(t *Txn, account, id string)
@@ -459,6 +462,11 @@ func (t *txn) judgeKeysBelow(tn *accountState, id string) {
 // RevokeOwnKeys calls each OwnKeyStopper.
 func (x *Txn) RevokeOwnKeys(account, member string) {
 	notify(x.t, func(l OwnKeyStopper, t *Txn, _ ModuleView) { l.RevokeOwnKeys(t, account, member) })
+}
+
+// RevokeOwnKeysAt calls each OwnKeyStopper.
+func (x *Txn) RevokeOwnKeysAt(account, member string, at func(entity string) bool) {
+	notify(x.t, func(l OwnKeyStopper, t *Txn, _ ModuleView) { l.RevokeOwnKeysAt(t, account, member, at) })
 }
 
 // DisableOwnKeys calls each OwnKeyStopper.

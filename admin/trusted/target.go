@@ -81,6 +81,9 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 			// Revoking the key ends the tokens that exist. Disabling it keeps the member out.
 			key = cmp.Or(access.Of(w).RevokedSince(x.Account, member, issued.UnixMilli()), access.Of(w).SignInKey(x.Account, member, entity))
 			revokedAt = people.Of(w).Member(x.Account, member).KeysRevokedAt
+			if key != nil {
+				revokedAt = max(revokedAt, key.TokensRevokedAt)
+			}
 		}
 	}
 	if v.c.Machine.View(read); err != nil {

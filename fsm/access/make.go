@@ -68,7 +68,7 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error
 	k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
 	k.beginLife(s.maxLife(v, k, c.Policies))
 	if !v.Old(replay.KeysOutliveOwners) {
-		k.OwnerStatus = ownerStatusOf(people.Of(v).Member(k.Account, k.Member))
+		k.OwnerStatus = ownerStatusAt(v, people.Of(v).Member(k.Account, k.Member), k.Entity)
 	}
 	k.OwnerRole = firstOwnerRole(v, k)
 	p = fsm.Plan{

@@ -16,7 +16,8 @@ import (
 // A member's own keys stop with the member. Child keys need no mark: they stop with any key above them.
 //
 // Invariant: if a member is suspended or removed, each of their own keys that
-// is not revoked has an OwnerStatus. The entry that changes the member also changes the keys.
+// is not revoked has an OwnerStatus. So has each key in a part where the member is suspended. The entry that changes the
+// member, or the key's place, also changes the key.
 
 // OwnerStatus says how the member who owns a key has left. It is empty while they have not.
 type OwnerStatus string
@@ -30,13 +31,14 @@ const (
 // Stopped reports whether the key is refused because its owner has left.
 func (k *Key) Stopped() bool { return k.OwnerStatus != "" && !k.Exempt }
 
-func ownerStatusOf(m *people.Member) OwnerStatus {
+// ownerStatusAt returns the OwnerStatus of a key at an entity. m is its owner, or nil.
+func ownerStatusAt(v fsm.ModuleView, m *people.Member, entity string) OwnerStatus {
 	switch {
 	case m == nil:
 		return ""
 	case m.Removed:
 		return OwnerRemoved
-	case m.Status == people.Suspended:
+	case m.Status == people.Suspended, m.IsSuspendedIn(v, entity):
 		return OwnerSuspended
 	}
 	return ""
@@ -54,8 +56,8 @@ func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, membe
 	if v.Old(replay.KeysOutliveOwners) {
 		return
 	}
-	status := ownerStatusOf(m)
 	for k := range s.Owned(account, member) {
+		status := ownerStatusAt(v, m, k.Entity)
 		// An invitation brings nobody back until it is accepted, but a trusted token needs none to be.
 		if m.Status == people.Invited && !(k.SignIn && people.Of(v).Provisioned(m)) {
 			continue
@@ -66,6 +68,44 @@ func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, membe
 		next := *k
 		next.OwnerStatus, next.Exempt, next.UpdatedAt = status, false, v.Now()
 		s.write(t, &next)
+	}
+}
+
+// judgeSuspension stops an active member's own key in a part where the member is suspended, and lets it work elsewhere.
+func (s *State) judgeSuspension(t *fsm.Txn, k *Key) {
+	v := t.View()
+	owner := people.Of(v).Member(k.Account, k.Member)
+	isOwnKey := owner != nil && k.Parent == "" && k.RevokedAt == 0 && k.OwnerStatus != OwnerRemoved
+	if v.Old(replay.LeadsRuleWholeMembers) || !isOwnKey || owner.Status != people.Active {
+		return
+	}
+	if status := ownerStatusAt(v, owner, k.Entity); status != k.OwnerStatus {
+		next := *k
+		next.OwnerStatus = status
+		next.UpdatedAt = v.Now()
+		s.write(t, &next)
+	}
+}
+
+// RevokeOwnKeysAt implements fsm.OwnKeyStopper. A sign-in key stays, as in RevokeOwnKeys.
+func (s *State) RevokeOwnKeysAt(t *fsm.Txn, account, member string, at func(entity string) bool) {
+	now := t.View().Now()
+	for _, login := range slices.Clone(s.logins[schema.EntityID{Account: account, ID: member}]) {
+		if k := s.Key(account, login.Key); k != nil && at(k.Entity) {
+			s.endLogin(t, login, now)
+		}
+	}
+	for k := range s.Owned(account, member) {
+		switch {
+		case !at(k.Entity):
+		case k.SignIn:
+			next := *k
+			next.TokensRevokedAt = now
+			s.write(t, &next)
+			s.revokeChildren(t, &next, now)
+		default:
+			s.revoke(t, *k)
+		}
 	}
 }
 
@@ -161,7 +201,7 @@ func (s *State) owners() []schema.EntityID {
 func (s *State) exemptKeysOfLeavers(t *fsm.Txn, v fsm.ModuleView) {
 	working := map[string][]string{} // ids of keys by account
 	for _, owner := range s.owners() {
-		status := ownerStatusOf(people.Of(v).Member(owner.Account, owner.ID))
+		status := ownerStatusAt(v, people.Of(v).Member(owner.Account, owner.ID), owner.Account)
 		if status == "" {
 			continue
 		}

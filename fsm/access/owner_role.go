@@ -42,6 +42,7 @@ func (s *State) JudgeKey(t *fsm.Txn, account, id string) {
 	case lacksRole && k.OwnerRole == "":
 		s.setOwnerRole(t, k, RoleLost)
 	}
+	s.judgeSuspension(t, s.Key(account, id))
 }
 
 // LacksRole reports whether a key is a member's own, at a place where none of that member's roles allows one.

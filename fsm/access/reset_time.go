@@ -16,7 +16,7 @@ func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
 	s.endLoginsAhead(t, now)
 	var ahead []*Key
 	for _, k := range s.keys {
-		if k.RevokedAt == 0 && max(k.CreatedAt, k.RotatedAt) > now {
+		if k.RevokedAt == 0 && max(k.CreatedAt, k.RotatedAt, k.TokensRevokedAt) > now {
 			ahead = append(ahead, k)
 		}
 	}
@@ -28,6 +28,8 @@ func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
 			k.RevokedAt = now
 		case k.RotatedAt > now:
 			k.restartOverlap(now)
+		case k.TokensRevokedAt > now:
+			k.TokensRevokedAt = now
 		default:
 			continue
 		}

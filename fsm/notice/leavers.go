@@ -28,7 +28,7 @@ func (c *Channel) Listed(v fsm.ModuleView) []string {
 			return false
 		}
 		hasLostRole := slices.Contains(c.Readers, m.ID) && !c.isReadBy(v, m)
-		return m.HasLeft() || hasLostRole
+		return m.HasLeft() || hasLostRole || m.IsSuspendedIn(v, c.place())
 	})
 }
 

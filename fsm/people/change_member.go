@@ -65,7 +65,7 @@ func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *schema.Error {
 	return s.mayNotGive(by, "", role, g.Entity)
 }
 
-// mayRule refuses to do something to a member as a whole, unless by could take each of their ProtectingRoles.
+// mayRule refuses somebody who is not in charge of a member: who could not take each of their ProtectingRoles.
 func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *schema.Error {
 	for _, g := range m.ProtectingRoles(v.Version()) {
 		if s.mayTake(v, by, g) != nil {
@@ -78,7 +78,7 @@ func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *schema.Error {
 	return nil
 }
 
-// MayRule reports whether somebody may suspend, sign out or remove a member.
+// MayRule reports whether somebody is in charge of a member. See also ActsInPart.
 func (s *State) MayRule(v fsm.ModuleView, by *Rights, m *Member) bool {
 	return s.mayRule(v, by, m) == nil
 }
@@ -93,7 +93,8 @@ func (s *State) present(account, id string) (*Member, *schema.Error) {
 
 // change plans a changed member, unless nothing has changed.
 func (s *State) change(v fsm.ModuleView, old, next *Member, action string) (p fsm.Plan, err *schema.Error) {
-	if old.Status == next.Status && old.Barred == next.Barred && old.SuspendedAt == next.SuspendedAt && old.Removed == next.Removed && old.SignedOutAt == next.SignedOutAt && slices.Equal(old.Grants, next.Grants) {
+	isSuspendedAlike := slices.Equal(old.SuspendedIn, next.SuspendedIn)
+	if isSuspendedAlike && old.Status == next.Status && old.Barred == next.Barred && old.SuspendedAt == next.SuspendedAt && old.Removed == next.Removed && old.SignedOutAt == next.SignedOutAt && slices.Equal(old.Grants, next.Grants) {
 		return p, nil
 	}
 	if err := s.checkOwner(old, next); err != nil {
@@ -105,6 +106,7 @@ func (s *State) change(v fsm.ModuleView, old, next *Member, action string) (p fs
 }
 
 // SetStatus suspends a member or lets him in again. Suspending ends his sessions in the account.
+// Without authority over every role of the member, it holds in By's part alone; see part.go.
 type SetStatus struct {
 	By        By     `msgpack:"b"`
 	Account   string `msgpack:"a"`
@@ -116,32 +118,49 @@ func (SetStatus) kind() kind { return kindSetStatus }
 
 func (c SetStatus) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
-	if err == nil {
-		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)
+	if err != nil {
+		return p, err
+	}
+	by := s.rights(v, c.Account, c.By)
+	part := s.partOf(v, by, old)
+	concernsPart := len(part) > 0 || len(old.SuspendedIn) > 0
+	switch {
+	case c.Suspended && len(part) > 0:
+		return s.suspendInPart(v, old, part)
+	case c.Suspended:
+		err = s.mayRuleWhole(v, by, old)
+	case old.Status == Active && concernsPart:
+		return s.resumeInPart(v, by, old)
+	default: // a role that was given meanwhile keeps nobody from ending their own suspension of the member
+		err = s.mayRule(v, by, old)
 	}
 	if err != nil {
 		return p, err
 	}
 	if old.Status == Invited {
-		return p, conflict("%s has not accepted the invitation yet. To cancel it, remove the member.", message.Member(c.Member))
+		return p, notAccepted(old)
 	}
 	next, action := *old, "member.resume"
 	next.Barred = c.Suspended
 	if next.Status = Active; c.Suspended {
 		next.Status, next.SignedOutAt, action = Suspended, v.Now(), "member.suspend"
-		next.SuspendedAt = s.suspendsAt(v, s.rights(v, c.Account, c.By), old)
+		next.SuspendedAt = s.suspendsAt(v, by, old)
 		if old.Barred {
 			next.SignedOutAt = old.SignedOutAt
 		}
 		if old.Barred && next.SuspendedAt == old.SuspendedAt {
 			return p, nil
 		}
-	} else if err := s.MayEndSuspension(v, s.rights(v, c.Account, c.By), old); err != nil {
+	} else if err := s.MayEndSuspension(v, by, old); err != nil {
 		return p, err
 	} else if !old.Joined {
 		next.Status = Invited // his password proves nothing: another account may have chosen it
 	}
 	return s.change(v, old, &next, action)
+}
+
+func notAccepted(m *Member) *schema.Error {
+	return conflict("%s has not accepted the invitation yet. To cancel it, remove the member.", message.Member(m.ID))
 }
 
 // RemoveMember takes everything from a member. He stays in the state, because the ledger and the audit
@@ -178,7 +197,8 @@ func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.
 		next.Confirmed = true
 	}
 	next.RemovedFrom = s.removesFrom(v, by, old)
-	if s.mayChangeEnd(v, by, old) == nil { // otherwise a new invitation would be a way around the date
+	next.SuspendedIn = s.suspensionsBeyond(v, by, old) // or a new invitation would be a way around them
+	if s.mayChangeEnd(v, by, old) == nil {             // otherwise a new invitation would be a way around the date
 		next.EndsAt, next.EndSetFrom = 0, ""
 	}
 	return s.change(v, old, &next, "member.remove")
@@ -216,7 +236,8 @@ func (s *State) takeOwnPart(v fsm.ModuleView, by *Rights, old *Member) (fsm.Plan
 	return s.change(v, old, &next, "member.roles")
 }
 
-// SignOut ends all sessions and personal tokens that a member has for the account.
+// SignOut ends all sessions and personal tokens that a member has for the account. Without authority over every role of
+// the member, By can only revoke the keys in their own part.
 type SignOut struct {
 	By      By     `msgpack:"b"`
 	Account string `msgpack:"a"`
@@ -229,10 +250,14 @@ func (SignOut) kind() kind { return kindSignOut }
 
 func (c SignOut) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error) {
 	old, err := s.present(c.Account, c.Member)
-	if err == nil {
-		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)
-	}
 	if err != nil {
+		return p, err
+	}
+	by := s.rights(v, c.Account, c.By)
+	if part := s.partOf(v, by, old); c.RevokeKeys && len(part) > 0 {
+		return s.revokeKeysInPart(v, old, part), nil
+	}
+	if err := s.mayRuleWhole(v, by, old); err != nil {
 		return p, err
 	}
 	next := *old

@@ -12,6 +12,7 @@
 //   - One function decides whether a member may do something: State.Judge. Applying a command asks it, too.
 //   - One function says what a sign-in lacks, to enter an account or to change how one signs in: State.Lacks.
 //   - Nobody gives more than he holds himself at the same entity, unless he appoints from the tier above.
+//   - Only somebody with authority over every role of a member suspends them, or revokes their keys, in the whole account.
 //   - An account that has had an active owner always has one.
 //   - Nothing that a member asked for takes effect after the change that took his right to it: his commands
 //     name the rights by which they were judged (schema.Actor.Basis), and are refused if these have changed.
@@ -28,6 +29,7 @@
 //	commands                           command.go
 //	who may do what                    judge.go, allocate.go, own.go, permission*.go, role.go
 //	who belongs to an account          member.go, find.go, invite.go, change_member.go, suspension.go, put_role.go
+//	acting in one's part alone         part.go
 //	a member's team, and moves         team.go, move.go
 //	memberships that end on a date     end_date.go
 //	further roles, and their ends      further_role.go

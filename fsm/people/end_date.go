@@ -42,7 +42,11 @@ func (c SetEndDate) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Er
 
 // setEnd gives the next form of a member an end date, or none for 0, if by may do so.
 func (s *State) setEnd(v fsm.ModuleView, by *Rights, next *Member, at int64) *schema.Error {
-	if err := cmp.Or(s.mayRule(v, by, next), s.mayChangeEnd(v, by, next)); err != nil {
+	mayRule := s.mayRuleWhole
+	if at == 0 { // a role that was given meanwhile keeps nobody from taking back their own date
+		mayRule = s.mayRule
+	}
+	if err := cmp.Or(mayRule(v, by, next), s.mayChangeEnd(v, by, next)); err != nil {
 		return err
 	}
 	switch {

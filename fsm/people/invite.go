@@ -83,7 +83,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *schema.Error)
 		}
 	}
 	needsProof := s.outranksInviter(v, old, &next)
-	if needsProof && s.mayRule(v, by, old) != nil {
+	if needsProof && s.mayRuleWhole(v, by, old) != nil {
 		return p, needsNewInvitation(old)
 	}
 	if needsProof || s.makesUnprovenOperator(v, old, &next) {

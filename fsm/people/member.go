@@ -68,6 +68,9 @@ type Member struct {
 	// Unconfirmed are roles from an identity provider's groups that have ended, although the member may still be in a group
 	// that gives them. They allow nothing, but keep own keys working until a sign-in lists the groups.
 	Unconfirmed []Grant `msgpack:"uc,omitempty"`
+
+	// SuspendedIn are the suspensions that hold in parts of the account, whatever Status is; see part.go.
+	SuspendedIn []PartSuspension `msgpack:"sp,omitempty"`
 }
 
 // Grant gives a member a role at an entity.
@@ -162,7 +165,7 @@ func (m *Member) isOpenSince(at int64) bool {
 func (m *Member) Rights() *Rights {
 	r := &Rights{Account: m.Account, ID: m.ID, Basis: m.UpdatedAt}
 	if m.Status == Active && !m.Removed {
-		r.Grants = m.Grants
+		r.Grants = m.UnsuspendedGrants()
 	}
 	return r
 }
@@ -349,6 +352,7 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	} else {
 		m.RemovedFrom = ""
 	}
+	m.settleSuspensions(t.View())
 	s.settleTeam(t.View(), old, m)
 	m.rememberTeam(t.View(), old)
 	s.keepMember(m)
@@ -359,6 +363,10 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	}
 	if old != nil && !slices.Equal(old.keyGrants(), m.keyGrants()) {
 		t.JudgeOwnKeys(m.Account, m.ID)
+	}
+	if old != nil && !slices.Equal(old.SuspendedIn, m.SuspendedIn) {
+		t.JudgeOwnKeys(m.Account, m.ID)
+		t.TouchTokens()
 	}
 	if hasNewTeam := old == nil || old.Team() != m.Team(); hasNewTeam {
 		t.MemberTeamChanged(m.Account, m.ID, s.Email(m.Account, m.ID))
@@ -397,6 +405,8 @@ type memberDocument struct {
 	Roles   []grantDocument `json:"roles"`
 	Team    string          `json:"team,omitempty"`
 	EndsAt  string          `json:"ends_at,omitempty"`
+
+	SuspendedIn []string `json:"suspended_in,omitempty"`
 }
 
 type grantDocument struct {
@@ -412,6 +422,7 @@ func (m *Member) document() any {
 		d.Roles = append(d.Roles, grantDocument{g.Role, g.Entity, g.Source, endText(g.EndsAt)})
 	}
 	d.EndsAt = endText(m.EndsAt)
+	d.SuspendedIn = m.SuspendedPlaces()
 	return d
 }
 

@@ -54,4 +54,7 @@ func copyWithPlaces(c *fsm.SandboxCopy, m *Member) {
 	for _, g := range m.keyGrants() {
 		c.Entity(g.Entity)
 	}
+	for _, x := range m.SuspendedIn {
+		c.Entity(x.Entity)
+	}
 }

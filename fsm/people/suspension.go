@@ -71,9 +71,13 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *schem
 		return nil
 	}
 	if from := suspendedFrom(v, m); s.highestPlace(v, by, from) == "" {
-		return forbidden("You cannot make this change, because a higher-level admin suspended %s. Ask an admin who can change members in %s.", message.Member(m.ID), message.Entity(from[0].ID))
+		return suspendedFromAbove(m, from[0].ID)
 	}
 	return nil
+}
+
+func suspendedFromAbove(m *Member, from string) *schema.Error {
+	return forbidden("You cannot make this change, because a higher-level admin suspended %s. Ask an admin who can change members in %s.", message.Member(m.ID), message.Entity(from))
 }
 
 // removesFrom returns a member's RemovedFrom after by has removed them.

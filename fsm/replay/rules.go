@@ -357,6 +357,9 @@ const (
 
 // Rules that ended with cluster version 14. Release 0.12.0 was the last to follow them.
 const (
+	// LeadsRuleWholeMembers: Whoever is in charge of a member suspends them, signs them out and revokes their keys in the
+	// whole account, and nobody does so in a part of it.
+	LeadsRuleWholeMembers Rule = 14
 	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
 	MCPServersAreOpen Rule = 14
 )

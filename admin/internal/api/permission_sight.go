@@ -81,15 +81,22 @@ func (s Sight) MemberSpend(m *people.Member) bool {
 	return s.Member(m, "member:read", "ledger:read", "assignment:read")
 }
 
-// MemberBudgets reports whether the caller may read a member's budgets, which may count calls elsewhere. Anybody can be
-// invited, so the member has to join first, or have a key in the caller's part. m may be nil.
+// WorksElsewhere reports whether another member has a role where the caller may not read the ledger.
+func (s Sight) WorksElsewhere(m *people.Member) bool {
+	may := Sees(s.ctx, s.v, s.account, "ledger:read")
+	isOutside := func(g people.Grant) bool { return !may(g.Entity) }
+	return may != nil && !s.who.Is(m.ID) && slices.ContainsFunc(m.Grants, isOutside)
+}
+
+// MemberBudgets reports whether the caller may read a member's budgets, which count calls wherever the member has a role.
+// Anybody can be invited, so the member has to join first, or have a key in the caller's part. m may be nil.
 func (s Sight) MemberBudgets(m *people.Member) bool {
 	switch {
 	case m == nil:
 		return false
 	case s.who.Is(m.ID):
 		return true
-	case !s.MemberSpend(m):
+	case !s.MemberSpend(m), s.WorksElsewhere(m):
 		return false
 	case m.Joined || s.reads("ledger:read", s.account):
 		return true

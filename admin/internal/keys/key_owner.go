@@ -93,7 +93,7 @@ func (h *Handlers) handOverKey(ctx context.Context, in *api.ObjectInput) (*api.R
 			return nil
 		}
 		if owner := people.Of(v).Member(in.Account, k.Member); owner != nil {
-			if tooLow := people.Of(v).MayEndSuspension(v, who.In(in.Account), owner); tooLow != nil {
+			if tooLow := people.Of(v).MayEndSuspensionIn(v, who.In(in.Account), owner, k.Entity); tooLow != nil {
 				return api.Forbidden("%s", api.ProblemOf(tooLow).Text())
 			}
 		}

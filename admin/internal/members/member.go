@@ -36,15 +36,15 @@ func (h *Handlers) memberRoutes() {
 		Summary: "Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns",
 		Reach:   api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.putMemberRoles)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/suspend", ID: "suspend-member", Tag: "members",
-		Summary: "Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.suspendMember(true))
+		Summary: "Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept. Without authority over all their roles, they are suspended only in your part", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.suspendMember(true))
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/resume", ID: "resume-member", Tag: "members",
-		Summary: "Reinstate a suspended member and their own API keys; they must sign in again", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.suspendMember(false))
+		Summary: "Reinstate a suspended member and their own API keys; they must sign in again. For an active member, end the suspensions in your part", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.suspendMember(false))
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/end-date", ID: "set-member-end-date", Tag: "members",
 		Summary: "Set or clear the time at which a member is suspended", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.setEndDate)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/sign-out", ID: "sign-out-member", Tag: "members",
 		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.signOutMember(false))
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/revoke-keys", ID: "revoke-member-keys", Tag: "members",
-		Summary: "Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft",
+		Summary: "Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft. Without authority over all their roles, only their keys in your part are revoked",
 		Reach:   api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.signOutMember(true))
 }
 
@@ -187,8 +187,12 @@ func MemberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Me
 	if who := api.Caller(ctx); who.Token() == nil && who.In(m.Account) != nil {
 		x.ReadOnly = !people.Of(v).MayRule(v, who.In(m.Account), m)
 		x.OutlastsRemoval = people.Of(v).OutlastsRemoval(v, who.In(m.Account), m)
+		x.PartOnly = people.Of(v).ActsInPart(v, who.In(m.Account), m)
+		x.LimitsHidden = len(m.Grants) > 1 && api.SightOf(ctx, v, m.Account).WorksElsewhere(m)
 	}
-	x.ActiveKeys, x.EndsAt = activeKeys(v, m), api.MomentOrNull(m.EndsAt)
+	isHidden := func(entity string) bool { return may != nil && !api.Caller(ctx).Is(m.ID) && !may(entity) }
+	x.SuspendedIn = slices.DeleteFunc(m.SuspendedPlaces(), isHidden)
+	x.ActiveKeys, x.EndsAt = activeKeys(v, m, isHidden), api.MomentOrNull(m.EndsAt)
 	return x, true
 }
 
@@ -313,10 +317,10 @@ func secondFactor(v *fsm.View, m *people.Member) string {
 	return "none"
 }
 
-// activeKeys counts a member's own keys that work.
-func activeKeys(v *fsm.View, m *people.Member) (n int) {
+// activeKeys counts a member's own keys that work, except those at hidden entities.
+func activeKeys(v *fsm.View, m *people.Member, isHidden func(entity string) bool) (n int) {
 	for k := range access.Of(v).Owned(m.Account, m.ID) {
-		if k.Status(api.Now()) == access.Active {
+		if k.Status(api.Now()) == access.Active && !isHidden(k.Entity) {
 			n++
 		}
 	}

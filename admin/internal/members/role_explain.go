@@ -120,7 +120,7 @@ func (h *Handlers) explainMember(ctx context.Context, account string, q *client.
 		if v.Account(account) == nil || m == nil || m.Removed {
 			return api.NotFound("There is no member %q.", q.Member)
 		}
-		j := s.Judge(v, &people.Rights{Account: account, ID: m.ID, Grants: m.Grants}, people.Permission(q.Action), q.Entity)
+		j := s.Judge(v, &people.Rights{Account: account, ID: m.ID, Grants: m.UnsuspendedGrants()}, people.Permission(q.Action), q.Entity)
 		if j.Path == nil {
 			return api.NoEntity(account, q.Entity)
 		}
@@ -139,6 +139,8 @@ func (h *Handlers) explainMember(ctx context.Context, account string, q *client.
 		}
 		if m.Status != people.Active {
 			out.Body.Status = string(m.Status)
+		} else if !j.Allowed() && m.IsSuspendedIn(v, q.Entity) {
+			out.Body.Status = string(people.Suspended)
 		}
 		return nil
 	})

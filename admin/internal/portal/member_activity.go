@@ -65,7 +65,16 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 		places = ledgerPlaces(ctx, v, in.Account)
 		found := homeWith(v, rightsSeen(ctx, v, m), api.Sees(ctx, v, in.Account, "key:read"))
 		found.spentAt = places
-		if !sight.MemberBudgets(m) {
+		switch {
+		case sight.MemberBudgets(m):
+		case m.Joined:
+			countsElsewhere := func(held api.HeldBudget) bool {
+				return held.Whose() == client.OfMember && !sight.Budget(held.Assignment)
+			}
+			for i, list := range found.lists {
+				found.lists[i] = slices.DeleteFunc(list, countsElsewhere)
+			}
+		default:
 			found.lists = found.lists[:len(found.keys)]
 		}
 		return found

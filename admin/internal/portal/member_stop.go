@@ -35,6 +35,10 @@ func (h *Handlers) stopOfMember(ctx context.Context, v *fsm.View, m *people.Memb
 
 	rights := &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants} // as if they had accepted their invitation
 	for _, place := range people.Of(v).Places(v, rights, people.KeyOwn) {
+		if m.IsSuspendedIn(v, place) {
+			note(&client.Stop{Code: client.Code(enforcer.CodeKeyDisabled), Reason: name + " is suspended."}, place)
+			continue
+		}
 		stop := budgets.StopAt(ctx, h.API, v, m.Account, place, api.HeldAbove(v, m.Account, place, place, m.ID))
 		if stop == nil {
 			return nil

@@ -168,7 +168,7 @@ func (r *teamReport) addPeople() {
 
 func (r *teamReport) addMember(v *fsm.View, m *people.Member) {
 	counted := map[string]bool{}
-	for _, g := range m.Grants {
+	for _, g := range m.UnsuspendedGrants() {
 		leads := g.Role == people.TeamLead || g.Role == people.ProjectAdmin
 		if t := r.teams[g.Entity]; t != nil && t.Leads != nil && leads {
 			t.Leads = slices.Compact(append(t.Leads, api.MemberOrKeyName(v, r.account, m.ID)))

@@ -269,9 +269,42 @@ func TestOnlyAFurtherMemberRoleLeavesALeadInCharge(t *testing.T) {
 			t.Errorf("with the role %s in ops, the lead of web sees %s", role, page.Body)
 		}
 		w.gives(status, w.lead, budget, `{"amount":-5}`)
-		for _, action := range []string{"suspend", "resume", "revoke-keys"} {
-			w.wants(403, w.otherLead.token, "POST", "/members/"+w.bo.id+"/"+action, "")
-			w.wants(status, w.lead.token, "POST", "/members/"+w.bo.id+"/"+action, "")
+		if strings.Contains(string(page.Body), budget) {
+			t.Errorf("the lead of web sees a budget that counts calls in ops: %s", page.Body)
+		}
+		for _, lead := range []teammate{w.lead, w.otherLead} {
+			w.wants(403, lead.token, "POST", "/members/"+w.bo.id+"/sign-out", "")
+			w.wants(403, lead.token, "POST", "/members/"+w.bo.id+"/end-date", `{"ends_at":"2099-01-01T00:00:00Z"}`)
+		}
+	}
+}
+
+func TestASuspensionInAPartIsEndedOnlyFromAsHighUp(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	member, key := "/members/"+w.bo.id, "/keys/"+w.bo.key.ID
+	w.wants(200, w.Root, "PUT", member+"/roles", `{"roles":[{"role":"member","entity":"web"},{"role":"member","entity":"zebra"}]}`)
+	for i, step := range []struct {
+		token, method, path, body string
+		status                    int
+		then                      string
+	}{
+		{w.otherLead.token, "POST", "/suspend", "", 403, "active"},
+		{w.lead.token, "POST", "/suspend", "", 200, "disabled"},
+		{w.otherLead.token, "POST", "/resume", "", 403, "disabled"},
+		{w.admin.token, "POST", "/resume", "", 200, "active"},
+		{w.admin.token, "POST", "/suspend", "", 200, "disabled"},
+		{w.lead.token, "POST", "/resume", "", 403, "disabled"},
+		{w.lead.token, "DELETE", "", "", 200, "disabled"},
+		{w.lead.token, "PUT", "/roles", `{"roles":[{"role":"member","entity":"web"}]}`, 200, "disabled"},
+		{w.Root, "POST", "/suspend", "", 200, "disabled"},
+		{w.admin.token, "POST", "/resume", "", 403, "disabled"},
+		{w.Root, "POST", "/resume", "", 200, "disabled"},
+		{w.Root, "POST", "/resume", "", 200, "active"},
+	} {
+		w.wants(step.status, step.token, step.method, member+step.path, step.body)
+		if got := w.wants(200, w.Root, "GET", key, "").JSON["status"]; got != step.then {
+			t.Fatalf("after step %d the key is %s, want %s", i, got, step.then)
 		}
 	}
 }

@@ -102,7 +102,8 @@ func (w *fileWriter) endMembers(ctx context.Context) error {
 	hasEnded := func(m memberEntry) bool { return m.EndsAt != nil && hasPassed(new(cli.InLocation(*m.EndsAt, zone))) }
 	for _, m := range w.entry.Members {
 		present, exists := stored[strings.ToLower(m.Email)]
-		if !hasEnded(m) || !exists || present.Status == string(people.Suspended) {
+		isSuspendedInPart := present.PartOnly && len(present.SuspendedIn) > 0
+		if !hasEnded(m) || !exists || present.Status == string(people.Suspended) || isSuspendedInPart {
 			continue
 		}
 		if d := dryRunOf(w.s); d != nil {
@@ -112,8 +113,12 @@ func (w *fileWriter) endMembers(ctx context.Context) error {
 		if _, err := w.s.SuspendMember(ctx, w.account, present.ID); err != nil {
 			return fmt.Errorf("%s: %w", m.Email, err)
 		}
-		fmt.Fprintf(w.s.Warnings, "warning: %s is now suspended, because their end date (ends_at) has passed\n",
-			cli.Visible(m.Email))
+		where := ""
+		if present.PartOnly {
+			where = " in the part that you manage"
+		}
+		fmt.Fprintf(w.s.Warnings, "warning: %s is now suspended%s, because their end date (ends_at) has passed\n",
+			cli.Visible(m.Email), where)
 	}
 	w.entry = new(*w.entry) // Copy the account's entry, so that the parsed file keeps the dropped members.
 	w.entry.Members = slices.DeleteFunc(slices.Clone(w.entry.Members), hasEnded)
@@ -230,6 +235,9 @@ func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
 		if isTheirs && r.lasts() && r.Entity != b.Account {
 			entry.Team = r.Entity
 		}
+	}
+	if len(m.SuspendedIn) > 0 {
+		b.notApplied("the suspension of %s in %s, because a file has no suspensions", m.Email, strings.Join(m.SuspendedIn, ", "))
 	}
 	if was := cmp.Or(m.Team, b.Account); was != cmp.Or(entry.Team, b.Account) {
 		b.notApplied("the membership of %s in team %s, because %s gives them no permanent role in that team", m.Email, was, exportMembers)

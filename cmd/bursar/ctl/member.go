@@ -25,12 +25,12 @@ type memberCmd struct {
 	Team    memberTeamCmd    `cmd:"" help:"List a team's members, and any of their keys that are charged to other teams."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
 	Explain memberExplainCmd `cmd:"" help:"Explain whether a member has a permission on an entity, and why."`
-	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member, so that their personal API keys stop working on every node. Their roles are kept."`
+	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member, so that their personal API keys stop working on every node. Their roles are kept. If you manage only some of their roles, they are suspended only there."`
 	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member, so that their personal API keys work again."`
 	EndDate memberEndDateCmd `cmd:"" help:"Set or clear the date on which a member is suspended."`
 	SignOut memberSignOutCmd `cmd:"" help:"Sign a member out of this account in the console, terminals and coding agents. Their personal access tokens also stop working for this account."`
 
-	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Sign a member out, and revoke all their personal keys and access tokens. Use this if a laptop is stolen, for example. The person remains a member."`
+	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Sign a member out, and revoke all their personal keys and access tokens. Use this if a laptop is stolen, for example. The person remains a member. If you manage only some of their roles, only their keys there are revoked."`
 
 	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. Only cluster operators can run this command."`
 	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, including their personal API keys, on every node."`
@@ -43,6 +43,9 @@ var memberColumns = []cli.Column[client.Member]{
 	{Title: "STATUS", Cell: func(m client.Member) string {
 		if m.Invitation != nil && m.Invitation.NotMailed {
 			return m.Status + " (not mailed)"
+		}
+		if m.Status == string(people.Active) && len(m.SuspendedIn) > 0 {
+			return "suspended in " + strings.Join(m.SuspendedIn, ", ")
 		}
 		return m.Status
 	}},
@@ -209,7 +212,13 @@ type memberSuspendCmd struct {
 }
 
 func (c *memberSuspendCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) { return s.SuspendMember(ctx, c.Account, id) })
+	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) {
+		m, err := s.SuspendMember(ctx, c.Account, id)
+		if m.PartOnly {
+			s.PrintWarnings(m.Email + " is suspended only in the part that you manage. Their other roles and keys keep working.")
+		}
+		return m, err
+	})
 }
 
 type memberResumeCmd struct {
@@ -254,7 +263,12 @@ type memberRevokeKeysCmd struct {
 func (c *memberRevokeKeysCmd) Run(ctx context.Context, k *kong.Context) error {
 	question := fmt.Sprintf("Permanently revoke all personal keys and access tokens of %s, and sign them out?", c.Member)
 	return c.change(ctx, &c.AdminFlags, k, func(s *cli.Conn, id string) (client.Member, error) {
-		s.PrintWarnings(accessTokensOf(ctx, s, id))
+		if m, err := s.Member(ctx, c.Account, id); err == nil && m.PartOnly {
+			question = fmt.Sprintf("Permanently revoke the personal keys of %s in the part that you manage?", c.Member)
+			s.PrintWarnings(m.Email + " also has a role that you do not manage. Their other keys and their sessions keep working, unless an owner revokes them.")
+		} else {
+			s.PrintWarnings(accessTokensOf(ctx, s, id))
+		}
 		if err := cli.Confirm(k, c.Yes, question); err != nil {
 			return client.Member{}, err
 		}

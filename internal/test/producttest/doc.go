@@ -42,6 +42,7 @@
 // waits_test.go measures the manual's table of what a check waits for, on three nodes.
 // boundary_test.go gives and takes roles in two orgs, and calls with every key after each change.
 // sight_test.go plants marks in every part of an account, and looks for them in every answer to every restricted role.
+// sight_writes_test.go has every restricted role act on people whom projects share, and finds nothing changed or read elsewhere.
 // mcp_reach_test.go has who may use an MCP server, generates what restricted roles try to change that, and upgrades it.
 // operators_cap_test.go tries every way to lift a cap at a shared provider.
 // tightening_test.go compares what each role can obtain before and after an owner lowers a limit.

@@ -2,6 +2,7 @@ package main
 
 const (
 	sightTest   = "TestNoAnswerHasAnythingFromOutsideTheAskersPart"
+	writesTest  = "TestNoWriteReachesOutsideTheActorsPart"
 	capTest     = "TestATenantLiftsNoCapOfTheOperator"
 	productTest = "internal/test/producttest"
 )
@@ -60,6 +61,42 @@ var sightBugs = []bug{
 		old:    `s.costs = s.calls && `,
 		new:    `s.costs = s.calls || `,
 		test:   sightTest,
+		in:     productTest,
+	},
+	{
+		name:   "part: a lead rules the whole of a shared member",
+		breaks: "a lead signs out, or suspends, another project's member",
+		file:   "fsm/people/part.go",
+		old:    `if slices.ContainsFunc(m.keyGrants(), isOutside) {`,
+		new:    `if slices.ContainsFunc(m.keyGrants()[:0], isOutside) {`,
+		test:   writesTest,
+		in:     productTest,
+	},
+	{
+		name:   "part: a revocation reaches every key",
+		breaks: "a project's admin destroys a key in another project",
+		file:   "fsm/access/owner.go",
+		old:    `case !at(k.Entity):`,
+		new:    `case k.Entity == "":`,
+		test:   writesTest,
+		in:     productTest,
+	},
+	{
+		name:   "part: a suspension leaves the roles",
+		breaks: "a suspended member makes a new key there",
+		file:   "fsm/people/member.go",
+		old:    `r.Grants = m.UnsuspendedGrants()`,
+		new:    `r.Grants = m.Grants`,
+		test:   writesTest,
+		in:     productTest,
+	},
+	{
+		name:   "part: a shared member's limit is shown",
+		breaks: "a lead reads what a member has spent in another project",
+		file:   "admin/internal/api/permission_sight.go",
+		old:    `case !s.MemberSpend(m), s.WorksElsewhere(m):`,
+		new:    `case !s.MemberSpend(m):`,
+		test:   writesTest,
 		in:     productTest,
 	},
 	{

@@ -161,9 +161,21 @@ test("a project's admin is offered for a guest only what they may do", async ({ 
   await join(page, account, `${unique("pat")}@acme.test`, { role: "project_admin", entity: "search" });
   const roles = [{ role: "member", entity: "search" }];
   const { id } = await as<{ id: string }>(page, `/v1/accounts/${account}/members`, { email, roles });
-  expect((await page.request.post(`${url}/v1/accounts/${account}/members/${id}/suspend`)).status()).toBe(403);
+  expect((await page.request.post(`${url}/v1/accounts/${account}/members/${id}/sign-out`)).status()).toBe(403);
   await page.goto(`${url}/console/#/${account}/members?person=${id}`);
   await page.getByRole("button", { name: /^More for/ }).click();
-  await expect(page.getByRole("menuitem")).toHaveText(["Remove"]);
+  await expect(page.getByRole("menuitem")).toHaveText(["Revoke keys", "Suspend", "Remove"]);
   await expect(page.getByRole("button", { name: /end date/ })).toHaveCount(0);
+
+  await page.getByRole("menuitem", { name: "Suspend" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText("in your part of the account");
+  await expect(dialog).not.toContainText(/shop/i);
+  await dialog.getByRole("button", { name: "Suspend" }).click();
+  const reinstate = page.getByRole("button", { name: "Reinstate" });
+  await expect(reinstate).toBeVisible();
+  const stored = await ask(`/v1/accounts/${account}/members/${id}`);
+  expect(stored).toMatchObject({ status: "active", suspended_in: ["search"] });
+  await reinstate.click();
+  await expect(reinstate).toHaveCount(0);
 });

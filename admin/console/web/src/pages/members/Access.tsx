@@ -85,6 +85,7 @@ export function Access({ of: m }: { of: Member }) {
                 <Name id={r.entity} />
               </To>
               {r.ends_at && <small>until {date(r.ends_at, zone)}</small>}
+              {m.suspended_in?.includes(r.entity) && <small>suspended</small>}
             </dt>
             <dd>
               {r.source ? (
@@ -147,6 +148,9 @@ export function MemberActions({ of: m }: { of: Member }) {
   const withdraws = m.status === "invited" && !m.outlasts_removal;
   const removal = withdraws ? "Withdraw invitation" : "Remove";
   const isActive = manages && m.status === "active";
+  const inPart = writes && m.part_only;
+  const isSuspendedHere = !!m.roles?.every((r) => m.suspended_in?.includes(r.entity));
+  const maySuspend = inPart ? m.status === "active" && !isSuspendedHere : isActive;
   const mayReset = isActive && me.operates && m.second_factor !== "sso";
   const name = nameOfMember(m);
   const roles = m.roles?.length ?? 0;
@@ -160,10 +164,14 @@ export function MemberActions({ of: m }: { of: Member }) {
         of={name}
         items={[
           { may: homes.length, label: "Move", run: () => setDoing("move") },
-          { may: isActive, label: "Sign out", run: () => setDoing("sign-out") },
-          { may: manages && m.status !== "invited", label: "Revoke keys", run: () => setDoing("revoke-keys") },
+          { may: isActive && !inPart, label: "Sign out", run: () => setDoing("sign-out") },
+          {
+            may: (manages || inPart) && m.status !== "invited",
+            label: "Revoke keys",
+            run: () => setDoing("revoke-keys"),
+          },
           { may: mayReset, label: "Reset password and 2FA", run: () => setDoing("reset") },
-          { may: isActive, label: "Suspend", run: () => setDoing("suspend"), danger: true },
+          { may: maySuspend, label: "Suspend", run: () => setDoing("suspend"), danger: true },
           {
             may: manages || (writes && m.outlasts_removal),
             label: removal,
@@ -174,7 +182,19 @@ export function MemberActions({ of: m }: { of: Member }) {
       />
       {doing === "move" && <Move member={m} homes={homes} close={done} />}
       {doing === "reset" && <ResetSignIn of={m} close={done} />}
-      {doing === "suspend" && (
+      {doing === "suspend" && inPart && (
+        <Confirm
+          title={`Suspend ${name} in your part of the account?`}
+          action="Suspend"
+          close={done}
+          same={same("suspend")}
+        >
+          Their roles and personal keys in the part that you manage stop working at once, until you reinstate them.{" "}
+          {name} also has a role that you do not manage, so they can still sign in, and their other keys keep working.
+          An owner can suspend them everywhere.
+        </Confirm>
+      )}
+      {doing === "suspend" && !inPart && (
         <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} same={same("suspend")}>
           <WhatEnds member={m} /> Reinstating {name} brings back their roles, keys and logins.
         </Confirm>
@@ -185,7 +205,19 @@ export function MemberActions({ of: m }: { of: Member }) {
           again. Their API keys keep working.
         </Confirm>
       )}
-      {doing === "revoke-keys" && (
+      {doing === "revoke-keys" && inPart && (
+        <Confirm
+          title={`Revoke the keys of ${name} in your part of the account?`}
+          action="Revoke"
+          close={done}
+          same={same("revoke-keys")}
+        >
+          Their personal keys and logins in the part that you manage end permanently. {name} also has a role that you do
+          not manage, so their other keys and their sessions keep working. If a device was lost or stolen, ask an owner
+          to revoke all of them.
+        </Confirm>
+      )}
+      {doing === "revoke-keys" && !inPart && (
         <Confirm
           title={`Revoke all keys of ${name}?`}
           action="Revoke and sign out"

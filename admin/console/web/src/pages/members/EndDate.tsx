@@ -16,7 +16,7 @@ export function EndDate({ of: m }: { of: Member }) {
   const { zone } = useAccount();
   const me = useMe();
   const [open, setOpen] = useState(false);
-  const writes = me.can("member:write") && !m.read_only && m.id !== me.member;
+  const writes = me.can("member:write") && !m.read_only && !(m.part_only && !m.ends_at) && m.id !== me.member;
   if (!writes && !m.ends_at) return null;
   return (
     <Group justify="space-between" my={8}>

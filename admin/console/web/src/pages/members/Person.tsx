@@ -11,6 +11,7 @@ import { MemberCache } from "../../parts/CacheCost";
 import { Card, Head } from "../../parts/Card";
 import { ChangeLimit } from "../../parts/limit/ChangeLimit";
 import { Raises } from "../../parts/limit/Raises";
+import { Name } from "../../parts/Name";
 import { Loading, Note } from "../../parts/Say";
 import { StopNotice, Stopped } from "../../parts/Stopped";
 import { UsableModels } from "../../parts/UsableModels";
@@ -27,6 +28,7 @@ export function Person({ id }: { id: string }) {
   const name = member?.name || member?.email || "Member";
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const mayHideLimits = member?.status === "invited" && !budgets.length; // from a lead, whose invitation proves nothing
+  const suspendedIn = member?.status === "active" ? (member.suspended_in ?? []) : [];
   const raisable = data?.budgets.filter((b) => (b.may_give || b.may_lower) && b.assignment?.startsWith("asg_")) ?? []; // before its first call, a budget has no raises
   const none = data?.stop && !data.stop.gateway_only ? "They cannot make calls right now, so their limits are not shown." : mayHideLimits ? "Any limits show here once they have accepted the invitation." : "No budget limits their calls.";
   return (
@@ -40,6 +42,11 @@ export function Person({ id }: { id: string }) {
           <b>{name} is suspended,</b> so they cannot sign in, and the calls of their personal keys are refused.
         </Stopped>
       )}
+      {member && suspendedIn.length > 0 && (
+        <Stopped back={{ may: me.can("member:write") && (!member.read_only || !!member.part_only), label: "Reinstate", post: `members/${id}/resume`, otherwise: "An admin can reinstate them." }}>
+          <b>{name} is suspended in {suspendedIn.map((place, i) => <span key={place}>{i > 0 && ", "}<Name id={place} /></span>)},</b> so their roles and personal keys there do not work.
+        </Stopped>
+      )}
       {member && member.status !== "suspended" && <StopNotice of={data?.stop} />}
       <KnownBills />
       <Loading card of={member} error={unknown ?? (error?.status === 404 ? null : error)} />
@@ -47,14 +54,15 @@ export function Person({ id }: { id: string }) {
       {data && (
         <>
           <div className="tiles">
-            {!mayHideLimits && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} stop={data.stop} /></Boundary>}
+            {!mayHideLimits && !member?.limits_hidden && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} stop={data.stop} /></Boundary>}
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
           <div className="columns">
             <div className="stack">
               <Card title="Budgets">
-                {budgets.length ? <Allowances all={budgets} others listed={raisable} /> : <Note>{none}</Note>}
+                {budgets.length ? <Allowances all={budgets} others listed={raisable} /> : !member?.limits_hidden && <Note>{none}</Note>}
+                {member?.limits_hidden && <Note>{name} also works outside your part of the account, so limits that count those calls are not shown.</Note>}
                 <OwnLimits member={id} name={name} />
                 {raisable.map((b) => <Raises key={b.assignment} id={b.assignment!} capability={b.capability} may={me.holds("assignment:write")} name={budgetName(b)} />)}
               </Card>

@@ -11,10 +11,12 @@ import type { Filter, TableColumn } from "../../parts/Table";
 
 export type Row = Schemas["MemberSpend"];
 
-const colours: Record<string, string> = { active: "teal", invited: "blue", suspended: "orange", "not mailed": "orange" };
+const colours: Record<string, string> = { active: "teal", invited: "blue", suspended: "orange", "partly suspended": "orange", "not mailed": "orange" };
+
+const isPartlySuspended = (m: Schemas["Member"]) => m.status === "active" && !!m.suspended_in?.length;
 
 export function Status({ of: m }: { of: Schemas["Member"] }) {
-  const status = m.invitation?.not_mailed ? "not mailed" : (m.status ?? "");
+  const status = m.invitation?.not_mailed ? "not mailed" : isPartlySuspended(m) ? "partly suspended" : (m.status ?? "");
   return <Badge size="sm" variant="light" color={colours[status] ?? "gray"}>{status}</Badge>;
 }
 
@@ -28,7 +30,7 @@ function Limit({ of: r }: { of: Row }) {
   const keyless = useRoles().filter((role) => !role.permissions?.includes("key:own")).map((role) => role.id);
   const isAtOwnLimit = isUsedUp(r.stop) && r.limit !== null && Number(r.used) >= Number(r.limit);
   if (r.stop && !isAtOwnLimit) return <span className="full" title={r.stop.reason}>{r.stop.gateway_only ? "No provider" : "Stopped"}</span>;
-  if (r.today === null || !r.member.id) return none;
+  if (r.today === null || !r.member.id || r.member.limits_hidden) return none;
   if (r.limit === null && !r.last_call && r.member.roles?.every((held) => keyless.includes(held.role))) return <span className="dim">No personal keys</span>;
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept
   if (r.limit === null) return <span className="dim">No limit</span>;
@@ -54,7 +56,7 @@ export function filtersOf(teams: Schemas["Entity"][], spend: boolean): Filter<Ro
     { value: "idle", label: "No call in 31 days", has: (r) => r.month !== null && !r.last_call },
     { value: "full", label: "Near or at their limit", has: (r) => r.limit !== null && Number(r.used) >= nearly * Number(r.limit) },
   ];
-  const byStatus: Filter<Row>["options"] = ["invited", "suspended"].map((status) => ({ value: status, label: status === "invited" ? "Invited" : "Suspended", has: (r) => r.member.status === status }));
+  const byStatus: Filter<Row>["options"] = ["invited", "suspended"].map((status) => ({ value: status, label: status === "invited" ? "Invited" : "Suspended", has: (r) => r.member.status === status || (status === "suspended" && isPartlySuspended(r.member)) }));
   byStatus.push({ value: "unmailed", label: "Invitation not mailed", has: (r) => !!r.member.invitation?.not_mailed });
   return [...(teams.length ? [inTeam] : []), { id: "only", label: "Only", all: "Everybody", options: [...(spend ? byUse : []), ...byStatus] }];
 }
@@ -63,7 +65,7 @@ export function filtersOf(teams: Schemas["Entity"][], spend: boolean): Filter<Ro
 export function columnsOf(nameOfRole: (id: string, entity: string) => string, spend: boolean): TableColumn<Row>[] {
   const held = ({ member: m }: Row) => m.id && <span className="dim">{m.roles?.length ? m.roles.map((r, i) => <span key={i}>{i > 0 && ", "}{nameOfRole(r.role, r.entity)} at <Name id={r.entity} /></span>) : "None"}</span>;
   const people: TableColumn<Row>[] = [
-    { name: "Name", sort: "name", value: ({ member: m }) => m.name || m.email, width: "minmax(6rem, 1.6fr)", cell: ({ member: m }) => <><b className={m.id ? "who" : "dim"}>{m.name || m.email}</b> {m.id && m.status !== "active" && <span className="beside-name"><Status of={m} /></span>} {m.name && <small className="beside-name">{m.email}</small>}</> },
+    { name: "Name", sort: "name", value: ({ member: m }) => m.name || m.email, width: "minmax(6rem, 1.6fr)", cell: ({ member: m }) => <><b className={m.id ? "who" : "dim"}>{m.name || m.email}</b> {m.id && (m.status !== "active" || isPartlySuspended(m)) && <span className="beside-name"><Status of={m} /></span>} {m.name && <small className="beside-name">{m.email}</small>}</> },
     { name: "Email", width: "", exportOnly: true, value: (r) => r.member.email },
     { name: "Status", width: "", exportOnly: true, value: (r) => r.member.status },
     { name: "Roles", value: (r) => r.member.roles?.map((held) => `${held.role}=${held.entity}`).join(" "), width: "minmax(7rem, 1.3fr)", wide: spend, cell: held },
@@ -91,4 +93,4 @@ export function columnsOf(nameOfRole: (id: string, entity: string) => string, sp
 }
 
 /** What a phone has no column for. */
-export const SecondLine = ({ of: r }: { of: Row }) => (!r.member.id ? null : r.member.status !== "active" ? <Status of={r.member} /> : r.today === null ? <>{r.member.email}</> : <><Limit of={r} /> · {r.last_used_at ? `last call ${fromNow(r.last_used_at)}` : "no call yet"}</>);
+export const SecondLine = ({ of: r }: { of: Row }) => (!r.member.id ? null : r.member.status !== "active" || isPartlySuspended(r.member) ? <Status of={r.member} /> : r.today === null ? <>{r.member.email}</> : <><Limit of={r} /> · {r.last_used_at ? `last call ${fromNow(r.last_used_at)}` : "no call yet"}</>);
