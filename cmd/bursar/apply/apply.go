@@ -27,7 +27,7 @@ type Command struct {
 	File     string    `short:"f" required:"" help:"Configuration file to apply, in YAML or JSON. For a very large configuration, use NDJSON (.ndjson or .jsonl), which has no size limit. Use - to read standard input." placeholder:"FILE"`
 	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
 	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
-	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. Items are removed only from the entities and sections that the file includes. To remove other kinds of items too, name them, as in --prune=channels."`
+	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, default budgets and policy bindings that are not in the file. Items are removed only from the entities that the file lists, and only for the sections that it has. To remove other kinds of items too, name them, as in --prune=channels."`
 	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
 	ExitCode bool      `env:"-" help:"With --dry-run: exit with code 4 if there is anything to create, change or prune."`
 	FromLine int       `help:"Resume an NDJSON file at this line. An interrupted run prints the line number to use." default:"1" placeholder:"N"`

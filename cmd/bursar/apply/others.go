@@ -164,16 +164,12 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	listed := maps.Clone(places)
 	for _, entry := range entries {
 		names[k.NameOf(v.account, entry)] = true
-		budget, isBudget := entry.(*client.Assignment)
-		// An entry for one subject's budget, such as an end user's, must not make --prune remove the entity's other
-		// budgets.
-		isException := isBudget && budget.Subject != ""
-		if k.Place == "" || isException {
+		// An entry's entity is searched for leftovers, but the entry does not make that entity a listed one.
+		if k.Place == "" {
 			continue
 		}
-		if o := change.ObjectOf(entry); change.Text(o[k.Place]) != "" {
-			places[change.Text(o[k.Place])] = true
-			listed[partOf(k, o)] = true
+		if place := change.Text(change.ObjectOf(entry)[k.Place]); place != "" {
+			places[place] = true
 		}
 	}
 	setting := k.Declare()
@@ -201,7 +197,7 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 				u.depth++
 			}
 		}
-		u.Kept = v.keeps(ctx, k, x, listed[change.Text(o[k.Place])] || listed[partOf(k, o)])
+		u.Kept = v.keeps(ctx, k, x, listed[change.Text(o[k.Place])])
 		if matched[name] {
 			u.Kept = keptNamesake
 		}
@@ -212,12 +208,6 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 		}
 		v.found = append(v.found, u)
 	}
-}
-
-// partOf returns a grouping key made of an object's entity, type and subject. If the file does not list the entity
-// itself, --prune may remove a stored object only if one of the file's entries has the same grouping key.
-func partOf(k *kind, o change.Object) string {
-	return fmt.Sprintf("%q %q %q", change.Text(o[k.Place]), change.Text(o["type"]), change.Text(o["subject"]))
 }
 
 // lastCall returns the time of a key's last call, or nil if there was none. Refused calls count as use too.

@@ -28,7 +28,7 @@ const (
 )
 
 // keeps returns why --prune keeps a stored object that the file omits, or "" if the object is to be removed. isListed
-// says whether the file covers the entity that the object is set on.
+// says whether the file lists the entity that the object is set on.
 func (v *survey) keeps(ctx context.Context, k *kind, stored any, isListed bool) string {
 	if k.remove == nil {
 		return keptAlways

@@ -119,4 +119,13 @@ var pruneBugs = []bug{
 		test:   "TestAPreviewCoversEveryCallerThatAWriteStopsOrFrees",
 		in:     "internal/test/producttest",
 	},
+	{
+		name:   "prune: an entry makes its entity a listed one",
+		breaks: "a team's file deletes its org's budget",
+		file:   "cmd/bursar/apply/others.go",
+		old:    `listed := maps.Clone(places)`,
+		new:    `listed := places`,
+		test:   "TestPruneEndsNothingUnmeant",
+		in:     "cmd/bursar/e2e/files",
+	},
 }

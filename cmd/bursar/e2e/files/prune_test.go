@@ -114,7 +114,7 @@ func TestPruneRemovesOnlyWhatIsTheFiles(t *testing.T) {
 	for _, kind := range []string{"accounts", "entities", "members", "retention", "identity_providers", "scim"} {
 		contains(t, s.apply(2, after, "--prune="+kind, "--yes"), "cannot be pruned")
 	}
-	s.prunes(`accounts: [{id: acme, keys: [{name: a, entity: etl}]}, {id: acme, keys: [{name: b, entity: etl}]}]`, "--prune")
+	s.prunes(`accounts: [{id: acme, entities: [{id: etl, type: team, parent: data}], keys: [{name: a, entity: etl}]}, {id: acme, keys: [{name: b, entity: etl}]}]`, "--prune")
 	s.apply(0, s.export()["account.yaml"], "--dry-run", "--exit-code")
 }
 

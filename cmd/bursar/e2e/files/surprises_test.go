@@ -42,12 +42,14 @@ func TestPruneEndsNothingUnmeant(t *testing.T) {
 	for _, place := range []string{"", "under: acme,"} {
 		s.prunes(`accounts: [{id: acme, defaults: [{id: keys, type: key, `+place+` budgets: [tokens=5000/day]}]}]`, "--prune")
 	}
-	s.prunes(`accounts: [{id: acme, budgets: [{entity: acme, metric: usd, limit: 9, cadence: week}]}]`, "--prune",
-		"budgets usd/month (Asia/Tokyo) of acme (9000.00)")
+	const unlisted = `accounts: [{id: acme, budgets: [{entity: acme, metric: usd, limit: 9, cadence: week}], keys: [{name: new, entity: data}]}]`
+	s.prunes(unlisted, "--prune")
+	contains(t, s.apply(0, unlisted, "--prune", "--dry-run", "--exit-code"),
+		"the file does not list their entity", "of acme (9000.00)", "nightly of data")
 
 	busy := change.Text(s.must(`POST /keys {"name":"busy","entity":"web"}`)["id"])
 	s.MustBursar(0, "ingest", "acme", busy, "--usage", "tokens=1", "--endpoint", "http://"+s.Nodes[0].HTTP)
-	contains(t, s.apply(0, `accounts: [{id: acme, keys: [{name: site, entity: web}]}]`, "--prune", "--yes"), "bursar key revoke acme "+busy)
+	contains(t, s.apply(0, `accounts: [{id: acme, entities: [{id: web, type: team}], keys: [{name: site, entity: web}]}]`, "--prune", "--yes"), "bursar key revoke acme "+busy)
 	contains(t, s.apply(0, `accounts: [{id: acme, keys: [{name: busy, entity: web}]}]`), "New key busy")
 	contains(t, fmt.Sprint(s.must("GET /keys/"+busy)), "status:disabled")
 	contains(t, fmt.Sprint(s.must("POST /keys/"+busy+"/enable")), "status:active")
