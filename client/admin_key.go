@@ -21,7 +21,7 @@ type Key struct {
 	Budgets    []Budget   `json:"budgets" omitted:"stays" replace:"keeps" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
 	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"returned only once"`
 	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the first and last characters of the secret, to identify it"`
-	Status     string     `json:"status,omitempty" enum:"active,disabled,expired,revoked" readOnly:"true"`
+	Status     string     `json:"status,omitempty" enum:"active,archived,disabled,expired,revoked" readOnly:"true" doc:"archived: its entity is archived, and the key works again when that entity is restored"`
 	LastUsedAt *time.Time `json:"last_used_at" required:"false" readOnly:"true" doc:"time of the latest event in the ledger; null: none"`
 	RotatedAt  *time.Time `json:"rotated_at" required:"false" readOnly:"true"`
 	OldUntil   *time.Time `json:"old_secrets_until" required:"false" readOnly:"true" doc:"when the last rotated secret expires; null: none is valid"`

@@ -109,7 +109,7 @@ type ChildKey struct {
 	Secret    string      `json:"secret,omitempty"`  // in the response that made it and nowhere else
 	Parent    string      `json:"parent,omitempty"`  // id of the key that made it
 	Hint      string      `json:"hint,omitempty"`
-	Status    string      `json:"status,omitempty"`  // active, disabled, expired or revoked
+	Status    string      `json:"status,omitempty"`  // active, archived, disabled, expired or revoked
 	Balance   []Allowance `json:"balance,omitempty"` // of its own budgets; only from Holder.Child
 	ExpiresAt *time.Time  `json:"expires_at,omitempty"`
 	CreatedAt *time.Time  `json:"created_at,omitempty"`

@@ -197,6 +197,16 @@ func (s *State) Standing(k *Key, now int64) Status {
 	return Active
 }
 
+// ShownStatus is the status that people and programs read. It is Standing, except that an active key of an archived
+// entity is Archived, because the key's calls are refused.
+func (s *State) ShownStatus(v *fsm.View, k *Key, now int64) Status {
+	status := s.Standing(k, now)
+	if e := v.Entity(k.Account, k.Entity); status == Active && e != nil && e.Archived {
+		return Archived
+	}
+	return status
+}
+
 // Presented returns the key that a secret opens at a time, or nil.
 func (s *State) Presented(digest *[32]byte, now int64) *Key {
 	id, _ := s.ByDigest(*digest)

@@ -172,7 +172,8 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 	if x.Entity != "" && x.Entity != now.Body.Entity {
 		return nil, api.Conflict("The key belongs to %s, and editing the key cannot change that. To charge its calls to %s, move the key.", message.Entity(now.Body.Entity), message.Entity(x.Entity))
 	}
-	if stops(x.Status) && now.Body.Status == string(access.Active) {
+	isEnabled := now.Body.Status == string(access.Active) || now.Body.Status == string(access.Archived)
+	if stops(x.Status) && isEnabled {
 		return nil, api.Conflict("You cannot disable or revoke a key by editing its status. Leave the status out, and send a separate request to disable or revoke the key.")
 	}
 	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(ctx, in.Account, in.ID, now.Body.Entity, x.Budgets), Seed: api.NewKeySeed()}
@@ -302,7 +303,7 @@ func (h *Handlers) wireKey(ctx context.Context, k *access.Key) client.Key {
 		x.OldUntil = api.MomentOrNull(until)
 	}
 	h.Machine().View(func(v *fsm.View) {
-		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
+		x.Status, x.Owner = string(access.Of(v).ShownStatus(v, k, api.Now())), api.WireOwner(v, k.Account, k.Member)
 		x.Stop = budgets.StopOf(ctx, h.API, v, k.Account, k.ID)
 		x.OwnerStatus = ownerStatus(v, k)
 		x.OwnerWithoutRole = hasLostRole(v, k)

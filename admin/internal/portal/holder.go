@@ -154,7 +154,7 @@ func (h *Handlers) readChild(who *api.Identity, id string) (out *api.Response[cl
 
 func wireChild(v *fsm.View, k *access.Key) client.ChildKey {
 	x := client.ChildKey{
-		ID: k.ID, Name: k.Name, Parent: k.Parent, Hint: k.Hint, Status: string(access.Of(v).Standing(k, api.Now())),
+		ID: k.ID, Name: k.Name, Parent: k.Parent, Hint: k.Hint, Status: string(access.Of(v).ShownStatus(v, k, api.Now())),
 		ExpiresAt: api.MomentOrNull(k.ExpiresAt), CreatedAt: api.MomentOrNull(k.CreatedAt),
 	}
 	for _, b := range v.Assignments(k.Account, k.ID) {

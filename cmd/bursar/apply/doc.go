@@ -55,6 +55,7 @@
 //	write.go, unchanged.go       writing a section; skipping unchanged entries
 //	stored.go, entity_tree.go    cached reads of stored objects, and of an account's entities
 //	dryrun.go, diff.go           comparing writes with stored objects, field by field
+//	archived.go                  listed entities that are archived
 //	assumed.go, effects.go       previews that depend on earlier writes; the rehearsal
 //	others.go, prune*.go         the survey; removing objects, and the rules that protect objects
 //	report.go                    the summary and new secrets

@@ -234,6 +234,16 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 			c.Action, creates = "create", true
 		}
 		changes = changes || len(c.Fields) > 0
+		if k.key == "entities" && c.Action != "create" {
+			isArchived, err := d.isArchived(write, planned, c.Name)
+			if err != nil {
+				return err
+			}
+			if isArchived {
+				c.Fields = append(c.Fields, archivedChange)
+				warnOfArchived(d.sender, account, c.Name)
+			}
+		}
 		d.note(c, hasUncomparedSecret(setting, stored, item))
 	}
 	if creates || changes {

@@ -178,9 +178,15 @@ func putChanged[T any](ctx context.Context, s *cli.Conn, batch []T, put func([]T
 func putChangedEntities(
 	s *cli.Conn, ctx context.Context, account string, all []client.Entity,
 ) ([]client.Entity, error) {
-	return putChanged(ctx, s, all, func(changed []client.Entity) ([]client.Entity, error) {
+	stored, err := putChanged(ctx, s, all, func(changed []client.Entity) ([]client.Entity, error) {
 		return PutEntities(ctx, s, account, changed)
 	})
+	for _, entity := range stored {
+		if entity.Archived {
+			warnOfArchived(s, account, entity.ID)
+		}
+	}
+	return stored, err
 }
 
 // PutEntities writes entities in bulk. An entity that omits the observe field keeps the stored value, because clearing

@@ -128,4 +128,13 @@ var pruneBugs = []bug{
 		test:   "TestPruneEndsNothingUnmeant",
 		in:     "cmd/bursar/e2e/files",
 	},
+	{
+		name:   "apply: an archived entity is no difference",
+		breaks: "a service whose calls are refused passes the nightly comparison",
+		file:   "cmd/bursar/apply/dryrun.go",
+		old:    `c.Fields = append(c.Fields, archivedChange)`,
+		new:    `_ = archivedChange`,
+		test:   "TestAListedEntityThatIsArchivedIsADifference",
+		in:     "cmd/bursar/e2e/files",
+	},
 }

@@ -233,7 +233,7 @@ for (const [name, { stop, says, of, code, back, removes, atGateway }] of Object.
     for (const { list, row, thing } of c.rows.filter((r) => all.includes(r.thing))) {
       await goTo(page, `/${c.account}/${list}`).then(settled);
       const text = page.getByRole("row", { name: row });
-      const stopped = /stopped|at its limit|disabled|revoked|expired/i;
+      const stopped = /stopped|archived|at its limit|disabled|revoked|expired/i;
       await expect(text).toBeVisible();
       const isStopped = of.includes(thing) && !atGateway;
       await (isStopped ? expect(text, thing) : expect(text, thing).not).toContainText(stopped);
@@ -405,7 +405,7 @@ test("an archived team without spend stays listed, and has nothing remaining", a
   await expect(page.getByRole("region", { name: "Remaining" })).toContainText("Stopped");
   await expect(page.getByRole("button", { name: /Add members|Change limit/ })).toHaveCount(0);
   await goTo(page, `${url}/console/#/${c.account}/keys`);
-  await expect(page.getByRole("row", { name: /nightly/ })).toContainText("stopped");
+  await expect(page.getByRole("row", { name: /nightly/ })).toContainText("archived");
   await goTo(page, `${url}/console/#/${c.account}/members`);
   await expect(page.getByRole("row", { name: /ada/ })).toContainText("Stopped");
 });

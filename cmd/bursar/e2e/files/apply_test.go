@@ -87,3 +87,33 @@ accounts:
 		t.Errorf("status %d; the key belongs in the output alone:\n%s\n%s", status, stdout, stderr)
 	}
 }
+
+func TestAListedEntityThatIsArchivedIsADifference(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const file = `
+entity_types: [{id: project}, {id: team}]
+accounts:
+- id: acme
+  name: Acme
+  entities: [{id: shop, type: project}, {id: web, type: team, parent: shop}]
+  keys: [{name: site, entity: web}]
+`
+	const lines = `{"account": {"id": "acme", "name": "Acme"}}
+{"entity": {"id": "web", "type": "team", "parent": "shop"}}
+`
+	status := func() string { return change.Text(change.Objects(s.must("GET /keys")["items"])[0]["status"]) }
+	s.apply(0, file)
+	s.must("POST /entities/shop/archive")
+	contains(t, s.apply(4, file, "--dry-run", "--exit-code"), "~ entity shop in acme", "~ entity web in acme", "archived: true -> false")
+	contains(t, s.apply(4, lines, "--lines", "--dry-run", "--exit-code"), "~ entity web in acme")
+	contains(t, s.apply(0, file), "The entity shop is archived", "entity unarchive acme shop")
+	if got := status(); got != "archived" {
+		t.Errorf("the key of an archived team is %s", got)
+	}
+	s.must("POST /entities/shop/unarchive")
+	s.hasNoDrift(file)
+	if got := status(); got != "active" {
+		t.Errorf("the key of a restored team is %s", got)
+	}
+}

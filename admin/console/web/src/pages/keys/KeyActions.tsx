@@ -70,7 +70,7 @@ export function KeyStopped({ of: k, edit }: { of: Key; edit?: () => void }) {
   const writes = useMay("key:write", k.id);
   const leads = useLeadsKey(k);
   const isOwn = k.member === useMe().member;
-  if (k.status === "active") return null;
+  if (k.status === "active" || k.status === "archived") return null; // StopNotice names what is archived
   const says = (
     <>
       <b>This key is {k.status},</b> so its calls are refused.

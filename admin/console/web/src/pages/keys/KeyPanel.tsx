@@ -44,7 +44,7 @@ export function statusOf(k: Pick<Key, "id" | "status" | "stop">, limit?: KeyLimi
   return limit?.isRefusing ? atLimit : k.status;
 }
 
-const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", [noProvider]: "orange", disabled: "orange", expired: "gray", revoked: "red" };
+const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", archived: "red", [noProvider]: "orange", disabled: "orange", expired: "gray", revoked: "red" };
 export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="light" color={colours[of ?? ""] ?? "gray"}>{of}</Badge>;
 
 /** Marks a key whose owner has left: in red if it still works. */
@@ -75,7 +75,8 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
   const hasSecret = !k.parent && !k.sign_in;
   const edits = writes && hasSecret;
   const rotates = writes || (ownsSecret && hasOwnersRole) || (leads && k.leads_may_rotate);
-  const pauses = (writes || leads) && !k.parent && k.status === "active";
+  const isEnabled = k.status === "active" || k.status === "archived";
+  const pauses = (writes || leads) && !k.parent && isEnabled;
   const disable = useChange((_: void, account) => post("/v1/accounts/{account}/keys/{id}/disable", { account, id: k.id! }));
   const actions = [
     { may: rotates && hasSecret, label: "Rotate", run: () => setDoing("rotate") },
@@ -89,7 +90,7 @@ export function KeyPanel({ of: k, limit, placeName, close }: { of: Key; limit?: 
   return (
     <Beside title={k.name} tools={!ended && <Actions of={k.name ?? "the key"} items={actions} />} close={close}>
       <KeyStopped of={k} edit={edits ? () => setDoing("edit") : undefined} />
-      {k.status === "active" && <StopNotice of={k.stop} />}
+      {isEnabled && <StopNotice of={k.stop} />}
       <Failure error={disable.error} />
       <Warnings of={[
         ...(k.outlives_policy ? ["This key’s secret is valid for longer than a policy now allows. Rotate the key to get a secret that expires within the policy’s limit."] : []),
