@@ -13,7 +13,7 @@ type Trust struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Issuer      string            `json:"issuer" doc:"the claim iss, exactly"`
 	Audience    string            `json:"audience" doc:"a value of the claim aud, or the client_id of a token without aud. Only one account can have an issuer with an audience"`
-	Claims      map[string]string `json:"claims,omitempty" label:"claim" doc:"patterns that must all match, by claim; * stands for any text, and a dot leads into an object"`
+	Claims      map[string]string `json:"claims,omitempty" label:"claim" doc:"patterns that must all match, by claim; * stands for any text, and a dot leads into an object. A trust with a key needs one other than iss and aud"`
 	Key         string            `json:"key,omitempty" doc:"id of the key that a token acts as"`
 	MemberClaim string            `json:"member_claim,omitempty" doc:"the claim with the email of the member that a token acts as"`
 	Entity      string            `json:"entity,omitempty" entity:"entity" doc:"with member_claim: where all members spend. Default: where each holds a role with key:own"`

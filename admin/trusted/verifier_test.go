@@ -141,6 +141,7 @@ func (r *rig) must(all ...fsm.Body) {
 // put returns the command for acme's trust ci in the rig's issuer, as change leaves it.
 func (r *rig) put(change func(x *trust.Trust)) fsm.Body {
 	x := &trust.Trust{Account: "acme", ID: "ci", Issuer: r.issuer.URL, Audience: "bursar", Key: "key_ci"}
+	x.Claims = []trust.Pair{{Name: "sub", Value: "*"}}
 	if change != nil {
 		change(x)
 	}
@@ -355,6 +356,31 @@ func TestTrustsThatWouldLetAnybodyInAreRefused(t *testing.T) {
 	}
 }
 
+func TestANewOrEditedTrustWithAKeyNeedsAClaim(t *testing.T) {
+	r := newRigAt(t, schema.Version13)
+	unclaimed := func(change func(x *trust.Trust)) fsm.Body {
+		return r.put(func(x *trust.Trust) {
+			x.Claims = nil
+			change(x)
+		})
+	}
+	stored := unclaimed(func(*trust.Trust) {})
+	r.must(stored, fsm.Upgrade{To: schema.Version14})
+	r.must(stored)
+	r.accepts(r.issuer.Token(nil))
+	for name, change := range map[string]func(x *trust.Trust){
+		"new":           func(x *trust.Trust) { x.ID = "another" },
+		"edited":        func(x *trust.Trust) { x.Audience = "another" },
+		"only aud, iss": func(x *trust.Trust) { x.Claims = trust.Pairs(map[string]string{"aud": "bursar", "iss": "*"}) },
+	} {
+		if err, _ := errors.AsType[*schema.Error](r.apply(unclaimed(change))); err == nil || len(err.Fields) != 1 || err.Fields[0].Field != "claims" {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	r.must(r.put(nil))
+	r.accepts(r.issuer.Token(nil))
+}
+
 // invite invites name@acme.test, with a role at search unless that is empty.
 func (r *rig) invite(name, role string, accepts bool) {
 	r.t.Helper()
@@ -371,7 +397,7 @@ func (r *rig) invite(name, role string, accepts bool) {
 	}
 }
 
-func byEmail(x *trust.Trust) { x.Key, x.MemberClaim = "", "email" }
+func byEmail(x *trust.Trust) { x.Key, x.MemberClaim, x.Claims = "", "email", nil }
 
 func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
 	r := newRig(t)

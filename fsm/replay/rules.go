@@ -362,4 +362,6 @@ const (
 	LeadsRuleWholeMembers Rule = 14
 	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
 	MCPServersAreOpen Rule = 14
+	// KeyTrustsNeedNoClaim: A trust with a key needs a claim only at a public issuer, or for the audience of an SSO client.
+	KeyTrustsNeedNoClaim Rule = 14
 )

@@ -61,6 +61,9 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *schema.Error) 
 	if !v.Old(replay.TrustsNeedNoOwner) && !isExempt {
 		x.CheckOwner(&f)
 	}
+	if !v.Old(replay.KeyTrustsNeedNoClaim) && !x.sameAs(old) {
+		x.CheckClaim(&f)
+	}
 	x.checkTarget(&f, v)
 	if len(x.JWKS) > 0 && !json.Valid(x.JWKS) {
 		f.Add("jwks", "The public keys are not valid JSON. Paste the issuer's JWKS document.")

@@ -114,6 +114,20 @@ func (x *Trust) CheckOwner(f *schema.Faults) {
 	}
 }
 
+// LacksClaim reports whether a trust lets every token of its issuer and audience spend with a key, although nobody has
+// said so. The claims iss and aud say nothing about a token's bearer.
+func (x *Trust) LacksClaim() bool {
+	isOfBearer := func(c Pair) bool { return c.Name != "iss" && c.Name != "aud" }
+	return x.Key != "" && !slices.ContainsFunc(x.Claims, isOfBearer)
+}
+
+// CheckClaim refuses a trust that lacks a claim. It leaves an unsafe trust to CheckOwner, which asks for more.
+func (x *Trust) CheckClaim(f *schema.Faults) {
+	if x.LacksClaim() && x.Unsafe() == "" {
+		f.Add("claims", "A trust with a key needs a claim that says whose tokens to accept, such as org=acme. If every token of this issuer and audience may spend with the key, add the claim sub=*.")
+	}
+}
+
 func (x *Trust) sameAs(other *Trust) bool { return reflect.DeepEqual(x.document(), other.document()) }
 
 // AcceptsTokens reports whether a stored trust is in force. An unsafe one is not, until it is given an owner.

@@ -139,6 +139,9 @@ func (x *Trust) checkTarget(f *schema.Faults, v fsm.ModuleView) {
 	case k.RevokedAt != 0:
 		f.Add("key", "This key is revoked. Choose another key.")
 	}
+	if !v.Old(replay.KeyTrustsNeedNoClaim) {
+		return
+	}
 	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
 	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
 		f.Add("audience", "Anyone who signs in through your SSO could charge calls to this key, because the trust's audience is your SSO client ID. Add a claim that limits whose tokens are accepted, or set the trust's member claim instead of a key.")

@@ -93,7 +93,7 @@ var samples = map[string]sample{
 	"put-directory":        {path: "accounts/acme/scim", full: `{"roles":[{"group":"g","role":"auditor","entity":"acme"}]}`, only: "roles", one: `{"roles":[]}`},
 	"put-sink": {path: "accounts/acme/sinks/x", only: "url", one: `{"type":"otlp","url":"https://logs.example/b"}`,
 		full: `{"type":"otlp","url":"https://logs.example/a","entity":"team-a","headers":{"X-Org":"7"},"privacy":false,"sample":0.5}`},
-	"put-trust": {path: "accounts/acme/trusts/x", only: "audience", one: `{"issuer":"https://ci.example","audience":"b","key":"$key"}`, except: "member_claim entity",
+	"put-trust": {path: "accounts/acme/trusts/x", only: "audience", one: `{"issuer":"https://ci.example","audience":"b","key":"$key","claims":{"repo":"r"}}`, except: "member_claim entity",
 		full: `{"issuer":"https://ci.example","audience":"a","key":"$key","claims":{"repo":"r"},"subjects":{"job":"run_id"},"jwks":` + jwks + `}`},
 	"put-capabilities": {path: "capabilities", bulk: "capabilities", only: "from_cost.rate", one: `{"id":"credits","unit":"credit","decimals":2,"from_cost":{"rate":"90"}}`,
 		full: `{"id":"credits","unit":"credit","decimals":2,"from_cost":{"rate":"100","exceptions":[{"models":["o*"],"rate":"150"}]},"feature_rates":{"slides":"2.5"}}`},

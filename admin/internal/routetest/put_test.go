@@ -53,7 +53,7 @@ var neverEmpty = map[string]string{
 	"put-entities":     "parent",
 	"put-capabilities": "decimals",
 	"put-default":      "subject",
-	"put-trust":        "key",
+	"put-trust":        "key claims",
 	"put-guardrail":    "url",
 	"put-entity-plan":  "entity anchor used as_of",
 	"put-key":          "name entity budgets", // a DELETE removes a budget

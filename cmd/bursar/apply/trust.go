@@ -57,6 +57,11 @@ func (c *fileCheck) trust(ctx context.Context, where string, t *trustEntry) {
 	form := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
 	c.fields(where, form.CheckForm)
 	c.fields(where, form.CheckOwner)
+	if form.LacksClaim() { // A stored trust may stay without a claim, as long as the file does not change it.
+		if _, err := c.conn.Trust(ctx, a.ID, t.ID); errors.Is(err, client.ErrNotFound) {
+			c.fields(where, form.CheckClaim)
+		}
+	}
 	_, err := t.wire()
 	c.add(where, err)
 	if !slices.ContainsFunc(a.Keys, func(k client.Key) bool { return k.Entity+"/"+k.Name == t.Key }) {

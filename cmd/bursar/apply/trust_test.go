@@ -53,3 +53,15 @@ func TestAFileMayNotHaveAnUnsafeTrust(t *testing.T) {
 		}
 	}
 }
+
+func TestAFilesNewTrustWithAKeyNeedsAClaim(t *testing.T) {
+	s := withUnsafeTrust(t, new(strings.Builder))
+	for id, refused := range map[string]bool{"old": false, "new": true} {
+		check := &fileCheck{conn: s}
+		check.part = sectionOf(&accountEntry{ID: "acme"})
+		check.trust(t.Context(), "trust", &trustEntry{ID: id, Issuer: "https://ci.example", Audience: "a", Key: "key_1"})
+		if got := fmt.Sprint(check.problems); strings.Contains(got, "needs a claim") != refused {
+			t.Errorf("%s: %s", id, got)
+		}
+	}
+}

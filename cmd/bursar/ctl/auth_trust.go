@@ -50,7 +50,7 @@ type trustSetCmd struct {
 	trustRef
 	Issuer      string            `needed:"" env:"-" help:"Issuer URL, exactly as in the token's iss claim." placeholder:"URL"`
 	Audience    string            `needed:"" env:"-" help:"Audience that the token's aud claim must include." placeholder:"TEXT"`
-	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
+	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable. A trust with --key needs one." placeholder:"NAME=PATTERN"`
 	Key         string            `names:"member_claim key" env:"-" xor:"target" needed:"or --member-claim" help:"ID of an API key. A call made with one of the issuer's JWTs is treated as if it had used this key." placeholder:"key_…"`
 	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" help:"Name of the JWT claim that holds a member's email address, such as email. Each call is treated as made by the member with that address." placeholder:"NAME"`
 	Entity      string            `env:"-" help:"With --member-claim: the team or project that all calls are charged to. Default: the team or project in which the member has a role." placeholder:"ID"`

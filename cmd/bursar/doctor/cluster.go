@@ -68,6 +68,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			checkWebhooks(ctx, r, admin, accounts)
 			checkSinks(ctx, r, admin, accounts)
 			checkMCPServers(ctx, r, admin, accounts)
+			checkTrusts(ctx, r, admin, accounts)
 			checkGroups(ctx, r, admin, accounts)
 			checkPrices(ctx, r.Check("prices", ""), admin, accounts)
 			checkAuditedURLs(ctx, r, admin, accounts)

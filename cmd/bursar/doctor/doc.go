@@ -10,6 +10,7 @@
 //	service.go   providers, prices and backups
 //	sinks.go     log exports
 //	mcp.go       MCP servers that are open to other accounts, or that an upgrade has kept open to customers
+//	trusts.go    trusts that do not say whose tokens they accept
 //	groups.go    roles that are mapped to no group of the directory
 //	reprice.go   calls that were charged before a change of their price was known
 //	age.go       how old the prices and the time zones are; tokens that expire soon

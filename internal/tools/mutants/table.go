@@ -23,6 +23,7 @@ var bugs = slices.Concat(
 	reservationBugs,
 	waitBugs,
 	mcpBugs,
+	safeDefaultBugs,
 	savingBugs,
 	productBugs,
 	teamBugs,

@@ -29,7 +29,7 @@ func TestCPUOfATokenAgainstAKey(t *testing.T) {
 	r, ctx, issuer := start(t, 1, "warn"), t.Context(), testissuer.New(t)
 	budgets := []client.Budget{{Capability: "usd", Limit: new(int64(1e15)), Cadence: client.Cadence{Every: "never"}}}
 	key := must(r.root.CreateKey(ctx, "acme", client.Key{Name: "ci", Entity: "search", Budgets: budgets}))(t)
-	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "ci", Issuer: issuer.URL, Audience: "bursar", Key: key.ID}))(t)
+	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "ci", Issuer: issuer.URL, Audience: "bursar", Claims: map[string]string{"sub": "*"}, Key: key.ID}))(t)
 	token := issuer.Token(testissuer.Claims{"other_claims": strings.Repeat("x", 800)})
 	r.cpuPerCall(token) // warms up
 	var ratios []float64

@@ -94,7 +94,7 @@ func streamOutlivesItsToken(r *rig) {
 	t, ctx, issuer := r.T, r.T.Context(), testissuer.New(r.T)
 	limit := int64(1e9)
 	key := must(r.root.CreateKey(ctx, "acme", client.Key{Name: "stream", Entity: "search", Budgets: []client.Budget{{Capability: "usd", Limit: &limit, Cadence: client.Cadence{Every: "never"}}}}))(t)
-	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "stream", Issuer: issuer.URL, Audience: "bursar", Key: key.ID}))(t)
+	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "stream", Issuer: issuer.URL, Audience: "bursar", Claims: map[string]string{"sub": "*"}, Key: key.ID}))(t)
 	for life := int64(2); ; life *= 2 { // on a busy machine the token may expire before the call
 		token := issuer.Token(testissuer.Claims{"exp": time.Now().Unix() + life})
 		order := "[[demo out=6000 ttft=" + (time.Duration(life) * time.Second).String() + "]]"
@@ -133,7 +133,7 @@ func ownersTokenMeetsTheirBudget(r *rig) {
 func subjectOfATokenGetsABudgetThatResets(r *rig) {
 	t, ctx, issuer := r.T, r.T.Context(), testissuer.New(r.T)
 	key := must(r.root.CreateKey(ctx, "acme", client.Key{Name: "app", Entity: "search"}))(t)
-	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "app", Issuer: issuer.URL, Audience: "bursar", Key: key.ID, Subjects: map[string]string{"customer": "sub"}}))(t)
+	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "app", Issuer: issuer.URL, Audience: "bursar", Claims: map[string]string{"sub": "*"}, Key: key.ID, Subjects: map[string]string{"customer": "sub"}}))(t)
 	daily := requests(100)
 	daily[0].Cadence.Every = "day"
 	must(r.root.PutDefault(ctx, "acme", client.Default{ID: "customers", Subject: "customer", Budgets: daily}))(t)

@@ -624,7 +624,7 @@ func (r *recorder) fillKeysOfTokens() {
 	r.run("trust", "set", "north", "placing", "--issuer", issuer.URL, "--audience", "members", "--member-claim", "email", "--entity", "ann", "--jwks-file", keys)
 	holder(testissuer.Claims{"aud": "members", "email": "lou@north.test"}, http.MethodGet, "balance")
 	key := r.field(r.run("key", "create", spareAccount, spareAccount, "jobs", "-o", "json"), "id")
-	r.run("trust", "set", spareAccount, "jobs", "--issuer", issuer.URL, "--audience", "jobs", "--key", key, "--jwks-file", keys)
+	r.run("trust", "set", spareAccount, "jobs", "--issuer", issuer.URL, "--audience", "jobs", "--claim", "sub=*", "--key", key, "--jwks-file", keys)
 	holder(testissuer.Claims{"aud": "jobs"}, http.MethodPost, "keys")
 }
 

@@ -114,7 +114,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       </Group>
       {preset && <Field label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={setOwner} error={!!owner && ownerWrong && preset.owner.fix} required />}
       <Field label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={setIssuer} required />
-      <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="Use * to match any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write each entry as claim=pattern."} />
+      <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description={`Use * to match any text.${asMember || preset ? "" : " A trust that acts as a key needs a claim. To accept every token, enter sub=*."}`} placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write each entry as claim=pattern."} />
       <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
       {asMember ? (
         <Group grow align="start">
