@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
+	"github.com/bursar-dev/bursar/internal/message"
 )
 
 // The factors by which a person signs in. That of an identity provider is FactorOIDC, the account, a
@@ -77,7 +79,8 @@ func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schem
 	return plan, nil
 }
 
-// OfferTOTP stores the seed of one-time codes. They are asked for once the first has been confirmed.
+// OfferTOTP stores the seed of one-time codes. They are asked for once the first has been confirmed. Until then,
+// an app that the person already has stays in force.
 type OfferTOTP struct {
 	Person string `msgpack:"p"`
 	Epoch  uint64 `msgpack:"e"`
@@ -91,15 +94,20 @@ func (c OfferTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.
 	if err != nil {
 		return plan, err
 	}
-	if p.HasApp() {
+	if p.HasApp() && v.Old(replay.RequiredFactorsCanBeRemoved) {
 		return plan, conflict("2FA is already enabled. Disable it before you set up another authenticator app.")
 	}
-	p.TOTP = &TOTP{Sealed: c.Sealed}
+	offered := TOTP{Sealed: c.Sealed}
+	if p.HasApp() {
+		offered = *p.TOTP
+		offered.Next = c.Sealed
+	}
+	p.TOTP = &offered
 	plan.Do = func(t *fsm.Txn) { s.storePerson(t, p) }
 	return plan, nil
 }
 
-// ConfirmTOTP turns one-time codes on. The code that confirms them counts as used.
+// ConfirmTOTP turns one-time codes on, or replaces the app and the recovery codes. The code that confirms them counts as used.
 type ConfirmTOTP struct {
 	Person   string     `msgpack:"p"`
 	Epoch    uint64     `msgpack:"e"`
@@ -116,7 +124,7 @@ func (c ConfirmTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schem
 	if err != nil {
 		return plan, err
 	}
-	if p.TOTP == nil || p.TOTP.Confirmed || !bytes.Equal(p.TOTP.Sealed, c.Sealed) {
+	if seed, isOffered := p.OfferedSeed(); !isOffered || !bytes.Equal(seed, c.Sealed) {
 		return plan, conflict("This 2FA setup is no longer in progress. If 2FA is not enabled yet, start the setup again.")
 	}
 	p.TOTP = &TOTP{Sealed: c.Sealed, Confirmed: true, LastStep: c.Step}
@@ -154,12 +162,28 @@ func (c DropTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schema.E
 	if p.Short {
 		return plan, errShort
 	}
+	hadApp := p.HasApp()
 	p.TOTP, p.Recovery = nil, nil
+	if err := s.checkFactorRemains(v, p); hadApp && err != nil {
+		return plan, err
+	}
 	plan.Do = func(t *fsm.Txn) {
 		c.Proof.spend(s, t, p)
 		s.audit(t, p, "totp.delete", nil)
 	}
 	return plan, nil
+}
+
+// checkFactorRemains refuses a removal that leaves a person without the second factor that an account requires. The
+// password alone could then enrol a factor of its own. p is the person after the removal.
+func (s *State) checkFactorRemains(v fsm.ModuleView, p *Person) *schema.Error {
+	if p.HasSecondFactor() || v.Old(replay.RequiredFactorsCanBeRemoved) {
+		return nil
+	}
+	if account := s.accountRequiringFactor(p); account != "" {
+		return conflict("%s requires 2FA, and this is your only second factor. Add a passkey or set up a new authenticator app first. A new app replaces the old one.", message.Account(account))
+	}
+	return nil
 }
 
 // AddPasskey gives a person another passkey.
@@ -221,6 +245,9 @@ func (c DropPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *schem
 	name := p.Passkeys[at].Name
 	if p.Passkeys = slices.Delete(slices.Clone(p.Passkeys), at, at+1); !p.SignsIn() {
 		return plan, conflict("This passkey is your only way to sign in. Set a password or add another passkey first.")
+	}
+	if err := s.checkFactorRemains(v, p); err != nil {
+		return plan, err
 	}
 	plan.Do = func(t *fsm.Txn) {
 		s.storePerson(t, p)

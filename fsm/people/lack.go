@@ -118,9 +118,17 @@ func (s *State) NeedsPasskeys(p *Person) bool {
 	if p.HasApp() || len(p.Passkeys) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(s.ownMembers(p.ID), func(m *Member) bool {
-		return s.PasswordLacks(s.Requires(m.Account), m) == LacksSecondFactor
-	})
+	return s.accountRequiringFactor(p) != ""
+}
+
+// accountRequiringFactor returns one of a person's accounts that requires a second factor of them, or "".
+func (s *State) accountRequiringFactor(p *Person) string {
+	for _, m := range s.ownMembers(p.ID) {
+		if s.PasswordLacks(s.Requires(m.Account), m) == LacksSecondFactor {
+			return m.Account
+		}
+	}
+	return ""
 }
 
 // Himself reports whether a person has shown who they are by themselves, and no identity provider has said so.

@@ -40,6 +40,9 @@ type TOTP struct {
 	Sealed    []byte `msgpack:"s"` // the seed; see package internal/vault
 	Confirmed bool   `msgpack:"c"` // it is asked for at sign-in only once a first code has worked
 	LastStep  int64  `msgpack:"l"` // the time step of the last code that worked; only later ones do
+
+	// Next is the sealed seed of an app that replaces this one once its first code has worked.
+	Next []byte `msgpack:"n,omitempty"`
 }
 
 // Passkey is a public key that a person signs in with.
@@ -81,6 +84,17 @@ func (s *State) PersonByEmail(email string) *Person {
 
 // HasApp reports whether the person has turned one-time codes on, so that the password alone does not sign them in.
 func (p *Person) HasApp() bool { return p.TOTP != nil && p.TOTP.Confirmed }
+
+// OfferedSeed returns the sealed seed of the app whose first code is awaited, if there is such an app.
+func (p *Person) OfferedSeed() (sealed []byte, ok bool) {
+	switch {
+	case p.TOTP == nil:
+		return nil, false
+	case p.TOTP.Confirmed:
+		return p.TOTP.Next, len(p.TOTP.Next) > 0
+	}
+	return p.TOTP.Sealed, true
+}
 
 // HasSecondFactor reports whether the person has an app or a passkey.
 func (p *Person) HasSecondFactor() bool { return p.HasApp() || len(p.Passkeys) > 0 }

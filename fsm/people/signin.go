@@ -32,7 +32,7 @@ func (c *Proof) check(s *State, v fsm.ModuleView) (*Person, *schema.Error) {
 		if !p.HasApp() || c.Step <= p.TOTP.LastStep {
 			return nil, forbidden("This code was already used. Wait for the next one from your authenticator app.")
 		}
-		p.TOTP = &TOTP{Sealed: p.TOTP.Sealed, Confirmed: true, LastStep: c.Step}
+		p.TOTP = &TOTP{Sealed: p.TOTP.Sealed, Confirmed: true, LastStep: c.Step, Next: p.TOTP.Next}
 	}
 	if c.Recovery != [32]byte{} {
 		at := slices.Index(p.Recovery, c.Recovery)

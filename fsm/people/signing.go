@@ -68,6 +68,9 @@ func (s *State) Secrets(visit func(fsm.StoredSecret)) {
 			continue
 		}
 		name := fsm.SecretName{Kind: "person", ID: p.Email}
+		if len(p.TOTP.Next) > 0 {
+			visit(fsm.StoredSecret{SecretName: name, Sealed: &p.TOTP.Next, Key: rowPerson + p.ID, Row: p})
+		}
 		if p.TOTP.Confirmed {
 			name.Part = "2FA app"
 		}

@@ -362,6 +362,9 @@ const (
 	LeadsRuleWholeMembers Rule = 14
 	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
 	MCPServersAreOpen Rule = 14
+	// RequiredFactorsCanBeRemoved: A person may remove the last second factor that an account requires, and must remove an
+	// authenticator app before setting up another.
+	RequiredFactorsCanBeRemoved Rule = 14
 	// KeyTrustsNeedNoClaim: A trust with a key needs a claim only at a public issuer, or for the audience of an SSO client.
 	KeyTrustsNeedNoClaim Rule = 14
 )

@@ -343,6 +343,20 @@ func TestAnAccountMayRequireASecondFactor(t *testing.T) {
 	code, _ := totp.GenerateCode(secret, time.Now())
 	ada.Must(0, "POST", "/v1/me/totp/confirm", `{"code":"`+code+`"}`)
 	ada.Must(1, "GET", "/v1/accounts/acme/keys", "")
+
+	admintest.WantStatus(t, "removing the required app", ada.Do(0, "DELETE", "/v1/me/totp", ""), 409)
+	next := ada.Must(0, "POST", "/v1/me/totp", "").JSON["secret"].(string)
+	signIn := func(secret string) admintest.Reply {
+		code, _ := totp.GenerateCode(secret, time.Now().Add(30*time.Second))
+		return f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, code))
+	}
+	admintest.WantStatus(t, "the new app before its confirmation", signIn(next), 401)
+	admintest.WantStatus(t, "the old app during its replacement", signIn(secret), 200)
+	code, _ = totp.GenerateCode(next, time.Now())
+	ada.Must(0, "POST", "/v1/me/totp/confirm", `{"code":"`+code+`"}`)
+	admintest.WantStatus(t, "the replaced app", signIn(secret), 401)
+	admintest.WantStatus(t, "the new app", signIn(next), 200)
+
 	f.Must("PUT", "/v1/accounts/acme", `{"sign_in":{"require":""}}`)
 	if r := f.Call(f.Root, "PUT", "/v1/accounts/acme", `{"sign_in":{"require":"oidc"}}`); r.Status != 409 {
 		t.Errorf("an identity provider is required, and there is none: %d %s", r.Status, r.Body)

@@ -121,7 +121,7 @@ func (m *signInModel) run(random *rand.Rand, seed uint64) {
 	}
 	slices.Sort(names)
 	// Most changes end something, so each run begins with a factor, a rule and what was issued before them.
-	plan := []string{"issue by password", []string{"add a passkey", "add an app"}[seed%2], "require 2FA", "issue by the strongest", "wait", "reset by mail"}
+	plan := []string{"issue by password", []string{"add a passkey", "add an app"}[seed%2], "require 2FA", "issue by the strongest", "wait", "drop the factors", "reset by mail"}
 	for range 14 {
 		plan = append(plan, names[random.IntN(len(names))], []string{"issue by password", "issue by the strongest", "issue by SSO", "wait"}[random.IntN(4)])
 	}
@@ -341,15 +341,41 @@ func (m *signInModel) addPasskey() {
 	}
 }
 
+// replaceApp signs in with the old app while the new one waits for its first code.
+func (m *signInModel) replaceApp() {
+	m.byAda("app was replaced", func(browser *admintest.Person) {
+		next := browser.Must(0, "POST", "/v1/me/totp", "").JSON["secret"].(string)
+		m.signIn("code").Must(0, "DELETE", "/v1/session", "")
+		m.app = next
+		browser.Must(0, "POST", "/v1/me/totp/confirm", fmt.Sprintf(`{"code":%q}`, m.code()))
+	})
+}
+
+// dropFactors removes all factors that the rule lets her remove. She replaces an app that has to stay.
 func (m *signInModel) dropFactors() {
+	isRequired := m.rule == "second_factor"
+	passkeyPath := func(browser *admintest.Person) string {
+		return "/v1/me/passkeys/" + browser.Must(0, "GET", "/v1/me/passkeys", "").Items("id")[0]
+	}
+	if isRequired && m.passkey == nil {
+		browser := m.signIn("code")
+		admintest.WantStatus(m.t, "removing the required app", browser.Do(0, "DELETE", "/v1/me/totp", ""), 409)
+		browser.Must(0, "DELETE", "/v1/session", "")
+		m.replaceApp()
+		return
+	}
 	if m.app != "" {
 		m.byAda("app was removed", func(browser *admintest.Person) { browser.Must(0, "DELETE", "/v1/me/totp", "") })
 		m.app = ""
 	}
+	if isRequired {
+		browser := m.signIn("passkey")
+		admintest.WantStatus(m.t, "removing the required passkey", browser.Do(0, "DELETE", passkeyPath(browser), ""), 409)
+		browser.Must(0, "DELETE", "/v1/session", "")
+		return
+	}
 	if m.passkey != nil {
-		m.byAda("passkey was removed", func(browser *admintest.Person) {
-			browser.Must(0, "DELETE", "/v1/me/passkeys/"+browser.Must(0, "GET", "/v1/me/passkeys", "").Items("id")[0], "")
-		})
+		m.byAda("passkey was removed", func(browser *admintest.Person) { browser.Must(0, "DELETE", passkeyPath(browser), "") })
 		m.passkey = nil
 	}
 }

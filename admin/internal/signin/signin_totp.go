@@ -26,11 +26,11 @@ import (
 func (h *Handlers) totpRoutes() {
 	const path = "/v1/me/totp"
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "offer-totp", Tag: "signing in",
-		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", Reach: api.OfAny, Needs: api.AnyMember}, h.offerTOTP)
+		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed, and an earlier app works until then", Reach: api.OfAny, Needs: api.AnyMember}, h.offerTOTP)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/confirm", ID: "confirm-totp", Tag: "signing in",
 		Summary: "Enable 2FA with the first code; the recovery codes are returned only once", Reach: api.OfAny, Needs: api.AnyMember}, h.confirmTOTP)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-totp", Tag: "signing in",
-		Summary: "Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor", Reach: api.OfAny, Needs: api.AnyMember}, h.deleteTOTP)
+		Summary: "Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor; refused if an account requires 2FA and no passkey remains", Reach: api.OfAny, Needs: api.AnyMember}, h.deleteTOTP)
 }
 
 // Of one-time codes and their replacements.
@@ -70,17 +70,18 @@ func (h *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Respons
 	if err != nil {
 		return nil, err
 	}
-	if p.TOTP == nil || p.TOTP.Confirmed {
+	seed, isOffered := p.OfferedSeed()
+	if !isOffered {
 		return nil, api.Conflict("There is no 2FA setup to confirm. Start the setup again.")
 	}
-	step, err := h.stepOf(p, in.Body.Code)
+	step, err := h.stepOf(p, seed, in.Body.Code)
 	if err != nil {
 		return nil, err
 	}
 	if step == 0 {
 		return nil, api.InvalidField("code", "The code is wrong. Enter the one that your authenticator app shows now, and check your device's clock.")
 	}
-	confirm := people.ConfirmTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: p.TOTP.Sealed, Step: step, Session: session.Digest}
+	confirm := people.ConfirmTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: seed, Step: step, Session: session.Digest}
 	out := client.RecoveryCodes{}
 	for range recoveryCodes {
 		code, digest := newRecoveryCode()
@@ -89,7 +90,11 @@ func (h *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Respons
 	if err := h.Propose(api.AsPerson(ctx, p), people.Body(confirm)); err != nil {
 		return nil, err
 	}
-	h.mailChange(ctx, p, "2FA was turned on for your Bursar sign-in")
+	if p.HasApp() {
+		h.mailChange(ctx, p, "The authenticator app was replaced for your Bursar sign-in")
+	} else {
+		h.mailChange(ctx, p, "2FA was turned on for your Bursar sign-in")
+	}
 	return &api.Response[client.RecoveryCodes]{Index: h.Applied(), Body: out}, nil
 }
 
@@ -150,7 +155,7 @@ func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof)
 	if code = strings.TrimSpace(code); code == "" {
 		return errSecondFactor
 	}
-	step, err := h.stepOf(p, code)
+	step, err := h.stepOf(p, p.TOTP.Sealed, code)
 	switch {
 	case errors.Is(err, vault.ErrDiscarded) && len(strings.ReplaceAll(code, " ", "")) == otp.DigitsSix.Length():
 		return errAppDiscarded
@@ -173,8 +178,8 @@ func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof)
 
 // stepOf returns the time step whose code it is, or 0. The library would not say which step matched, and so
 // would take a code twice; the state machine takes each step once.
-func (h *Handlers) stepOf(p *people.Person, code string) (step int64, err error) {
-	secret, err := h.Vault().Open(p.TOTP.Sealed, "", totpField(p.ID))
+func (h *Handlers) stepOf(p *people.Person, sealed []byte, code string) (step int64, err error) {
+	secret, err := h.Vault().Open(sealed, "", totpField(p.ID))
 	if err != nil {
 		return 0, err
 	}

@@ -244,7 +244,7 @@ func (c *myPasswordCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type myCodesCmd struct {
-	On  myCodesOnCmd  `cmd:"" help:"Enable 2FA: prints the secret for an authenticator app, asks for a code from the app, and prints recovery codes."`
+	On  myCodesOnCmd  `cmd:"" help:"Enable 2FA, or replace your authenticator app: prints the secret for an authenticator app, asks for a code from the app, and prints recovery codes."`
 	Off myCodesOffCmd `cmd:"" help:"Disable 2FA."`
 }
 

@@ -11,4 +11,13 @@ var safeDefaultBugs = []bug{
 		test:   "TestANewOrEditedTrustWithAKeyNeedsAClaim",
 		in:     "admin/trusted",
 	},
+	{
+		name:   "2FA: a required app can be removed",
+		breaks: "the password alone then adds a factor",
+		file:   "fsm/people/factor.go",
+		old:    `hadApp && err != nil`,
+		new:    `hadApp && err != nil && false`,
+		test:   "TestAnAccountMayRequireASecondFactor",
+		in:     "admin/internal/routetest",
+	},
 }

@@ -71,16 +71,15 @@ test("under Require 2FA, an app is replaced and not turned off", async ({ page }
   const account = await emptyAccount("replace");
   await require(account, "second_factor");
   await acceptByPassword(page, account);
-  const [recovery] = await enableApp(page);
+  await enableApp(page);
   await press(page, "You");
   await page.getByRole("menuitem", { name: "Profile" }).click();
   const app = page.getByRole("region", { name: "Authenticator app" });
   await expect(app.getByRole("button")).toHaveText(["Replace the app"]);
-  await app.getByRole("textbox", { name: "Code" }).fill(recovery!);
   await press(page, "Replace the app");
   const secret = (await app.locator("code").textContent())!;
   await app.getByRole("textbox", { name: "Code" }).fill(codeOf(secret, 1));
-  await press(page, "Enable 2FA");
+  await press(page, "Replace the app");
   await expect(app).toContainText("2FA is on");
 });
 

@@ -1,5 +1,5 @@
 // One's own account: with what one signs in, where one is signed in, and tokens for one's own programs.
-import { Badge, Button, Group, Modal, MultiSelect, PasswordInput, Select, Stack, Text } from "@mantine/core";
+import { Badge, Box, Button, Group, Modal, MultiSelect, PasswordInput, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, del, get, session, take, type Schemas } from "../api/client";
 import { useCaller, useMe, useSessions } from "../api/me";
@@ -72,22 +72,25 @@ function SecondFactor() {
   const [code, setCode] = useState("");
   const hasPasskey = useMe().factors.includes("passkey");
   const requiring = useRequiringAccount();
-  const mustReplace = !!requiring && !hasPasskey;
+  const isLastFactor = !!requiring && !hasPasskey;
   const offer = useAppOffer();
-  const end = useSignInChange((_: void) => take(api.DELETE("/v1/me/totp", { body: { code: code.trim() } })), () => {
-    setCode("");
-    if (mustReplace) offer.mutate();
-  });
+  const end = useSignInChange(
+    (_: void) => take(api.DELETE("/v1/me/totp", { body: { code: code.trim() } })),
+    () => setCode(""),
+  );
+  const showsActions = has && !offer.data;
   return (
     <Card title="Authenticator app" note={has ? <Badge size="sm" color="teal" variant="light">on</Badge> : "two-factor authentication (2FA)"}>
-      <EnableApp offer={offer} />
-      {has && (
-        <Form submit={() => end.mutate()}>
-          {mustReplace && <Note>{requiring} requires 2FA, so you can replace the authenticator app but not remove it.</Note>}
-          <Field label="Code" description={`Enter a code from the app, or a recovery code${hasPasskey ? ". Leave it empty to use your passkey" : ""}`} autoComplete="one-time-code" value={code} onChange={setCode} />
-          <Failure error={end.error} />
-          <Group><Button type="submit" variant="light" color="red" disabled={!code.trim() && !hasPasskey} loading={end.isPending}>{mustReplace ? "Replace the app" : "Disable 2FA"}</Button></Group>
-        </Form>
+      <EnableApp offer={offer} replaces />
+      {showsActions && isLastFactor && <Note>{requiring} requires 2FA, so you can replace the authenticator app but not remove it.</Note>}
+      {showsActions && !isLastFactor && (
+        <Box mt="sm">
+          <Form submit={() => end.mutate()}>
+            <Field label="Code" description={`Enter a code from the app, or a recovery code${hasPasskey ? ". Leave it empty to use your passkey" : ""}`} autoComplete="one-time-code" value={code} onChange={setCode} />
+            <Failure error={end.error} />
+            <Group><Button type="submit" variant="light" color="red" disabled={!code.trim() && !hasPasskey} loading={end.isPending}>Disable 2FA</Button></Group>
+          </Form>
+        </Box>
       )}
       {end.prompt}
     </Card>

@@ -36,10 +36,12 @@ type EnableProps = {
   done?: () => void;
   /** Its button is the page's main one. */
   main?: boolean;
+  /** It also offers to replace an app, which works until the new one is confirmed. */
+  replaces?: boolean;
 };
 
-/** Turns an authenticator app on, and shows the recovery codes. It is empty for somebody who has an app. */
-export function EnableApp({ offer: given, onEnabled, done, main }: EnableProps) {
+/** Turns an authenticator app on, and shows the recovery codes. Without `replaces`, it is empty for somebody who has an app. */
+export function EnableApp({ offer: given, onEnabled, done, main, replaces }: EnableProps) {
   const hasApp = useCaller().data?.factors.includes("totp");
   const [code, setCode] = useState("");
   const own = useAppOffer();
@@ -87,7 +89,8 @@ export function EnableApp({ offer: given, onEnabled, done, main }: EnableProps) 
       </Alert>
     );
   }
-  if (hasApp) return null;
+  if (hasApp && !replaces) return null;
+  const action = hasApp ? "Replace the app" : "Enable 2FA";
   if (!offer.data) {
     return (
       <>
@@ -97,7 +100,7 @@ export function EnableApp({ offer: given, onEnabled, done, main }: EnableProps) 
           loading={offer.isPending}
           onClick={() => offer.mutate()}
         >
-          Enable 2FA
+          {action}
         </Button>
         <Failure error={offer.error} />
         {offer.prompt}
@@ -129,7 +132,7 @@ export function EnableApp({ offer: given, onEnabled, done, main }: EnableProps) 
             <Failure error={confirm.error} />
             <Group>
               <Button type="submit" disabled={!code.trim()} loading={confirm.isPending}>
-                Enable 2FA
+                {action}
               </Button>
             </Group>
           </Stack>
