@@ -12,7 +12,7 @@ import (
 )
 
 // A prompt goes only to a provider that somebody chose for its model. So a shared provider without a list of models gets no
-// name that another provider lists exactly or as an alias, unless it comes first by priority.
+// name that another provider lists exactly or as an alias, or hosts under a pattern, unless it comes first by priority.
 //
 // A provider with AliasesOnly claims the names that its aliases match. A claimed name reaches only the providers
 // that match it most closely, also if they are down or speak another API.
@@ -52,6 +52,34 @@ func (p *Provider) resolve(name string) (model string, match closeness) {
 // isDemoOf reports whether p is a demo, and model is the demo's own.
 func (p *Provider) isDemoOf(model string) bool { return p.Kind == KindDemo && model == demo.Model }
 
+// isIdleAmong reports whether p is a demo that serves nothing, because it lists no models and a real provider exists.
+// Otherwise a forgotten demo would make up a response for each model that the real providers lack.
+func (p *Provider) isIdleAmong(all []Provider) bool {
+	if p.Kind != KindDemo || len(p.Models) > 0 || p.AliasesOnly {
+		return false
+	}
+	for i := range all {
+		if all[i].Kind != KindDemo {
+			return true
+		}
+	}
+	return false
+}
+
+// isNamed reports whether the operator has said that r has this very model: by its name, by an alias, or by a pattern at a
+// self-hosted server. A lone star says nothing about a model.
+func (r route) isNamed() bool {
+	if r.match == exactly {
+		return true
+	}
+	if len(r.Models) == 0 || !r.identity().IsSelfHosted() {
+		return false
+	}
+	return slices.ContainsFunc(r.Models, func(pattern string) bool {
+		return strings.Trim(pattern, "*") != "" && covers(pattern, r.model)
+	})
+}
+
 func (p *Provider) plainName(model string) string {
 	if n, ok := p.kind().(namer); ok {
 		return n.plainName(model)
@@ -75,11 +103,11 @@ func candidates(all []Provider, e *provider.Endpoint, name string) []route {
 	return found
 }
 
-// firstLister returns the first by priority of the providers that list a name exactly or as an alias. A demo counts only
+// firstLister returns the first by priority of the providers for which the operator has named a model. A demo counts only
 // for its own model.
 func firstLister(found []route) (first route, ok bool) {
 	for _, r := range found {
-		lists := r.match == exactly && (r.Kind != KindDemo || r.isDemoOf(r.model))
+		lists := r.isNamed() && (r.Kind != KindDemo || r.isDemoOf(r.model))
 		if lists && (!ok || compareRoutes(r, first) < 0) {
 			first, ok = r, true
 		}
@@ -125,7 +153,7 @@ func matching(all []Provider, name string) []route {
 	var found []route
 	for i := range all {
 		p := &all[i]
-		if model, match := p.resolve(name); match != noMatch {
+		if model, match := p.resolve(name); match != noMatch && !p.isIdleAmong(all) {
 			s := scopeOf(p)
 			s.claimed, s.closest = s.claimed || p.AliasesOnly, max(s.closest, match)
 			found = append(found, route{Provider: p, model: model, match: match})

@@ -118,6 +118,8 @@ func TestACallLosesOnlyTheProvidersThatNobodyHasChosen(t *testing.T) {
 			hasList := len(r.Models) > 0 || r.AliasesOnly || r.Aliases[name] != "" || slices.Contains(soldModels[r.Preset], name)
 			return !hasList && !r.Own && slices.ContainsFunc(all, func(other Provider) bool {
 				lists := other.Kind != KindDemo && (slices.Contains(other.Models, name) || other.Aliases[name] != "")
+				hosts := other.Preset == "ollama" && len(other.Models) > 0 && other.Models[0] != "*" && other.has(name)
+				lists = lists || hosts
 				return lists && (other.Own || other.Priority <= r.Priority)
 			})
 		}
@@ -143,6 +145,37 @@ func TestACallLosesOnlyTheProvidersThatNobodyHasChosen(t *testing.T) {
 	}
 	if moved < 20 || stayed < 1_000 {
 		t.Errorf("only %d first routes have moved, and %d have stayed", moved, stayed)
+	}
+}
+
+func TestASelfHostedPatternKeepsItsModelsFromOtherProviders(t *testing.T) {
+	t.Parallel()
+	const model = "llama-3.3-70b"
+	directory := seller.NewDirectory(seller.Listing{Models: []seller.Model{{Seller: "groq", Name: model}}})
+	vendor := Provider{ID: "groq", Kind: KindOpenAI, Preset: "groq"}
+	spare := vendor
+	spare.Priority = 1
+	for _, c := range []struct {
+		models string
+		other  Provider
+		want   string
+	}{
+		{model, vendor, "local"},
+		{"gemma* llama*", vendor, "local"},
+		{"* llama*", vendor, "local"},
+		{"llama*", Provider{ID: "every", Kind: KindOpenAI}, "local"},
+		{"llama*", spare, "local groq"},
+		{"*", vendor, "local groq"},
+		{"* gemma*", vendor, "local groq"},
+		{"gemma*", vendor, "groq"},
+	} {
+		all := []Provider{{ID: "local", Kind: KindOpenAI, Preset: "ollama", Models: strings.Fields(c.models)}, c.other}
+		for i := range all {
+			all[i].Sellers.Directory = directory
+		}
+		if got := idsOf(routes(all, provider.Find("/v1/chat/completions"), model)); strings.Join(got, " ") != c.want {
+			t.Errorf("with %q beside %s, %s goes to %q, want %q", c.models, c.other.ID, model, got, c.want)
+		}
 	}
 }
 

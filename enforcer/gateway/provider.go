@@ -242,12 +242,15 @@ func compareRoutes(a, b route) int {
 	return cmp.Compare(a.Priority, b.Priority)
 }
 
-// has reports whether a pattern covers the model. Names have slashes that mean nothing to path.Match.
+// has reports whether p's list of models admits a model.
 func (p *Provider) has(model string) bool {
-	return len(p.Models) == 0 || slices.ContainsFunc(p.Models, func(pattern string) bool {
-		ok, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(model, "/", "\x00"))
-		return ok && err == nil
-	})
+	return len(p.Models) == 0 || slices.ContainsFunc(p.Models, func(pattern string) bool { return covers(pattern, model) })
+}
+
+// covers reports whether a pattern matches a model. Names have slashes that mean nothing to path.Match.
+func covers(pattern, model string) bool {
+	ok, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(model, "/", "\x00"))
+	return ok && err == nil
 }
 
 // noRoute says why routes found nothing. The list of models may well have the model, in another API.

@@ -28,7 +28,8 @@ func TestOwnProvidersAreAskedFirstThenByPriority(t *testing.T) {
 
 func TestDemoDoesNotStandInForARealProvider(t *testing.T) {
 	t.Parallel()
-	demo := Provider{ID: "demo", Kind: KindDemo, Priority: -1}
+	demo := Provider{ID: "demo", Kind: KindDemo, Models: []string{"*"}, Priority: -1}
+	forgotten := Provider{ID: "forgotten", Kind: KindDemo}
 	gpt := Provider{ID: "gpt", Kind: KindOpenAI, Models: []string{"gpt-*"}}
 	every := Provider{ID: "every", Kind: KindOpenAI}
 	blocked := gpt
@@ -45,6 +46,11 @@ func TestDemoDoesNotStandInForARealProvider(t *testing.T) {
 		{[]Provider{demo, every}, "/v1/chat/completions", "other", "every"},
 		{[]Provider{demo, every}, "/v1/chat/completions", "demo", "demo"},
 		{[]Provider{demo, every}, "/v1/messages", "claude-opus-5", "demo"},
+		{[]Provider{forgotten}, "/v1/messages", "claude-opus-5", "forgotten"},
+		{[]Provider{forgotten, listing}, "/v1/messages", "claude-opus-5", "forgotten"},
+		{[]Provider{forgotten, gpt}, "/v1/chat/completions", "other", ""},
+		{[]Provider{forgotten, blocked}, "/v1/chat/completions", "other", ""},
+		{[]Provider{forgotten, every}, "/v1/messages", "claude-opus-5", ""},
 		{[]Provider{listing, every}, "/v1/chat/completions", "gpt-4o", "every"},
 	} {
 		if got := idsOf(routes(c.all, provider.Find(c.path), c.model)); strings.Join(got, " ") != c.want {

@@ -62,7 +62,7 @@ func chooseSellers(found []route, e *provider.Endpoint, name string) []route {
 		offers[i] = seller.Offer{
 			Identity: r.identity(),
 			Model:    r.plainName(name),
-			ByName:   r.match == exactly,
+			ByName:   r.isNamed(),
 			Speaks:   e == nil || r.Translate || r.serves(e, r.model),
 			Blocked:  r.Sellers.Blocked,
 			Own:      r.Own,

@@ -10,7 +10,7 @@ import (
 type Offer struct {
 	Identity
 	Model   string // the name, as this provider spells it
-	ByName  bool   // the operator has listed this very name, or made it an alias
+	ByName  bool   // the operator has listed this very name, made it an alias, or hosts it under a pattern
 	Speaks  bool   // it can take the call's API
 	Blocked bool   // a policy keeps the caller from it
 

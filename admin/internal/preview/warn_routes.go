@@ -31,6 +31,7 @@ func (p *run) providers() (all []gateway.Provider) {
 }
 
 // warnOfTakenModels names the models whose calls went to another provider first, and now go to the written one.
+// A demo is meant to give way, so its models are not named.
 func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Provider) {
 	isWritten := func(id string, own bool) bool { return id == p.id && own == (p.account != "") }
 	at := slices.IndexFunc(after, func(x gateway.Provider) bool { return isWritten(x.ID, x.Own) })
@@ -52,7 +53,7 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 		from, formerPath := gateway.Resolve(before, name)
 		to, path := gateway.Resolve(after, name)
 		moves := isWritten(to.ProviderID, to.Own) && !isWritten(from.ProviderID, from.Own)
-		if !moves || path != formerPath || wasOnlyAGuess(before, from, name) {
+		if !moves || path != formerPath || isDemo(before, from) || wasOnlyAGuess(before, from, name) {
 			continue
 		}
 		loser := "the cluster's providers"
@@ -92,7 +93,8 @@ func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.
 			p.out.Sample = true
 			break
 		}
-		if len(gateway.Candidates(after, name)) == 0 {
+		wasServed := len(gateway.Candidates(before, name)) > 0 // a demo beside a real provider may have served nothing
+		if wasServed && len(gateway.Candidates(after, name)) == 0 {
 			lost = append(lost, name)
 		}
 	}
@@ -132,6 +134,12 @@ func (p *run) warnOfAliasesWithoutSpare(ctx context.Context, before, after []gat
 			}
 		}
 	}
+}
+
+func isDemo(providers []gateway.Provider, to client.Route) bool {
+	return slices.ContainsFunc(providers, func(x gateway.Provider) bool {
+		return x.ID == to.ProviderID && x.Own == to.Own && x.Kind == gateway.KindDemo
+	})
 }
 
 // wasOnlyAGuess reports whether a hosted preset got a name that its seller does not list, for want of one that does.

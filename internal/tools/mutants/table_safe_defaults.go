@@ -20,4 +20,22 @@ var safeDefaultBugs = []bug{
 		test:   "TestAnAccountMayRequireASecondFactor",
 		in:     "admin/internal/routetest",
 	},
+	{
+		name:   "demo: a forgotten demo answers beside a real provider",
+		breaks: "a made-up response is charged at a real model's price",
+		file:   "enforcer/gateway/aliases.go",
+		old:    ` && !p.isIdleAmong(all)`,
+		new:    ``,
+		test:   "TestDemoDoesNotStandInForARealProvider",
+		in:     "enforcer/gateway",
+	},
+	{
+		name:   "sellers: a self-hosted pattern fails over to a vendor",
+		breaks: "a prompt for a local model leaves the company",
+		file:   "enforcer/gateway/sellers.go",
+		old:    `r.isNamed(),`,
+		new:    `r.match == exactly,`,
+		test:   "TestASelfHostedPatternKeepsItsModelsFromOtherProviders",
+		in:     "enforcer/gateway",
+	},
 }
