@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 // The hazard: an entity's own admin may bind policies to it. If they could also unbind any, they could leave the plan
@@ -33,11 +35,12 @@ func (a *Author) SetAt(p *Policy, chain []string) string {
 func (p *Policy) IsPlan() bool { return len(p.Budgets) > 0 || p.Allowance != nil }
 
 // OnlyLimits reports whether a policy restricts nothing but amounts and rates.
-func (p *Policy) OnlyLimits() bool {
+func (p *Policy) OnlyLimits(version schema.Version) bool {
 	listed := func(l *Lists) bool { return l != nil && len(l.Allow)+len(l.Block) > 0 }
 	hasLists := p.restricts() || listed(&p.IPs) || listed(&p.Members) || listed(p.Tools) || len(p.Guardrails) > 0
 	forbids := p.RefuseUnpriced || p.RefuseUnpricedTools || p.ForbidChildKeys || p.ConfineObjects || p.OwnNames || p.ForbidPremiumTiers
-	return !hasLists && !forbids && p.MaxKeyDays == 0
+	isStrict := p.Strict && !version.Old(replay.StrictPlansOnlyLimit) // it refuses calls and tools without a price
+	return !hasLists && !forbids && !isStrict && p.MaxKeyDays == 0
 }
 
 // Chain returns an entity and those above it, nearest first.

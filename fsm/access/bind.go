@@ -216,7 +216,7 @@ func (b *binder) rebind(account, key string, policies []string) *schema.Error {
 		}
 		p := b.s.Policy(account, x.Policy)
 		b.unbind(p, key)
-		if restricts := p.IsPlan() && !p.OnlyLimits(); restricts && !b.v.Old(replay.RestrictingPlansChangeUnchecked) {
+		if restricts := p.IsPlan() && !p.OnlyLimits(b.v.Version()); restricts && !b.v.Old(replay.RestrictingPlansChangeUnchecked) {
 			b.exchanged = append(b.exchanged, x)
 		}
 	}

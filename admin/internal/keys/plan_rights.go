@@ -100,7 +100,7 @@ func (c *planChange) isFromAbove(id string) bool {
 // restricts reports whether a plan has more than amounts and rates.
 func (c *planChange) restricts(id string) bool {
 	p := c.policy(id)
-	return p != nil && !p.OnlyLimits()
+	return p != nil && !p.OnlyLimits(c.v.Version())
 }
 
 // storedRank returns from where one of the stored plans was set. It may also have been bound by hand.

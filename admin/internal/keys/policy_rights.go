@@ -156,7 +156,7 @@ func choosesPlan(v *fsm.View, rights *people.Rights, c bindingChange) bool {
 	if removes && api.IsVendorsPlan(v, rights, p) {
 		return false
 	}
-	return !removes || c.swapped || p.OnlyLimits()
+	return !removes || c.swapped || p.OnlyLimits(v.Version())
 }
 
 // isLocked reports whether a binding was set from too high up for rights to remove it.

@@ -38,4 +38,13 @@ var safeDefaultBugs = []bug{
 		test:   "TestASelfHostedPatternKeepsItsModelsFromOtherProviders",
 		in:     "enforcer/gateway",
 	},
+	{
+		name:   "plans: strict mode is no restriction",
+		breaks: "whoever sets budgets ends a strict plan",
+		file:   "fsm/access/author.go",
+		old:    ` && !isStrict &&`,
+		new:    ` && (!isStrict || true) &&`,
+		test:   "TestEachFieldOfAPolicyIsClassified",
+		in:     "admin/internal/preview",
+	},
 }
