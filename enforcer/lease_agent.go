@@ -62,20 +62,19 @@ type returning struct {
 }
 
 const (
-	maxPartAsks       = 4_096 // asks in one part; the same for releases
-	maxPartHolds      = 256
-	maxPartHoldBytes  = 256 << 10 // of their callers
-	maxReturning      = 1 << 17
-	maxSendsUrgent    = 24 // with more parts in flight, only ticks send
-	maxSends          = 32
-	reconcileWait     = 500 * time.Millisecond
-	askSoon           = 10 * time.Millisecond // to ask again after a part that reached no leader
-	quietTicks        = 50                    // without any movement, after which a slot leaves the list
-	restTicks         = 10                    // between two looks at a slot that is well stocked
-	wellStockedFactor = 16                    // such a slot has this many times what rule N11 wants in hand
-	sweepEvery        = 10 * time.Second
-	keepEnded         = time.Minute     // how long a slot stays after the end of its period
-	keepIdle          = 5 * time.Minute // how long a slot without any movement stays
+	maxPartAsks      = 4_096 // asks in one part; the same for releases
+	maxPartHolds     = 256
+	maxPartHoldBytes = 256 << 10 // of their callers
+	maxReturning     = 1 << 17
+	maxSendsUrgent   = 24 // with more parts in flight, only ticks send
+	maxSends         = 32
+	reconcileWait    = 500 * time.Millisecond
+	askSoon          = 10 * time.Millisecond // to ask again after a part that reached no leader
+	quietTicks       = 50                    // without any movement, after which a slot leaves the list
+	restTicks        = 10                    // for which a calm slot without calls rests
+	sweepEvery       = 10 * time.Second
+	keepEnded        = time.Minute     // how long a slot stays after the end of its period
+	keepIdle         = 5 * time.Minute // how long a slot without any movement stays
 )
 
 func newAgent(e *Enforcer) *agent {
@@ -247,8 +246,8 @@ func (a *agent) lookAtUrgent(part *schema.Part, now time.Time) {
 	}
 }
 
-// lookAtLive measures the rate of every slot in use and looks at the slot. An ample one without calls rests until its
-// next look or call, because a rare caller's one call would otherwise cost quietTicks visits.
+// lookAtLive measures the rate of every slot in use and looks at those that are not calm. A calm slot without calls rests
+// for restTicks or until its next call, because a rare caller's one call would otherwise cost quietTicks visits.
 func (a *agent) lookAtLive(part *schema.Part, now time.Time) {
 	a.ticks++
 	rested := &a.resting[a.ticks%restTicks]
@@ -262,25 +261,25 @@ func (a *agent) lookAtLive(part *schema.Part, now time.Time) {
 	a.live = nil
 	a.mu.Unlock()
 	kept := slots[:0]
+	r := a.e.roster.Load()
 	for _, s := range slots {
 		s.mu.Lock()
 		hasCalls := s.measure(now, a.ticks)
 		switch {
 		case s.quiet(now):
 			s.active.Store(false)
-		case s.wellStocked() && !hasCalls:
-			s.active.Store(false)
-			s.low.Store(s.rate * horizon / 2)
-			if s.restsUntil <= a.ticks {
-				s.restsUntil, *rested = a.ticks+restTicks, append(*rested, s)
-				a.look(s, part, now, false)
-			}
-		case s.wellStocked() && a.ticks%restTicks != 0:
-			kept = append(kept, s)
-			s.low.Store(s.rate * horizon / 2)
-		default:
+		case !s.isCalm(r):
 			kept = append(kept, s)
 			a.look(s, part, now, false)
+		case hasCalls:
+			kept = append(kept, s)
+			s.setLowMark()
+		default:
+			s.active.Store(false)
+			s.setLowMark()
+			if s.restsUntil <= a.ticks {
+				s.restsUntil, *rested = a.ticks+restTicks, append(*rested, s)
+			}
 		}
 		s.mu.Unlock()
 	}
@@ -308,11 +307,37 @@ func (s *slot) measure(now time.Time, ticks int) (moved bool) {
 	return moved
 }
 
-// wellStocked reports whether a slot has so much in hand that rule N11 would ask for nothing. What it has to give back is
-// decided when the budget changes, so the tick only repeats that. mu is held.
-func (s *slot) wellStocked() bool {
-	hasPlenty := s.Avail()/(wellStockedFactor*horizon) > s.rate && s.Avail()/callsInHand >= s.Budget().Avg
-	return s.Kind() == room.Leased && !s.asking && s.queue.len() == 0 && hasPlenty
+// isCalm reports whether no check waits for a slot, and a look at it would send nothing. It costs a few comparisons, and
+// may be false although that is so. It ignores what goes back after settleAfter, which the sweep of the slots
+// finds. mu is held.
+func (s *slot) isCalm(r *roster) bool {
+	if s.queue.len() > 0 {
+		return false
+	}
+	b := s.Budget()
+	if !b.Leased {
+		return true
+	}
+	isNegotiating := s.asking || b.Tight() || len(b.Awaited) > 0
+	if isNegotiating {
+		return false
+	}
+	avail := s.Avail()
+	if avail < wantedStock(s.rate, b.Avg) {
+		return false
+	}
+	// A node may keep the larger of two amounts. The first is cheaper to compute.
+	if avail <= toleratedLease(halfShare(b.Unheld(), r.Shares), b.Avg) {
+		return true
+	}
+	return avail <= toleratedLease(b.Slice(r.Roster, s.slice), b.Avg)
+}
+
+// setLowMark has checks call the agent once half of the stock that a calm slot wants is left. mu is held.
+func (s *slot) setLowMark() {
+	if b := s.Budget(); b.Leased {
+		s.low.Store(wantedStock(s.rate, b.Avg) / 2)
+	}
 }
 
 // quiet reports whether the agent can stop looking at a slot on each tick. mu is held.

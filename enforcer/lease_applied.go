@@ -60,7 +60,8 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	e.forgetCompiled(c)
 	e.noteErased(c)
 	e.noteGathered(c)
-	b := &batch{e: e, changes: make([]slotChange, 0, len(c.Budgets))}
+	b := &e.batch
+	b.e = e
 	b.collect(c)
 	b.follow(c.Witness)
 	if c.Full || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
@@ -160,6 +161,9 @@ func (b *batch) collect(c *fsm.Changes) {
 		} else if e.owes(budget) {
 			b.owed = append(b.owed, budget)
 		}
+	}
+	for i := range c.Spent {
+		b.at(c.Spent[i].Key).Spent = &c.Spent[i]
 	}
 }
 
@@ -274,7 +278,8 @@ func (b *batch) event(ev *fsm.EventApplied, beyond map[*lease.Charge]int64) {
 			e.unclaimReservation(ev.Account, ev.ID, ev.Reservation)
 		}
 	}
-	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && ev.Ends {
+	// The table has only this node's reservations.
+	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && ev.Ends && id.Node == e.c.Node {
 		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 			if r == nil || r.account != ev.Account {
 				return
@@ -349,18 +354,35 @@ func (b *batch) follow(w fsm.Witness) {
 	r := e.roster.Load()
 	now := time.Now()
 	for i := range b.changes {
-		s := b.changes[i].s
+		s, change := b.changes[i].s, &b.changes[i].Change
 		s.change = 0
 		s.mu.Lock()
 		if !s.gone {
-			s.Follow(w, &b.changes[i].Change, &r.Roster, r.self.Drained || r.self.Leaving)
-			e.changedAt(s, now)
+			s.Follow(w, change, &r.Roster, r.self.Drained || r.self.Leaving)
+			// Spends leave the kind of a budget as it is, so a calm slot has nobody to wake and nothing to send.
+			isUneventful := change.Spent != nil && s.isCalm(r) && s.Sound()
+			if !isUneventful {
+				e.changedAt(s, now)
+			}
 		}
 		s.mu.Unlock()
 	}
-	b.changes = nil
+	b.reset()
+}
+
+// maxKeptChanges bounds the memory that a batch keeps for the next, because one entry may change a million slots.
+const maxKeptChanges = 1 << 14
+
+// reset empties the batch.
+func (b *batch) reset() {
+	clear(b.changes)
+	b.changes = b.changes[:0]
+	if cap(b.changes) > maxKeptChanges {
+		b.changes = nil
+	}
 	b.ended = nil
 	b.owed = nil
+	b.ignored = room.Change{}
 }
 
 // owes reports whether a tight budget waits for this node's lease or for its report. The node may never have

@@ -79,6 +79,18 @@ type numbers struct {
 	open bool
 }
 
+// wantedStock returns the demand of the next seconds, and at least a few calls. It is 0 without calls, and never less
+// than target.
+func wantedStock(rate, avg int64) int64 {
+	if rate <= 0 {
+		return 0
+	}
+	return max(saturate.Mul(rate, horizon), saturate.Mul(callsInHand, avg))
+}
+
+// halfShare returns half an even share of what is left of a budget.
+func halfShare(left, shares int64) int64 { return left / (2 * shares) }
+
 // target returns how large a lease the node wants while calls arrive: the demand of the next seconds, and at least a few
 // calls. The target is capped by the largest of: half an even share of what is left, one large call, and most of a slice.
 //
@@ -93,7 +105,7 @@ func (n *numbers) target() int64 {
 	mostOfSlice := n.share - n.share/5
 	fewCalls := min(saturate.Mul(callsInHand, n.avg), mostOfSlice)
 	demand := max(saturate.Mul(n.rate, horizon), fewCalls)
-	bound := max(n.left/(2*n.shares), n.oneCall(), mostOfSlice)
+	bound := max(halfShare(n.left, n.shares), n.oneCall(), mostOfSlice)
 	return min(demand, bound)
 }
 
@@ -168,17 +180,19 @@ func (n *numbers) release() int64 {
 	case n.ended || n.waiting > 0:
 		return 0
 	}
-	keep := max(n.left/(2*n.shares), n.share)
+	keep := max(halfShare(n.left, n.shares), n.share)
 	if n.slice > 0 {
 		keep = min(keep, max(n.slice, n.target()))
 	}
 	unneeded := saturate.Sub(n.avail, n.needed)
-	tolerated := saturate.Add(2*keep, saturate.Mul(8, n.avg))
-	if unneeded <= tolerated {
+	if unneeded <= toleratedLease(keep, n.avg) {
 		return 0
 	}
 	return unneeded - keep
 }
+
+// toleratedLease returns how much a node may have before it gives back all but keep.
+func toleratedLease(keep, avg int64) int64 { return saturate.Add(2*keep, saturate.Mul(8, avg)) }
 
 // smooth folds what was admitted during one tick into the rate per second, with weight 0.4.
 func smooth(rate, admitted int64) int64 {

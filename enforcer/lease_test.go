@@ -33,16 +33,20 @@ func TestASlotThatTheTickPassesOverWouldAskForNothing(t *testing.T) {
 	for range 2000 {
 		s, leased := newSlot(lease.BudgetKey{}, schema.Forever, "acme"), rng.Int64N(1<<rng.IntN(20))
 		s.Open(1, lease.Budget{
-			Limit: 1 << 30, Avg: rng.Int64N(1 << rng.IntN(20)), Leased: true, Leases: []lease.Lease{{Node: 1, Amount: leased}},
+			Limit: leased + rng.Int64N(1<<rng.IntN(30)), Avg: rng.Int64N(1 << rng.IntN(20)), TightAt: rng.Int64N(5) / 4,
+			Key: lease.BudgetKey{Start: rng.Int64N(2)}, Leased: true, Leases: []lease.Lease{{Node: 1, Amount: leased}},
 		}, 1, &r.Roster)
 		s.slice = schema.MaxAmount
-		if s.rate = rng.Int64N(1 << rng.IntN(20)); !s.wellStocked() {
+		if s.rate = rng.Int64N(1 << rng.IntN(20)); !s.isCalm(r) {
 			continue
 		}
 		passed++
 		n := s.numbers(r, s.askOverdue, 0, false)
 		if _, _, want, asks := n.ask(); asks {
 			t.Fatalf("a lease of %d is ample at %d a second, but rule N11 asks for %d", leased, s.rate, want)
+		}
+		if back := n.release(); back > 0 {
+			t.Fatalf("a lease of %d of %d is calm, but the node has to give %d back", leased, s.Budget().Limit, back)
 		}
 	}
 	if passed == 0 {

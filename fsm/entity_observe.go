@@ -103,8 +103,23 @@ func (s *state) isObserved(r *assignmentRecord, calledAt int64) bool {
 	if r.terms.OfOperator {
 		return false
 	}
-	tn := s.accounts[r.account()]
-	return s.observesAt(tn, s.placeOfLimit(tn, r), calledAt) || s.isOfObservingPlan(r, calledAt)
+	return s.isUnderSwitch(s.accounts[r.account()], r, calledAt) || s.isOfObservingPlan(r, calledAt)
+}
+
+// isUnderSwitch reports whether an entity's switch observes a budget for a call that began at a time.
+func (s *state) isUnderSwitch(tn *accountState, r *assignmentRecord, calledAt int64) bool {
+	return tn.hasSwitch && !r.terms.OfOperator && s.observesAt(tn, s.placeOfLimit(tn, r), calledAt)
+}
+
+// isObservedOrTagged reports whether observeCharge has work to do: a switch, a plan or another policy observes the
+// budget for a call that began at a time.
+func (s *state) isObservedOrTagged(tn *accountState, r *assignmentRecord, calledAt int64) bool {
+	return s.isUnderSwitch(tn, r, calledAt) || s.observingPolicy(r, calledAt) != ""
+}
+
+// callTime returns when the call of a charge began, as far as the log knows.
+func callTime(event *schema.Event, charge *lease.Charge) int64 {
+	return cmp.Or(charge.Admitted, event.At)
 }
 
 // Observes reports whether the nearest switch at or above an entity observes.
@@ -146,11 +161,11 @@ func (t *txn) observeCharge(event *schema.Event, charge *lease.Charge) (wouldRef
 	if r == nil || charge.Amount <= 0 || t.old(replay.ObservingPlansRefuse) {
 		return ""
 	}
-	calledAt := cmp.Or(charge.Admitted, event.At)
-	isObserved := t.s.isObserved(r, calledAt)
-	if !isObserved && t.s.observingPolicy(r, calledAt) == "" {
+	calledAt := callTime(event, charge)
+	if !t.s.isObservedOrTagged(t.s.accounts[r.account()], r, calledAt) {
 		return ""
 	}
+	isObserved := t.s.isObserved(r, calledAt)
 	b := t.budgetOfAccount(event.Account, r, charge.Budget)
 	if b == nil {
 		return ""

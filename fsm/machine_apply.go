@@ -63,7 +63,7 @@ func (m *Machine) notify(c *Changes) {
 func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error) {
 	m.writer.Lock()
 	defer m.writer.Unlock()
-	batch := &pending{}
+	batch := &pending{budgets: m.s.scratch.changed}
 	m.s.calls++
 	for len(entries) > 0 {
 		n, err := m.applyRun(entries, outcomes, batch)
@@ -89,7 +89,9 @@ func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error
 	if batch.entries == 0 {
 		return nil, nil
 	}
-	return batch.finish(m.s.index), nil
+	changes := batch.finish(m.s.index)
+	m.s.scratch.keepChanged(batch.budgets)
+	return changes, nil
 }
 
 // maxRunBytes bounds the entries that are applied under one hold of the lock. So a check waits for about one entry,
@@ -109,7 +111,6 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, batch *pending) 
 		}
 	}()
 	defer store.RecoverFatal(&err)
-	m.s.runs++
 	for bytes := 0; n < len(entries) && bytes < maxRunBytes; n++ {
 		entry := entries[n]
 		if entry.Index <= m.s.index {

@@ -29,9 +29,11 @@ type Changes struct {
 	Purged bool              // the purge of an account has ended
 	Prices bool              // the price book has a new version
 	Nodes  bool              // membership, deaths or boots changed
-	// Budgets has every budget that was touched, as it is now. It lacks unused budgets of which a
+	// Budgets has every budget that was touched and is not in Spent, as it is now. It lacks unused budgets of which a
 	// stopping node gave back its birth slice, if they stay unused; Nodes is set then.
 	Budgets []lease.Budget
+	// Spent has the budgets that only spends have changed. None of them is tight, or over a hard limit.
+	Spent   []lease.Spent
 	Deleted []uint64              // assignments deleted
 	Removed int                   // number of entities removed; they are in Tree
 	Events  []EventApplied        // every event in the batch, with its outcome
@@ -136,11 +138,14 @@ func (p *pending) dropOutdated() {
 	places, kept := make(map[lease.BudgetKey]int, len(p.budgets)), p.budgets[:0]
 	for _, b := range p.budgets {
 		if i, twice := places[b.Key]; twice {
+			// The later copy does not know what has changed the earlier copy.
+			b.isAltered = true
 			kept[i] = b
 			continue
 		}
 		places[b.Key], kept = len(kept), append(kept, b)
 	}
+	clear(p.budgets[len(kept):])
 	p.budgets = kept
 }
 
@@ -157,9 +162,31 @@ func (p *pending) finish(index uint64) *Changes {
 	if p.reloaded {
 		p.dropOutdated()
 	}
-	c.Budgets = make([]lease.Budget, len(p.budgets))
-	for i, b := range p.budgets {
-		c.Budgets[i] = b.Budget
-	}
+	p.copyBudgets()
 	return c
+}
+
+// copyBudgets fills Budgets and Spent.
+func (p *pending) copyBudgets() {
+	spent, leases := 0, 0
+	for _, b := range p.budgets {
+		if !b.isAltered {
+			spent++
+			leases += len(b.Leases)
+		}
+	}
+	c := &p.c
+	c.Budgets = make([]lease.Budget, 0, len(p.budgets)-spent)
+	c.Spent = make([]lease.Spent, 0, spent)
+	memory := make([]lease.Lease, leases)
+	for _, b := range p.budgets {
+		if b.isAltered {
+			b.isAltered = false
+			c.Budgets = append(c.Budgets, b.detached())
+			continue
+		}
+		n := copy(memory, b.Leases)
+		c.Spent = append(c.Spent, lease.Spent{Key: b.Key, Used: b.Used, Avg: b.Avg, Leases: memory[:n:n]})
+		memory = memory[n:]
+	}
 }

@@ -66,13 +66,13 @@ type state struct {
 	chain    schema.ChainScratch
 	scratch  scratch
 	calls    uint64 // number of Apply calls in this process
-	runs     uint64 // how often they have taken the lock; see applyRun
 
 	pseudonyms pseudonymCache
 
 	legacyLog bool // the store has keyLegacyLog
 
 	checksAllPools bool // tests set it, to compare a reach with the whole account
+	longPath       bool // see Options.LongPath
 
 	settledFrom uint32 // an hour; markers of reservations that ended before it are deleted
 
@@ -87,6 +87,19 @@ type scratch struct {
 	line       schema.Line
 	born       lease.Budget
 	packer     schema.EventPacker
+	changed    []*cachedBudget // empty; memory for pending.budgets
+}
+
+// maxKeptChanged bounds scratch.changed, because one entry may change a million budgets.
+const maxKeptChanged = 1 << 14
+
+// keepChanged keeps the memory of a list of budgets for the next Apply call.
+func (s *scratch) keepChanged(budgets []*cachedBudget) {
+	s.changed = nil
+	if cap(budgets) <= maxKeptChanged {
+		clear(budgets)
+		s.changed = budgets[:0]
+	}
 }
 
 // accountState is an account with its tree.

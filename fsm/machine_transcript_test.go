@@ -142,7 +142,9 @@ func (s *transcript) propose(body Body) string {
 		s.t.Fatal(err)
 	}
 	s.index++
-	out, err := s.m.Apply([]Entry{{Index: s.index, Term: s.term, Data: data}})
+	entry := Entry{Index: s.index, Term: s.term, Data: data}
+	s.log = append(s.log, entry)
+	out, err := s.m.Apply([]Entry{entry})
 	if err != nil {
 		s.t.Fatal(err)
 	}

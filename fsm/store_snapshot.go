@@ -106,6 +106,7 @@ func (m *Machine) swap(st *store.Store, s *state) {
 	if err := m.writeBuffer.drop(); err != nil {
 		m.log.Warn("what the replaced state had not committed was not freed", "error", err)
 	}
+	s.longPath = m.s.longPath
 	m.store, m.s, m.writeBuffer = st, s, newWriteBuffer(st, s)
 	m.publish()
 	m.sums = checksums{}

@@ -9,7 +9,8 @@ import (
 
 // Change is what a batch of log entries does to one room.
 type Change struct {
-	Budget   *lease.Budget // as it is now; nil: as before
+	Budget   *lease.Budget // as it is now; nil: as before. The room takes over its Leases
+	Spent    *lease.Spent  // in place of Budget, if only spends have changed it
 	Lost     int64         // what charges and rows have taken off this node's lease
 	Released int64         // releases seen applied
 
@@ -42,8 +43,13 @@ func (r *Room) Follow(w fsm.Witness, c *Change, roster *lease.Roster, drained bo
 		r.drained = 0
 	}
 	wasLeased := r.b.Leased
-	if index := w.Index(); c.Budget != nil && index >= r.index {
-		r.b = *c.Budget
+	hasChanged := c.Budget != nil || c.Spent != nil
+	if index := w.Index(); hasChanged && index >= r.index {
+		if c.Budget != nil {
+			r.b = *c.Budget
+		} else {
+			r.b.Follow(c.Spent)
+		}
 		r.index = index
 		r.credits = slices.DeleteFunc(r.credits, func(c credit) bool { return c.index <= index })
 	}

@@ -106,7 +106,8 @@ const (
 	unlimited = math.MaxInt64 / 4
 )
 
-// Open begins the account of a budget as a replica has it at an index. r must be the zero Room.
+// Open begins the account of a budget as a replica has it at an index. r must be the zero Room. The room takes over
+// the budget's Leases.
 func (r *Room) Open(me lease.NodeNum, b lease.Budget, index uint64, roster *lease.Roster) {
 	r.me = me
 	r.b = b
@@ -148,7 +149,7 @@ func (r *Room) Shown() (limit, raised, used int64) {
 // CreditsExpired reports whether the limit still includes credits that have expired by now. It needs no lock.
 func (r *Room) CreditsExpired(now int64) bool { return r.dated.Load() && now >= r.expires.Load() }
 
-// Budget returns the budget as last seen. Do not change it.
+// Budget returns the budget as last seen. Do not change it. Follow changes its Leases in place, also those of a copy.
 func (r *Room) Budget() *lease.Budget { return &r.b }
 
 // Index returns the log index at which the budget was last seen.
@@ -220,9 +221,9 @@ func (r *Room) rebase(freed int64) {
 		r.avail.Add(change)
 	}
 	r.floor = next
-	r.limit.Store(r.shownLimit())
-	r.raised.Store(r.b.Raised)
-	r.used.Store(r.b.Used)
+	publish(&r.limit, r.shownLimit())
+	publish(&r.raised, r.b.Raised)
+	publish(&r.used, r.b.Used)
 	kind := Soft
 	var beyond int64
 	switch {
@@ -235,9 +236,19 @@ func (r *Room) rebase(freed int64) {
 	case r.b.Unlimited:
 		kind = Unlimited
 	}
-	r.beyond.Store(beyond)
-	r.kind.Store(uint32(kind))
+	publish(&r.beyond, beyond)
+	if r.Kind() != kind {
+		r.kind.Store(uint32(kind))
+	}
 	r.noteExpiry()
+}
+
+// publish stores a number for readers that take no lock. Most numbers stay as they are, and a load costs far less than
+// an atomic store.
+func publish(to *atomic.Int64, value int64) {
+	if to.Load() != value {
+		to.Store(value)
+	}
 }
 
 // noteExpiry publishes when credits expire next. It must run after avail has changed: a check that no longer sees
@@ -245,9 +256,11 @@ func (r *Room) rebase(freed int64) {
 func (r *Room) noteExpiry() {
 	c := r.b.Credits
 	if c != nil {
-		r.expires.Store(c.Expires)
+		publish(&r.expires, c.Expires)
 	}
-	r.dated.Store(c != nil && r.b.Leased)
+	if dated := c != nil && r.b.Leased; r.dated.Load() != dated {
+		r.dated.Store(dated)
+	}
 }
 
 // shortfall returns how much is missing for INV2 to hold without debt.

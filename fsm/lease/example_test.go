@@ -19,11 +19,11 @@ func Example() {
 		b.AddLease(node, lease.Birth(b.Limit, roster.Shares))
 	}
 	show()
-	b.Settle(lease.Charge{Amount: 60, Drawn: 60, On: 1}, roster)
+	b.Settle(lease.Charge{Amount: 60, Drawn: 60, On: 1})
 	show()
 	b.Ask(1, 110, 110, 0, lease.MaxAmount, roster)
 	show()
-	b.Settle(lease.Charge{Amount: 150, Drawn: 150, On: 1}, roster)
+	b.Settle(lease.Charge{Amount: 150, Drawn: 150, On: 1})
 	show()
 	b.Ask(2, 650, 650, 0, lease.MaxAmount, roster)
 	show()

@@ -90,7 +90,8 @@ func TestAskFromVersion4On(t *testing.T) {
 
 func TestOverdraftConsolidatesAndHoldsBackTheExcess(t *testing.T) {
 	b := Budget{Limit: 300, Leased: true, Leases: []Lease{{1, 100}, {2, 100}, {3, 100}}}
-	b.Settle(Charge{Amount: 50, Drawn: 20, On: 2}, threeLive)
+	b.Settle(Charge{Amount: 50, Drawn: 20, On: 2})
+	b.TightenIfOver(threeLive)
 	if b.Used != 50 || leases(b) != "1:100 2:80 3:100" || -b.Free() != 30 || b.Holder != 1 {
 		t.Errorf("used %d, leases %s, excess %d, holder %d", b.Used, leases(b), -b.Free(), b.Holder)
 	}
@@ -127,5 +128,32 @@ func TestBudgetHandedOutKeepsItsSlices(t *testing.T) {
 	b.AddLease(2, -50)
 	if leases(seen) != "1:100 2:100" || len(seen.Acks) != 1 {
 		t.Errorf("a copy changed with the original: %s, acks %v", leases(seen), seen.Acks)
+	}
+}
+
+func TestWhichChargesAreSpends(t *testing.T) {
+	leases := []Lease{{Node: 1, Amount: 10}}
+	hard := Budget{Limit: 100, Leased: true, Leases: leases}
+	paid := Charge{Amount: 10, Drawn: 10, On: 1}
+	for name, c := range map[string]struct {
+		budget Budget
+		charge Charge
+		want   bool
+	}{
+		"the whole lease":      {hard, paid, true},
+		"more than the lease":  {hard, Charge{Amount: 11, Drawn: 11, On: 1}, false},
+		"partly drawn":         {hard, Charge{Amount: 10, Drawn: 9, On: 1}, false},
+		"a node without lease": {hard, Charge{Amount: 10, Drawn: 10, On: 2}, false},
+		"nothing":              {hard, Charge{On: 1}, false},
+		"tight":                {Budget{Limit: 100, Leased: true, Leases: leases, TightAt: 1}, paid, false},
+		"overcommitted":        {Budget{Limit: 9, Leased: true, Leases: leases}, paid, false},
+		"open":                 {Budget{Limit: 100, Leased: true, Leases: leases, Open: true}, paid, false},
+		"soft and exceeded":    {Budget{Limit: 5}, Charge{Amount: 10}, true},
+		"soft and overdrawn":   {Budget{Limit: 5}, Charge{Amount: 10, Drawn: 11}, false},
+		"soft and forfeited":   {Budget{Limit: 50, Used: 10, Forfeited: 10}, paid, false},
+	} {
+		if got := c.budget.IsSpend(&c.charge); got != c.want {
+			t.Errorf("%s: IsSpend is %t, want %t", name, got, c.want)
+		}
 	}
 }

@@ -46,6 +46,9 @@ var nodeNames = []string{"n1", "n2", "n3"}
 // adminNode serves the control plane, which is slow to build, and so no fault hits it. Any node may lead.
 const adminNode = "n1"
 
+// longPathNode treats no charge as a spend, so equal checksums show that both paths write the same.
+const longPathNode = "n3"
+
 // commitTimeout is longer than a real node's, which saves idle messages. It matters only if a notice of a commit is lost.
 const commitTimeout = 400 * time.Millisecond
 
@@ -121,7 +124,7 @@ func startNode(name string, d disk, s settings, network *memnet.Network, log *sl
 	n := &node{name: name, disk: d, settings: s, host: network.Host(name), log: log.With("node", name)}
 	n.alive, n.end = context.WithCancel(context.Background())
 	n.control = sync.OnceValue(func() http.Handler { return admin.New(n.adminConfig()) })
-	n.machine = must(fsm.Open("/data/state", fsm.Options{FS: d.files, Logger: n.log, Observer: &n.observer, Modules: modules.All()}))
+	n.machine = must(fsm.Open("/data/state", fsm.Options{FS: d.files, Logger: n.log, Observer: &n.observer, Modules: modules.All(), LongPath: name == longPathNode}))
 	if s.ages {
 		n.cache = insight.NewCache(n.machine, s.cacheDir)
 	}

@@ -158,6 +158,19 @@ func (r *run) finish() {
 			r.fail(v.Kind, "account %s: %s", t.name, v.Detail)
 		}
 	}
+	r.compareReplicas()
+}
+
+// compareReplicas fails the run if two nodes have different checksums at one index.
+func (r *run) compareReplicas() {
+	for _, name := range nodeNames {
+		index, sum := r.nodes[name].Load().machine.Checksum()
+		for _, otherName := range nodeNames {
+			if other, isKnown := r.nodes[otherName].Load().machine.ChecksumAt(index); isKnown && other != sum {
+				r.fail(oracle.WrongAnswer, "at index %d, %s has the checksum %x and %s has %x", index, name, sum, otherName, other)
+			}
+		}
+	}
 }
 
 func (r *run) stop() {

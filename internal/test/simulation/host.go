@@ -150,10 +150,15 @@ func (h *host) start() error {
 	return fmt.Errorf("start %s: %w", h.name, err)
 }
 
+// longPathNode treats no charge as a spend, so equal checksums show that both paths write the same.
+const longPathNode = "n2"
+
 func (p *process) open() (err error) {
 	w, fs := p.h.w, p.disk.fs()
 	log := w.history.logger(p)
-	p.machine, err = fsm.Open("/data/state", fsm.Options{FS: fs, Logger: log, Observer: turnObserver{&p.observer, p}, Modules: modules.All()})
+	p.machine, err = fsm.Open("/data/state", fsm.Options{
+		FS: fs, Logger: log, Observer: turnObserver{&p.observer, p}, Modules: modules.All(), LongPath: p.h.name == longPathNode,
+	})
 	if err != nil {
 		return err
 	}

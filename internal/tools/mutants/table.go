@@ -33,6 +33,7 @@ var bugs = slices.Concat(
 	pruneBugs,
 	shortcutBugs,
 	roundBugs,
+	spendBugs,
 	erasureBugs,
 	authorityBugs,
 	signInBugs,

@@ -72,8 +72,8 @@ var shortcutBugs = []bug{
 		name:   "shortcut: the tick passes over a slot that runs low",
 		breaks: "the lease does not last through an election",
 		file:   "enforcer/lease_agent.go",
-		old:    "s.Avail()/(wellStockedFactor*horizon) > s.rate",
-		new:    "s.Avail() > s.rate",
+		old:    "avail < wantedStock(s.rate, b.Avg)",
+		new:    "avail < s.rate",
 		test:   "TestASlotThatTheTickPassesOverWouldAskForNothing",
 	},
 	{
