@@ -60,6 +60,9 @@ func (e *Enforcer) accept(ev *schema.Event) (pending []pendingCharge) {
 			e.agent.activate(s)
 		}
 		s.mu.Unlock()
+		if pending == nil {
+			pending = make([]pendingCharge, 0, len(ev.Charges)-i)
+		}
 		pending = append(pending, p)
 	}
 	return pending

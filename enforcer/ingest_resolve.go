@@ -63,6 +63,9 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *schema.Event, call *Call, admitt
 		if t.amount == 0 {
 			continue
 		}
+		if ev.Charges == nil {
+			ev.Charges = make([]lease.Charge, 0, len(sc.targets)-i)
+		}
 		start, _ := e.m.ZoneRules().Period(t.item.terms.Cadence, admitted)
 		ev.Charges = append(ev.Charges, lease.Charge{Budget: lease.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
 		// Only the budgets that the call has reserved: a name that the event adds must not reach credits that have ended.
