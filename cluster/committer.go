@@ -8,10 +8,15 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// commitEvery bounds how long applied entries are only in raft's log and in memory. If few events
-// come and nobody reads the store, they are written together once in this time. If many come, their
-// size decides. Each write has every budget that its events have changed, and a team's calls change the same ones.
-const commitEvery = 5 * time.Second
+const (
+	// commitEvery bounds how long applied entries keep their budgets in memory. If few events come and nobody reads the
+	// store, they are written together once in this time. If many come, their size decides. Each write has every budget
+	// that its events have changed, and a team's calls change the same ones.
+	commitEvery = 5 * time.Second
+	// flushEvery bounds how long applied entries are on disk only in raft's log, and so what a start after a crash
+	// applies again.
+	flushEvery = 30 * time.Second
+)
 
 // watchFailure ends the node when the state's store fails. A goroutine that uses the store would
 // learn of it, too, but may hang in it first, while it holds the state's lock.
@@ -21,18 +26,18 @@ func (n *Node) watchFailure() {
 	}
 }
 
-// watchStore commits what was applied to the state's store, now and then.
+// watchStore commits what was applied to the state's store now and then, and less often flushes the store.
 func (n *Node) watchStore() {
-	for {
-		select {
-		case <-pause.Tick(commitEvery):
-			if err := n.machine.Commit(); err != nil {
-				if !errors.Is(err, store.ErrClosed) {
-					n.fail(err)
-				}
-				return
+	for flushed := time.Now(); pause.ForTick(n.ctx, commitEvery); {
+		write := n.machine.Commit
+		if time.Since(flushed) > flushEvery-commitEvery/2 { // a tick may come a little early
+			flushed = time.Now()
+			write = n.machine.FlushChanges
+		}
+		if err := write(); err != nil {
+			if !errors.Is(err, store.ErrClosed) {
+				n.fail(err)
 			}
-		case <-n.ctx.Done():
 			return
 		}
 	}

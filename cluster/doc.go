@@ -21,7 +21,7 @@
 //	vote_store.go  a vote that no crash can tear         heartbeat.go  heartbeats that do not race with raft's loop
 //	apply.go      one entry through raft                 log.go        raft's and memberlist's logs to slog
 //	seal.go       checksums in a node's files            bolt_check.go  the pages of a bbolt file
-//	raft_log.go   warnings of raft that are normal       committer.go  the state's store, committed now and then
+//	raft_log.go   warnings of raft that are normal       committer.go  the state's commits and flushes
 //	log_size.go   a bound on the size of the log         snapshot_seam.go  requests that a snapshot covers
 //	parking.go    no empty requests while idle           heartbeat_pace.go  heartbeats on a shared tick
 //	log_repeats.go  one line for a trouble that lasts     append_size.go  large requests in pieces

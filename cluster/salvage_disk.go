@@ -72,13 +72,17 @@ func (d *Disk) OpenLog() error {
 	return d.Tolerate(d.checkEnd())
 }
 
-// checkEnd returns an error if the log ends before the state, and so may have had later entries too.
+// checkEnd returns an error if the log ends before the state, and so may have had later entries too. It also returns
+// an error if the state ends before raft's snapshot, because the state has then lost what it had flushed.
 func (d *Disk) checkEnd() error {
 	snapshots := snapshotStore{fs: vfs.Default, dir: filepath.Join(d.Dir, raftDir, snapshotsDir)}
 	snapshot, err := snapshots.readMeta(localMetaFile)
 	end := d.end.Index
 	if snapshot != nil {
 		end = max(end, snapshot.Index)
+	}
+	if err == nil && snapshot != nil && d.Machine != nil && d.applied() < snapshot.Index {
+		return fmt.Errorf("the state holds entries up to %d, but it had reached %d", d.applied(), snapshot.Index)
 	}
 	if err == nil && end < d.applied() {
 		err = fmt.Errorf("the state holds entries up to %d, but raft's log ends at %d", d.applied(), end)

@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,7 +14,17 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// The disk hangs in the middle of a commit, when the store begins a new file for its log.
+// stallWatch is the output of a store's log. It calls stalled when the store makes a commit wait.
+type stallWatch struct{ stalled func() }
+
+func (w stallWatch) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), `event="write stall"`) {
+		w.stalled()
+	}
+	return len(line), nil
+}
+
+// The disk hangs in a flush, so the memtables fill up and a commit waits.
 func TestChecksAreAnsweredWhileACommitHangs(t *testing.T) {
 	filler := strings.Repeat("x", 100)
 	for name, write := range map[string]func(round int) fsm.Body{
@@ -41,13 +52,22 @@ func TestChecksAreAnsweredWhileACommitHangs(t *testing.T) {
 			var armed atomic.Bool
 			hangs, resume := make(chan struct{}), make(chan struct{})
 			n.fs = errorfs.Wrap(n.fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
-				begins := op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpReuseForWrite
-				if begins && strings.HasPrefix(op.Path, "state/") && strings.HasSuffix(op.Path, ".log") && armed.CompareAndSwap(true, false) {
-					close(hangs)
+				isTable := strings.HasPrefix(op.Path, "state/") && strings.HasSuffix(op.Path, ".sst")
+				if op.Kind == errorfs.OpCreate && isTable && armed.Load() {
 					<-resume
 				}
 				return nil
 			}))
+			stalled := func() {
+				if armed.CompareAndSwap(true, false) {
+					n.peers.heard.Store(time.Now().UnixNano()) // filling the memtables may have taken long
+					close(hangs)
+				}
+			}
+			n.editState = func(o *fsm.Options) {
+				o.SmallStore = true
+				o.Logger = slog.New(slog.NewTextHandler(stallWatch{stalled}, nil))
+			}
 			n.start()
 			const warm = `{"account":"acme","entities":["alice"],"usage":{"tokens":1}}`
 			n.post("/v1/check", warm)

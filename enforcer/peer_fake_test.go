@@ -155,6 +155,8 @@ type soloNode struct {
 	server   *fasthttp.Server
 	registry prometheus.Registerer
 	stopRun  func()
+
+	editState func(*fsm.Options) // changes how start opens the state; may be nil
 }
 
 // The tokens of soloNode.
@@ -213,7 +215,11 @@ func (n *soloNode) commit(body fsm.Body) {
 // start opens the node over what its disks hold and waits until it is ready.
 func (n *soloNode) start() {
 	n.t.Helper()
-	m, err := fsm.Open("state", fsm.Options{FS: n.fs, Logger: quiet, Modules: modules.All()})
+	options := fsm.Options{FS: n.fs, Logger: quiet, Modules: modules.All()}
+	if n.editState != nil {
+		n.editState(&options)
+	}
+	m, err := fsm.Open("state", options)
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ func (m *Machine) applyAll(entries []Entry, outcomes []Outcome) (*Changes, error
 		n, err := m.applyRun(entries, outcomes, batch)
 		entries = entries[n:]
 		outcomes = outcomes[n:]
-		// A write buffer with more than events ("indexed") is rare, and is committed at once to survive a crash of the process.
+		// A write buffer with more than events ("indexed") is rare, and is committed at once, so readers find its rows in the store.
 		due := m.writeBuffer.indexed
 		if len(entries) > 0 {
 			// Between two runs, the write buffer is committed only if the next entry does not fit into it.

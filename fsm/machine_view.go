@@ -183,8 +183,12 @@ func (v *View) Token(id string) *schema.Token { return v.s.tokenIDs[id] }
 // unlike other readers of the store it does not commit the write buffer.
 func (m *Machine) Event(account, id string) (hash [32]byte, seq uint64, ok bool, err error) {
 	key := schema.EventKey(account, id)
+	var d schema.EventRow
 	m.mu.RLock()
-	d, ok := m.writeBuffer.events[eventName{account, id}]
+	if value := m.writeBuffer.events.find(key); value != nil {
+		ok = true
+		err = schema.DecodeValue(value, &d)
+	}
 	sound := !m.writeBuffer.indexed && m.fail.Err() == nil
 	isNew := sound && m.writeBuffer.filter.lacks(key)
 	pinned := sound && !ok && !isNew

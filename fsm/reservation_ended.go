@@ -24,12 +24,20 @@ func marker(account, reservation string) string { return account + "/" + reserva
 
 // markEnded leaves a marker, and forgets those of the hour that is no longer needed.
 func (t *txn) markEnded(account, reservation string) {
-	hour, name := hourOf(t.s.now), marker(account, reservation)
-	t.put(schema.EndedReservationKey(hour, name), t.s.now)
-	t.writeBuffer.ended[hourMarker{hour, name}] = struct{}{}
+	hour := hourOf(t.s.now)
+	scratch := &t.s.scratch
+	scratch.key = schema.AppendMarkerKey(scratch.key[:0], hour, account, reservation)
+	if t.sharesRecords() && schema.IsGroupedMarker(account, reservation) {
+		t.addToGroup(scratch.key)
+	} else {
+		t.put(scratch.key, t.s.now)
+		t.writeBuffer.ended[hourMarker{hour, marker(account, reservation)}] = struct{}{}
+	}
 	if hour >= t.s.settledFrom+endedHours {
 		from := hour - endedHours + 1
-		t.delRange([]byte{schema.TableEndedReservation}, schema.EndedReservationKey(from, ""))
+		firstKept := schema.EndedReservationKey(from, "")
+		t.delRange([]byte{schema.TableEndedReservation}, firstKept)
+		t.writeBuffer.groups.deleteBelow(firstKept)
 		t.s.settledFrom = from
 		t.putCounters()
 	}
@@ -58,8 +66,11 @@ func (t *txn) hasEnded(account, reservation string) bool {
 		if _, ok := t.writeBuffer.ended[hourMarker{hour, name}]; ok {
 			return true
 		}
-		var at int64
-		if ok, err := t.Get(schema.EndedReservationKey(hour, name), &at); ok || err != nil {
+		isGrouped := schema.IsGroupedMarker(account, reservation)
+		if isGrouped && t.writeBuffer.groups.has(schema.EndedReservationKey(hour, name)) {
+			return true
+		}
+		if ok, err := hasStoredMarker(t, hour, account, reservation); ok || err != nil {
 			return true
 		}
 	}
@@ -72,8 +83,7 @@ func (m *Machine) ReservationEnded(account, id string) (bool, error) {
 	hours := m.s.markerHours()
 	m.mu.RUnlock()
 	for _, hour := range hours {
-		var at int64
-		if ok, err := m.get(schema.EndedReservationKey(hour, marker(account, id)), &at); ok || err != nil {
+		if ok, err := hasStoredMarker(machineRows{m}, hour, account, id); ok || err != nil {
 			return ok, err
 		}
 	}

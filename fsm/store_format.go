@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/fsm/store"
 )
@@ -70,6 +68,6 @@ func (m *Machine) Claim() error { return m.read((*store.Store).ClaimFormat) }
 
 // Unclaim gives the store the format of its cluster version, so that the program which wrote it opens it again.
 func (m *Machine) Unclaim() error {
-	format := store.FormatValue(m.Version())
-	return m.read(func(s *store.Store) error { return s.DB.Set(schema.KeyFormat, format, pebble.Sync) })
+	version := m.Version()
+	return m.read(func(s *store.Store) error { return s.SetFormat(version) })
 }

@@ -61,28 +61,17 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store.Store, s *state
 	if err := m.fs.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, err
 	}
-	loading := m.storeOptions()
-	loading.DisableWAL = true
-	if st, err = store.Open(dir, loading); err != nil {
+	if st, err = store.Open(dir, m.storeOptions()); err != nil {
 		return nil, nil, err
 	}
 	h, err := st.LoadSnapshot(r)
 	if err != nil {
 		return st, nil, err
 	}
-	if err := st.Flush(); err != nil {
-		return st, nil, err
-	}
-	if err := st.Close(); err != nil {
-		return nil, nil, err
-	}
-	if st, err = store.Open(dir, m.storeOptions()); err != nil {
-		return nil, nil, err
-	}
 	if _, err := st.Format(); err != nil {
 		return st, nil, err
 	}
-	if err := st.ClaimFormat(); err != nil {
+	if err := st.ClaimFormat(); err != nil { // which flushes the snapshot too
 		return st, nil, err
 	}
 	if s, err = loadState(st); err != nil {

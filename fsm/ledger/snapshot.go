@@ -45,9 +45,10 @@ func (s *Snapshot) ScanUnsealed(lower, upper []byte, f func(key, value []byte) (
 }
 
 // EachReplicatedRow visits every row of the store as if all buffered usage had been added to the stored sums. Replicas
-// buffer different usage, but these rows are the same on every replica.
+// buffer different usage and group markers differently, but these rows are the same on every replica.
 func (s *Snapshot) EachReplicatedRow(visit func(key, value []byte) error) error {
-	f := func(key, value []byte) (bool, error) { return true, visit(key, value) }
+	rows := schema.MarkerRows{Visit: visit}
+	f := func(key, value []byte) (bool, error) { return true, rows.Add(key, value) }
 	// Skip the table that stores the sum buffers, because it differs between replicas. It sorts before the usage sums.
 	buffers, from := schema.TableRange(schema.TableSumBuffer)
 	if err := store.Scan(s, nil, buffers, false, f); err != nil {
@@ -63,7 +64,10 @@ func (s *Snapshot) EachReplicatedRow(visit func(key, value []byte) error) error 
 		}
 		from = upper
 	}
-	return store.Scan(s, from, nil, false, f)
+	if err := store.Scan(s, from, nil, false, f); err != nil {
+		return err
+	}
+	return rows.End()
 }
 
 // AccountOfRollup returns the account in the key of a stored sum, or "" for a key of another table.

@@ -62,7 +62,7 @@
 //	'L' account· 'f' hash entity        when a tag's value with this hash was deleted
 //	'L' account· 't' entity             the latest as_of time of the entity's plan
 //	'R' reservation                     Reservation, while it is live
-//	'r' hour:u32 account/reservation    when the reservation ended
+//	'r' hour:u32 account/reservation    when the reservation ended; marker_group.go has the shared records
 //	'A' account· seq:u64                Alert
 //
 // Credits and plans:
@@ -212,6 +212,7 @@
 //	spender.go       the entities and subjects that budgets belong to
 //	part.go          what a node sends to the log
 //	reservation.go   replicated reservations, and the requests that change them
+//	marker_group.go  the records that the markers of ended reservations share
 //	alert.go         alerts
 //
 // Usage and money:

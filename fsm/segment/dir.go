@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,10 @@ const (
 
 // Dir is a node's directory of segments. It is safe for concurrent use.
 type Dir struct {
+	// BeforeDelete is called before Prune and RemoveAccounts delete a file, and its error keeps the file. It makes the list
+	// of segments durable, so that no crash brings back a list with deleted files. Set it before any use, or leave it nil.
+	BeforeDelete func() error
+
 	fs       vfs.FS
 	dir      string
 	log      *slog.Logger
@@ -291,12 +296,25 @@ func (d *Dir) Prune(account string, through uint64, listed []File) error {
 			keep[index.base()] = true
 		}
 	}
-	for _, name := range names {
-		if from, _, ok := Range(name); ok && from <= through && !keep[name] {
-			err = errors.Join(err, d.remove(d.fs.PathJoin(d.folder(account), name)))
-		}
+	unlisted := slices.DeleteFunc(names, func(name string) bool {
+		from, _, ok := Range(name)
+		return !ok || from > through || keep[name]
+	})
+	if failed := d.prepareToDelete(unlisted); failed != nil {
+		return errors.Join(err, failed)
+	}
+	for _, name := range unlisted {
+		err = errors.Join(err, d.remove(d.fs.PathJoin(d.folder(account), name)))
 	}
 	return err
+}
+
+// prepareToDelete calls BeforeDelete if there is anything to delete.
+func (d *Dir) prepareToDelete(names []string) error {
+	if len(names) == 0 || d.BeforeDelete == nil {
+		return nil
+	}
+	return d.BeforeDelete()
 }
 
 // Bytes returns the size of this node's files of an account. With "" it is that of all files.

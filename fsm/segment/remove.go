@@ -29,6 +29,9 @@ func (d *Dir) RemoveAccounts(accounts []string) error {
 
 func (d *Dir) removeFolder(folder string) error {
 	names, err := d.fs.List(folder)
+	if failed := d.prepareToDelete(names); failed != nil {
+		return errors.Join(err, failed)
+	}
 	for _, name := range names {
 		err = errors.Join(err, d.remove(d.fs.PathJoin(folder, name)))
 	}

@@ -15,6 +15,22 @@
 // either the old state or the new state. When the node starts, PrepareDirectory deletes every store that CURRENT does
 // not name.
 //
+// # Flushes
+//
+// A store has no write-ahead log. A crash takes the store back to its last flush, and Raft's log has the entries after
+// that. Open still replays a write-ahead log that an older release has left.
+//
+// # Shared records
+//
+// From cluster version 14 on, two kinds of row share Pebble's records. Rows that older releases wrote stay valid
+// beside those records.
+//
+//	record  holds                                                   format
+//	run     up to 64 consecutive ledger lines of one block          fsm/internal/kv/run.go
+//	group   the markers of up to 256 consecutive reservations       fsm/schema/marker_group.go
+//
+// Where a record ends depends on when a replica commits. So checksums, snapshots and backups have only rows.
+//
 // # The format number and the applied mark
 //
 // All fixed-size numbers in the drawings are big-endian. Two values describe a store as a whole:

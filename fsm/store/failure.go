@@ -24,9 +24,9 @@ var ErrClosed = errors.New("the state machine is closed")
 // safe for concurrent use.
 //
 // Pebble reports a failure in three ways: by returning an error, by an event from its background work, and by calling
-// Logger.Fatalf, which must not return. A failure of the write-ahead log is a fourth case, which package walfs hides
-// from Pebble. Failure records all four. Afterwards every call on fsm.Machine returns the recorded error and does not
-// touch Pebble. A success that Pebble reports counts only if no error has been recorded by then.
+// Logger.Fatalf, which must not return. Failure records all three. Afterwards every call on fsm.Machine returns the
+// recorded error and does not touch Pebble. A success that Pebble reports counts only if no error has been recorded by
+// then.
 type Failure struct {
 	first atomic.Pointer[error]
 	// Ended is closed when the first error is recorded.
@@ -57,9 +57,6 @@ func (f *Failure) Err() error {
 	}
 	return nil
 }
-
-// logFailed records a failure of Pebble's write-ahead log.
-func (f *Failure) logFailed(err error) { f.Set(fmt.Errorf("the store's log: %w", err)) }
 
 // RecoverFatal, when deferred, recovers the panic that a fatal Pebble error causes, and stores the error in *err. A
 // runtime error, or a panic whose value is not an error, continues to panic.

@@ -33,8 +33,19 @@ func (s *Store) Format() (uint32, error) {
 
 // ClaimFormat durably writes this program's format number to the store, so that older programs refuse to open the
 // store.
-func (s *Store) ClaimFormat() error {
-	return s.DB.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.Sync)
+func (s *Store) ClaimFormat() error { return s.SetFormat(schema.LatestVersion) }
+
+// SetFormat writes the format number of a cluster version to the store, and flushes the store.
+func (s *Store) SetFormat(v schema.Version) error {
+	if err := s.DB.Set(schema.KeyFormat, FormatValue(v), pebble.NoSync); err != nil {
+		return err
+	}
+	return s.Flush()
+}
+
+// BeginFormat writes this program's format number to an empty store. The store's first flush makes the number durable.
+func (s *Store) BeginFormat() error {
+	return s.DB.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.NoSync)
 }
 
 // FormatValue encodes the store format number of a cluster version, as the value for schema.KeyFormat.

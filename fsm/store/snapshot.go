@@ -260,12 +260,12 @@ func (s *snapshotReader) trailer() error {
 const installBatchBytes = 4 << 20
 
 // LoadSnapshot writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header.
-// It does not sync, so the caller must flush the store afterwards.
+// It does not flush, so the caller must flush the store afterwards.
 func (s *Store) LoadSnapshot(r io.Reader) (SnapshotHeader, error) {
 	batch := s.DB.NewBatch()
 	defer func() { _ = batch.Close() }()
 	h, err := ReadSnapshot(r, func(key, value []byte) error {
-		if err := batch.Set(key, value, nil); err != nil {
+		if err := batch.Add(key, value); err != nil {
 			return err
 		}
 		if batch.Len() < installBatchBytes {

@@ -28,9 +28,6 @@ const (
 	storeCacheSize    = storeBlockCache + 3*storeMemTableSize
 	storeBlockSize    = 16 << 10
 	storeMaxOpenFiles = 512
-	// storeWALSyncEvery is the number of bytes after which the write-ahead log starts writing to disk in the
-	// background, so that a flush has little left to wait for.
-	storeWALSyncEvery = 512 << 10
 	// storeL0Sublevels is the number of overlapping files in level 0 that starts a compaction. With Pebble's default of
 	// 4, an event costs a seventh more processor time.
 	storeL0Sublevels = 8
@@ -53,8 +50,6 @@ type Options struct {
 	FS vfs.FS
 	// Failure records the store's first error. All stores of one node share a Failure.
 	Failure *Failure
-	// DisableWAL turns off Pebble's write-ahead log. Loading a snapshot needs no log, because it ends with a flush.
-	DisableWAL bool
 	// Small makes the store use less memory and write more slowly, so that several nodes fit into one process.
 	Small bool
 }
@@ -73,9 +68,10 @@ type Store struct {
 
 // Open opens or creates the Pebble database in dir.
 //
-// While opening, Pebble flushes the contents of its write-ahead log. If the flush fails, as on a full disk, Pebble
-// retries forever. Open then returns the failure that Pebble reported and abandons the retrying goroutine, because the
-// process is about to exit. Open also fails if package walfs has hidden a failure of the log from Pebble.
+// The store keeps no write-ahead log, because Raft's log has every entry that the store has not flushed. A store of an
+// older release may have such a log, whose contents Pebble flushes while opening. If the flush fails, as on a full disk,
+// Pebble retries forever. Open then returns the failure that Pebble reported and abandons the retrying goroutine,
+// because the process is about to exit.
 func Open(dir string, o Options) (*Store, error) {
 	fs, failure := o.FS, o.Failure
 	s := &Store{Dir: dir, fail: failure, Small: o.Small}
@@ -83,7 +79,7 @@ func Open(dir string, o Options) (*Store, error) {
 		if err := walfs.CheckManifest(fs, dir); err != nil {
 			return err
 		}
-		options := pebbleOptions(fs, failure, !o.DisableWAL)
+		options := pebbleOptions(fs, failure)
 		if o.Small {
 			options.MemTableSize /= SmallStoreDivisor
 			options.CacheSize /= SmallStoreDivisor
@@ -110,7 +106,7 @@ func OpenReadOnly(fs vfs.FS, dir string, log *slog.Logger) (*Store, error) {
 		return nil, fmt.Errorf("%s is not a node's state: %w", dir, err)
 	}
 	s := &Store{Dir: fs.PathJoin(dir, name), fail: NewFailure(log)}
-	options := pebbleOptions(fs, s.fail, true)
+	options := pebbleOptions(fs, s.fail)
 	options.ReadOnly = true
 	// Collecting table statistics is the only background work of a read-only database, and could make Close hang.
 	options.DisableTableStats = true
@@ -125,7 +121,7 @@ func OpenReadOnly(fs vfs.FS, dir string, log *slog.Logger) (*Store, error) {
 	return s, nil
 }
 
-// Flush makes Pebble write its memtables to files.
+// Flush makes Pebble write its memtables to files. No write survives a crash or Close before that.
 func (s *Store) Flush() error { return s.UnlessFailed(kv.Pebble(s.DB).Flush) }
 
 // Close closes the store. If the store has failed, Close leaves Pebble untouched and returns nil.
@@ -159,20 +155,16 @@ func (s *Store) UnlessFailed(work func() error) error {
 	return <-done
 }
 
-// pebbleOptions returns Pebble's configuration for a store. The wal argument turns the write-ahead log on.
-func pebbleOptions(fs vfs.FS, failure *Failure, wal bool) *pebble.Options {
-	if wal {
-		fs = walfs.Wrap(fs, failure.logFailed)
-	}
+// pebbleOptions returns Pebble's configuration for a store.
+func pebbleOptions(fs vfs.FS, failure *Failure) *pebble.Options {
 	o := &pebble.Options{
 		FS:                 fs,
 		CacheSize:          storeCacheSize,
-		DisableWAL:         !wal,
+		DisableWAL:         true,
 		FormatMajorVersion: pebble.FormatValueSeparation,
 		MemTableSize:       storeMemTableSize,
 		LBaseMaxBytes:      storeBaseBytes,
 		MaxOpenFiles:       min(storeMaxOpenFiles, openfiles.ForStore(openfiles.Limit())),
-		WALBytesPerSync:    storeWALSyncEvery,
 
 		L0CompactionThreshold: storeL0Sublevels,
 		L0StopWritesThreshold: storeL0Stop,

@@ -1,12 +1,13 @@
 package kv
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// DB holds a *pebble.DB. It is safe for concurrent use.
+// DB holds a *pebble.DB. It is safe for concurrent use, but only one goroutine at a time may change keys of RunTable.
 type DB struct{ reader }
 
 // Snapshot holds a *pebble.Snapshot.
@@ -32,15 +33,25 @@ func (d *DB) NewSnapshot() *Snapshot {
 
 // Set writes one key.
 func (d *DB) Set(key, value []byte, o *pebble.WriteOptions) error {
-	return Pebble(d).Set(key, value, o)
+	return d.write(o, func(b *Batch) error { return b.Set(key, value, nil) })
 }
 
 // Delete deletes one key.
 func (d *DB) Delete(key []byte, o *pebble.WriteOptions) error {
-	return Pebble(d).Delete(key, o)
+	return d.write(o, func(b *Batch) error { return b.Delete(key, nil) })
 }
 
 // DeleteRange deletes the keys in [from, to).
 func (d *DB) DeleteRange(from, to []byte, o *pebble.WriteOptions) error {
-	return Pebble(d).DeleteRange(from, to, o)
+	return d.write(o, func(b *Batch) error { return b.DeleteRange(from, to, nil) })
+}
+
+// write commits one change.
+func (d *DB) write(o *pebble.WriteOptions, change func(*Batch) error) error {
+	b := d.NewBatch()
+	err := change(b)
+	if err == nil {
+		err = b.Commit(o)
+	}
+	return errors.Join(err, b.Close())
 }

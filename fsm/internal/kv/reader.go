@@ -19,7 +19,7 @@ type IterOptions struct {
 	UseL6Filters           bool
 }
 
-// Iterator is a *pebble.Iterator.
+// Iterator moves over rows as a *pebble.Iterator does.
 type Iterator interface {
 	First() bool
 	Last() bool
@@ -47,12 +47,41 @@ func (r *reader) RowsRead() *atomic.Int64 { return r.rows }
 
 // Get returns a key's value, which is valid until the closer is closed, or pebble.ErrNotFound.
 func (r *reader) Get(key []byte) ([]byte, io.Closer, error) {
+	if inSeries(key) {
+		return r.getRow(key)
+	}
+	return r.getRecord(key)
+}
+
+func (r *reader) getRecord(key []byte) ([]byte, io.Closer, error) {
 	r.rows.Add(1)
 	return r.hidden.(pebble.Reader).Get(key)
 }
 
 // NewIter returns an iterator, which the caller must close.
 func (r *reader) NewIter(o IterOptions) (Iterator, error) {
+	if !overlapsRunTable(o.LowerBound, o.UpperBound) {
+		return r.newRecordIterator(o)
+	}
+	it, err := r.newRowIterator(o)
+	if err != nil {
+		return nil, err
+	}
+	return it, nil
+}
+
+// Records returns a reader that shows a run as the one record that Pebble stores. It serves to copy a database.
+func (r *reader) Records() Reader { return recordReader{r} }
+
+type recordReader struct{ of *reader }
+
+// Get implements Reader.
+func (r recordReader) Get(key []byte) ([]byte, io.Closer, error) { return r.of.getRecord(key) }
+
+// NewIter implements Reader.
+func (r recordReader) NewIter(o IterOptions) (Iterator, error) { return r.of.newRecordIterator(o) }
+
+func (r *reader) newRecordIterator(o IterOptions) (Iterator, error) {
 	it, err := r.hidden.(pebble.Reader).NewIter(&pebble.IterOptions{
 		LowerBound:   o.LowerBound,
 		UpperBound:   o.UpperBound,

@@ -30,6 +30,7 @@ var bugs = slices.Concat(
 	backupBugs,
 	restoreBugs,
 	purgeBugs,
+	recordBugs,
 	pruneBugs,
 	shortcutBugs,
 	roundBugs,
@@ -801,8 +802,8 @@ var coreBugs = []bug{
 		name:   "dedup: a new filter misses the ids in the tail",
 		breaks: "an event counts twice",
 		file:   "fsm/event_id_filter.go",
-		old:    "next.add(xxhash.Sum64(key))",
-		new:    "_ = key",
+		old:    "range t.events.latest {\n\t\tnext.add(hash)",
+		new:    "range t.events.latest {\n\t\t_ = hash",
 		test:   "TestTheFilterHasEveryIDWheneverItWasMade",
 	},
 	{
@@ -915,8 +916,8 @@ var coreBugs = []bug{
 		name:   "tail: an id that it has is new",
 		breaks: "an event counts twice",
 		file:   "fsm/store_write_buffer.go",
-		old:    "if d, ok := t.events[name]; ok {",
-		new:    "if d, ok := t.events[name]; ok && t.indexed {",
+		old:    "t.events.find(t.key); value != nil {",
+		new:    "t.events.find(t.key); value != nil && t.indexed {",
 		test:   "TestReadersSeeWhatTheStoreDoesNotHaveYet",
 	},
 	{
@@ -942,15 +943,6 @@ var coreBugs = []bug{
 		old:    "	if set != nil {\n		set(&en.value)\n	}\n	fillPlace(places, maphash.String(l.seed, key), en)\n",
 		new:    "	fillPlace(places, maphash.String(l.seed, key), en)\n	if set != nil {\n		set(&en.value)\n	}\n",
 		test:   "TestAnEntryIsFoundOnlyOnceItHasItsValue",
-	},
-	{
-		name:   "store: a failed log is taken for a good one",
-		breaks: "a node goes on with a store that will not be there after a crash",
-		file:   "fsm/store/failure.go",
-		old:    `func (f *Failure) logFailed(err error) { f.Set(fmt.Errorf("the store's log: %w", err)) }`,
-		new:    "func (f *Failure) logFailed(error) {}",
-		test:   "TestAFailedLogIsAnErrorOfApply",
-		in:     "fsm",
 	},
 	// What a disk, or a clock, has changed.
 	{

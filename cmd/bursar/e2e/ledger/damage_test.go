@@ -121,7 +121,7 @@ func newerBoltHeader(t *testing.T, _ *rand.Rand, dir, _ string) (path, how strin
 
 func earlyTailRecord(t *testing.T, dice *rand.Rand, dir, _ string) (path, how string) {
 	editFile(t, dir, tailFile, func(b []byte) []byte { b[(4+dice.IntN(8))*diskPage+40] ^= 1; return b })
-	return tailFile, "has a bit of an applied record flipped"
+	return tailFile, "has a bit of an early record flipped"
 }
 
 func earlierLog(t *testing.T, _ *rand.Rand, dir, earlier string) (path, how string) {
@@ -164,9 +164,22 @@ func (c *crashedCluster) ingest(node int, prefix string, count int) []string {
 	return l.Acked
 }
 
-// writeStates makes the running nodes write their states to their files. A state's log is written in whole blocks.
+// writeStates makes the running nodes flush their states, as a clean stop does. Then it fills some pages of raft's log.
 func (c *crashedCluster) writeStates() {
 	const batches, batchSize = 4, 200
+	var running []int
+	for i, n := range c.Nodes {
+		if n.Running() {
+			running = append(running, i)
+		}
+	}
+	for _, i := range running {
+		c.Nodes[i].Stop(syscall.SIGTERM, e2e.StopWithin)
+		c.Start(i)
+		for _, other := range running {
+			c.WaitReady(other)
+		}
+	}
 	leader := c.Leader()
 	for range batches {
 		var filler client.Entities
