@@ -1284,7 +1284,7 @@ export type Key = {
   "rotation_renews"?: boolean;
   "secret"?: string;
   "sign_in"?: boolean;
-  "status"?: "active" | "disabled" | "expired" | "revoked";
+  "status"?: "active" | "archived" | "disabled" | "expired" | "revoked";
   "stop"?: Stop;
   "updated_at"?: string;
   "warnings"?: Array<string> | null;
@@ -1934,13 +1934,16 @@ export type Member = {
   "invitation"?: Invitation;
   "last_sign_in_at"?: string;
   "ledger_email"?: string;
+  "limits_hidden"?: boolean;
   "name"?: string;
   "outlasts_removal"?: boolean;
+  "part_only"?: boolean;
   "person"?: string;
   "read_only"?: boolean;
   "roles"?: Array<HeldRole>;
   "second_factor"?: "none" | "totp" | "passkey" | "sso";
   "status"?: "invited" | "active" | "suspended";
+  "suspended_in"?: Array<string> | null;
   "team"?: string;
   "updated_at"?: string;
   "warnings"?: Array<string>;

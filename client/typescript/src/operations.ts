@@ -220,7 +220,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/tokens/{id}", ids: { "id": id } });
   }
 
-  /** Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor. */
+  /** Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor; refused if an account requires 2FA and no passkey remains. */
   deleteTotp(body: c.OneTimeCode): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/me/totp", body });
   }
@@ -1460,7 +1460,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/move", ids: { "account": account, "id": id }, body, once: true });
   }
 
-  /** Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed. */
+  /** Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed, and an earlier app works until then. */
   offerTotp(): Promise<c.TOTP> {
     return this._json({ method: "POST", path: "/v1/me/totp", once: true });
   }
@@ -1725,7 +1725,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/cluster/reset-time", body, once: true });
   }
 
-  /** Reinstate a suspended member and their own API keys; they must sign in again. */
+  /** Reinstate a suspended member and their own API keys; they must sign in again. For an active member, end the suspensions in your part. */
   resumeMember(account: string, id: string): Promise<c.Member> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/resume", ids: { "account": account, "id": id }, once: true });
   }
@@ -1745,7 +1745,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id } });
   }
 
-  /** Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft. */
+  /** Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft. Without authority over all their roles, only their keys in your part are revoked. */
   revokeMemberKeys(account: string, id: string): Promise<c.Member> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/revoke-keys", ids: { "account": account, "id": id }, once: true });
   }
@@ -1840,7 +1840,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage", ids: { "account": account }, query });
   }
 
-  /** Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept. */
+  /** Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept. Without authority over all their roles, they are suspended only in your part. */
   suspendMember(account: string, id: string): Promise<c.Member> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/suspend", ids: { "account": account, "id": id }, once: true });
   }

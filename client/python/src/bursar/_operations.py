@@ -186,7 +186,7 @@ class Operations(ControlPlane):
         self._send(Operation("DELETE", "/v1/tokens/{id}", ids={"id": id}))
 
     def delete_totp(self, body: c.OneTimeCode) -> None:
-        """Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor."""
+        """Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor; refused if an account requires 2FA and no passkey remains."""
         self._send(Operation("DELETE", "/v1/me/totp", body=body))
 
     def delete_trust(self, account: str, id: str) -> None:
@@ -1178,7 +1178,7 @@ class Operations(ControlPlane):
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/move", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     def offer_totp(self) -> c.TOTP:
-        """Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed."""
+        """Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed, and an earlier app works until then."""
         return self._json(Operation("POST", "/v1/me/totp", repeatable=False))
 
     def preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> c.Statement:
@@ -1390,7 +1390,7 @@ class Operations(ControlPlane):
         return self._json(Operation("POST", "/v1/cluster/reset-time", body=body, repeatable=False))
 
     def resume_member(self, account: str, id: str) -> c.Member:
-        """Reinstate a suspended member and their own API keys; they must sign in again."""
+        """Reinstate a suspended member and their own API keys; they must sign in again. For an active member, end the suspensions in your part."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/resume", ids={"account": account, "id": id}, repeatable=False))
 
     def resume_periods(self) -> c.Cluster:
@@ -1406,7 +1406,7 @@ class Operations(ControlPlane):
         self._send(Operation("DELETE", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}))
 
     def revoke_member_keys(self, account: str, id: str) -> c.Member:
-        """Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft."""
+        """Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft. Without authority over all their roles, only their keys in your part are revoked."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/revoke-keys", ids={"account": account, "id": id}, repeatable=False))
 
     def rotate_channel(self, account: str, id: str, body: c.Rotation) -> c.Channel:
@@ -1482,7 +1482,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
     def suspend_member(self, account: str, id: str) -> c.Member:
-        """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept."""
+        """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept. Without authority over all their roles, they are suspended only in your part."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/suspend", ids={"account": account, "id": id}, repeatable=False))
 
     def sync_entities(self, account: str, id: str, body: c.Sync) -> c.SyncChanges:
@@ -1740,7 +1740,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("DELETE", "/v1/tokens/{id}", ids={"id": id}))
 
     async def delete_totp(self, body: c.OneTimeCode) -> None:
-        """Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor."""
+        """Disable 2FA, with a code or a recovery code, or within five minutes of a sign-in with a second factor; refused if an account requires 2FA and no passkey remains."""
         await self._send(Operation("DELETE", "/v1/me/totp", body=body))
 
     async def delete_trust(self, account: str, id: str) -> None:
@@ -2732,7 +2732,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/move", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     async def offer_totp(self) -> c.TOTP:
-        """Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed."""
+        """Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed, and an earlier app works until then."""
         return await self._json(Operation("POST", "/v1/me/totp", repeatable=False))
 
     async def preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> c.Statement:
@@ -2944,7 +2944,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("POST", "/v1/cluster/reset-time", body=body, repeatable=False))
 
     async def resume_member(self, account: str, id: str) -> c.Member:
-        """Reinstate a suspended member and their own API keys; they must sign in again."""
+        """Reinstate a suspended member and their own API keys; they must sign in again. For an active member, end the suspensions in your part."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/resume", ids={"account": account, "id": id}, repeatable=False))
 
     async def resume_periods(self) -> c.Cluster:
@@ -2960,7 +2960,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("DELETE", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}))
 
     async def revoke_member_keys(self, account: str, id: str) -> c.Member:
-        """Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft."""
+        """Revoke a member's own API keys and the access tokens that they created, except service tokens, and sign them out, as after a theft. Without authority over all their roles, only their keys in your part are revoked."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/revoke-keys", ids={"account": account, "id": id}, repeatable=False))
 
     async def rotate_channel(self, account: str, id: str, body: c.Rotation) -> c.Channel:
@@ -3036,7 +3036,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
     async def suspend_member(self, account: str, id: str) -> c.Member:
-        """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept."""
+        """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept. Without authority over all their roles, they are suspended only in your part."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/suspend", ids={"account": account, "id": id}, repeatable=False))
 
     async def sync_entities(self, account: str, id: str, body: c.Sync) -> c.SyncChanges:
