@@ -207,10 +207,17 @@ func (tn *accountState) awaitsCount(sp schema.Spender) bool {
 
 // eachCounting visits the budgets with a count to which an event adds an amount. The event must have names.
 func (s *state) eachCounting(tn *accountState, e *schema.Event, visit func(r *assignmentRecord, c lease.Charge)) {
+	s.eachCountingAmong(tn, e, func(*assignmentRecord) bool { return true }, visit)
+}
+
+// eachCountingAmong is eachCounting for the budgets that pass a test, which comes before the dearer ones.
+func (s *state) eachCountingAmong(
+	tn *accountState, e *schema.Event, passes func(*assignmentRecord) bool, visit func(r *assignmentRecord, c lease.Charge),
+) {
 	e.EachSpender(len(tn.pools) > 0, func(sp schema.Spender) {
 		sp.Subject = (&View{s: s}).SpelledSubject(tn.ID, sp.Subject)
 		for r := range tn.records(sp) {
-			if r.terms.Count == schema.BackfillNone {
+			if r.terms.Count == schema.BackfillNone || !passes(r) {
 				continue
 			}
 			if !s.old(replay.CustomersShareTags) && s.leavesOut(tn, e, r) {
@@ -249,12 +256,10 @@ func (s *state) missedCharges(tn *accountState, e *schema.Event) (missed []lease
 	if e.ReceivedAt > tn.unawareUntil {
 		return nil
 	}
-	s.eachCounting(tn, e, func(r *assignmentRecord, c lease.Charge) {
-		isCharged := slices.ContainsFunc(e.Charges,
-			func(o lease.Charge) bool { return s.successor(o.Budget).Assignment == r.num })
-		if !isCharged && e.ReceivedAt <= r.unawareUntil() {
-			missed = append(missed, c)
-		}
-	})
+	mayBeMissed := func(r *assignmentRecord) bool {
+		isCharge := func(o lease.Charge) bool { return s.successor(o.Budget).Assignment == r.num }
+		return e.ReceivedAt <= r.unawareUntil() && !slices.ContainsFunc(e.Charges, isCharge)
+	}
+	s.eachCountingAmong(tn, e, mayBeMissed, func(_ *assignmentRecord, c lease.Charge) { missed = append(missed, c) })
 	return missed
 }
