@@ -39,7 +39,7 @@ type tagPlaces struct {
 	customer []*compiled
 	// keysCustomer is the chain of the lowest customer above a confined key.
 	keysCustomer []*compiled
-	// outsider is keysCustomer if the key names a member who has no role within that customer.
+	// outsider is keysCustomer if the key names a member who does not belong to that customer.
 	outsider []*compiled
 	// namesMember is set if that name is a member of the account, and not a stranger.
 	namesMember bool
@@ -137,7 +137,7 @@ type valueNeed uint8
 const (
 	// needsAll gives a new value the defaults' budgets.
 	needsAll valueNeed = iota
-	// needsInherited is needsAll for a member, whose level inherits nothing while the member has a role in the customer.
+	// needsInherited is needsAll for a member, whose level inherits nothing while the member belongs to the customer.
 	needsInherited
 	// needsIndividual gives a new value nothing, because the call counts the defaults' budgets elsewhere.
 	needsIndividual

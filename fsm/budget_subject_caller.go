@@ -11,7 +11,7 @@ import (
 //
 //	A member's own key spends no prepaid credits of a tag, but for that member's.
 //	A customer's key spends no credits that a value has got outside the customer.
-//	A customer's key spends no budget of a member who has no role within the customer.
+//	A customer's key spends no budget of a member who does not belong to the customer.
 //
 // A policy that lets the key name any entity lifts all three. Nodes decide this for checks and events, in
 // enforcer/check_subjects_caller.go. The state decides it for the charges that it adds to a line.
@@ -202,7 +202,7 @@ func (s *state) countingCustomer(tn *accountState, e *schema.Event, sp schema.Sp
 			return nil
 		}
 		customer = tn.nearestCustomer(e.Chain[0])
-		if customer == nil || s.hasRoleWithin(tn, email, customer.ID) {
+		if customer == nil || s.belongsTo(tn, email, customer.ID) {
 			return nil
 		}
 		return customer
@@ -253,13 +253,19 @@ type roleKeeper interface {
 	RolePlace(account, email string, n int) (entity string, ok bool)
 }
 
-func (s *state) hasRoleWithin(tn *accountState, email, customer string) bool {
+// belongsTo reports whether a member has their team and a role within a customer. A role alone proves nothing, because
+// the customer's own lead can give one to any member of the account.
+func (s *state) belongsTo(tn *accountState, email, customer string) bool {
 	directory, _ := s.memberDirectory()
 	keeper, ok := directory.(roleKeeper)
+	isWithin := func(entity string) bool { return tn.entities[entity] != nil && tn.within(entity, customer) }
+	if !ok || !isWithin(directory.TeamByEmail(tn.ID, email)) {
+		return false
+	}
 	for n := 0; ok; n++ {
 		var entity string
 		entity, ok = keeper.RolePlace(tn.ID, email, n)
-		if ok && tn.entities[entity] != nil && tn.within(entity, customer) {
+		if ok && isWithin(entity) {
 			return true
 		}
 	}
@@ -267,7 +273,7 @@ func (s *state) hasRoleWithin(tn *accountState, email, customer string) bool {
 }
 
 // MemberStanding reports whether a spender, given as a customer and "member:EMAIL", is a member of the account, and
-// whether that member has a role within the customer. It allocates nothing.
+// whether that member belongs to the customer. It allocates nothing.
 func (m *Machine) MemberStanding(account string, sp schema.Spender) (isMember, isInside bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -276,5 +282,5 @@ func (m *Machine) MemberStanding(account string, sp schema.Spender) (isMember, i
 		return false, false
 	}
 	email, _ := sp.MemberEmail()
-	return m.s.isMember(tn, sp), m.s.hasRoleWithin(tn, email, sp.Entity)
+	return m.s.isMember(tn, sp), m.s.belongsTo(tn, email, sp.Entity)
 }

@@ -72,7 +72,7 @@ func (s *state) withInheritedDues(tn *accountState, sp schema.Spender, all []due
 		return all
 	}
 	places := s.entitiesInheritedFrom(tn, sp.Entity)
-	if email, isMember := sp.MemberEmail(); isMember && len(places) > 0 && s.hasRoleWithin(tn, email, sp.Entity) {
+	if email, isMember := sp.MemberEmail(); isMember && len(places) > 0 && s.belongsTo(tn, email, sp.Entity) {
 		return all
 	}
 	for _, place := range places {

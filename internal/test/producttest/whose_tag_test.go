@@ -229,6 +229,21 @@ func TestNoLimitedCallBecomesUnlimitedByAName(t *testing.T) {
 	})
 }
 
+func TestARoleThatACustomerGivesOpensNoMembersBudget(t *testing.T) {
+	inTagShop(t, schema.LatestVersion, func(s *tagShop) {
+		s.putDefault("members", "office", "member", 9, "day")
+		lead := s.hire("team_lead", "desk")
+		if reply := s.as(lead, "POST /members", s.ada.invitation("member", "desk")); !reply.ok() {
+			s.t.Fatalf("the customer's lead cannot give a role: %s", reply.body)
+		}
+		name := "member:" + s.ada.email
+		s.hasLeft("x", name, 9)
+		s.spend("x", name, 4, "")
+		s.hasLeft("x", name, 5)
+		s.hasLeft("staff", name, 9)
+	})
+}
+
 func TestEveryDefaultOfATagStillLimitsACustomersValue(t *testing.T) {
 	inTagShop(t, schema.LatestVersion, func(s *tagShop) {
 		s.hasNoLimit("x", "end_user:1")

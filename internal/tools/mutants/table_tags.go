@@ -30,6 +30,15 @@ var tagBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "tags: any role puts a member within a customer",
+		breaks: "a customer's lead invites an employee, and uses up that employee's day",
+		file:   "fsm/budget_subject_caller.go",
+		old:    "if !ok || !isWithin(directory.TeamByEmail(tn.ID, email)) {",
+		new:    "if !ok {",
+		test:   "TestARoleThatACustomerGivesOpensNoMembersBudget",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "tags: an own key spares only end users' credits",
 		breaks: "a member spends a workspace's credits",
 		file:   "enforcer/check_subjects_caller.go",
