@@ -178,10 +178,13 @@ func refuseBy(v *fsm.View, d *enforcer.Decision, r enforcer.Row) {
 	}
 }
 
-// refusesTrial reports whether a hidden budget refuses a trial. For a customer, what it has left is rounded up to a power
-// of ten, or a few trials would find the vendor's amount by halving. Members see the budgets above them on their home page.
+// refusesTrial reports whether a hidden budget refuses a trial. What it has left is rounded up to a power of ten for a
+// customer, and for another member's budget, or a few trials would find the amount by halving. Members see the other
+// budgets above them on their home page.
 func refusesTrial(r *enforcer.Row, isCustomer bool) bool {
-	if r.Allowed || !isCustomer || r.Remaining == 0 {
+	isOfMember := r.Assignment.Spender().SubjectName() == schema.SubjectMember
+	isSecret := isCustomer || isOfMember
+	if r.Allowed || !isSecret || r.Remaining == 0 {
 		return !r.Allowed
 	}
 	rounded := int64(1)

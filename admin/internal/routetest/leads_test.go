@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -279,11 +280,38 @@ func TestOnlyAFurtherMemberRoleLeavesALeadInCharge(t *testing.T) {
 	}
 }
 
+// shareBo gives bo a further role in a project that is outside every teammate's part.
+func (w *ledTeams) shareBo() {
+	const roles = `{"roles":[{"role":"member","entity":"web"},{"role":"member","entity":"zebra"}]}`
+	w.wants(200, w.Root, "PUT", "/members/"+w.bo.id+"/roles", roles)
+}
+
+func TestTrialsOfASharedMembersKeyDoNotFindWhatTheyHaveLeft(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	w.shareBo()
+	const remaining = 230
+	budget := &schema.Assignment{Account: "acme", Entity: "acme", Subject: "member:" + w.bo.email, Capability: "usd"}
+	w.Ask = func(c *enforcer.Call) (*enforcer.Decision, error) {
+		row := enforcer.Row{Assignment: budget, Limit: 5000, Remaining: remaining, End: schema.Forever}
+		for _, usage := range c.Usage {
+			row.Requested = max(row.Requested, usage.Amount)
+		}
+		return &enforcer.Decision{Code: enforcer.CodeBudgetExhausted, Denied: row, Chain: []enforcer.Row{row}}, nil
+	}
+	for amount, isAllowed := range map[int]bool{remaining + 1: true, 1000: true, 1001: false} {
+		trial := fmt.Sprintf(`{"entities":[%q],"usage":{"usd":%d}}`, w.bo.key.ID, amount)
+		if got := w.wants(200, w.admin.token, "POST", "/check", trial); got.JSON["allowed"] != isAllowed {
+			t.Errorf("a trial of %d gets %s, want allowed to be %t", amount, got.Body, isAllowed)
+		}
+	}
+}
+
 func TestASuspensionInAPartIsEndedOnlyFromAsHighUp(t *testing.T) {
 	t.Parallel()
 	w := newLedTeams(t)
 	member, key := "/members/"+w.bo.id, "/keys/"+w.bo.key.ID
-	w.wants(200, w.Root, "PUT", member+"/roles", `{"roles":[{"role":"member","entity":"web"},{"role":"member","entity":"zebra"}]}`)
+	w.shareBo()
 	for i, step := range []struct {
 		token, method, path, body string
 		status                    int
