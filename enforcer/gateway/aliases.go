@@ -52,9 +52,9 @@ func (p *Provider) resolve(name string) (model string, match closeness) {
 // isDemoOf reports whether p is a demo, and model is the demo's own.
 func (p *Provider) isDemoOf(model string) bool { return p.Kind == KindDemo && model == demo.Model }
 
-// isIdleAmong reports whether p is a demo that serves nothing, because it lists no models and a real provider exists.
+// IsIdleAmong reports whether p is a demo that serves nothing, because it lists no models and a real provider exists.
 // Otherwise a forgotten demo would make up a response for each model that the real providers lack.
-func (p *Provider) isIdleAmong(all []Provider) bool {
+func (p *Provider) IsIdleAmong(all []Provider) bool {
 	if p.Kind != KindDemo || len(p.Models) > 0 || p.AliasesOnly {
 		return false
 	}
@@ -153,7 +153,7 @@ func matching(all []Provider, name string) []route {
 	var found []route
 	for i := range all {
 		p := &all[i]
-		if model, match := p.resolve(name); match != noMatch && !p.isIdleAmong(all) {
+		if model, match := p.resolve(name); match != noMatch && !p.IsIdleAmong(all) {
 			s := scopeOf(p)
 			s.claimed, s.closest = s.claimed || p.AliasesOnly, max(s.closest, match)
 			found = append(found, route{Provider: p, model: model, match: match})

@@ -110,14 +110,21 @@ func stopByProviders(ctx context.Context, a *api.API, v *fsm.View, account strin
 		return stop != nil
 	}
 	for _, p := range api.ProvidersOf(v, account) {
-		if !skips(p.ID) {
+		if p.Kind != gateway.KindDemo && !skips(p.ID) {
 			return nil
 		}
 	}
 	stored := api.Routable(v, account, nil)
 	local := a.LocalProviders(stored, nil)
+	all := slices.Concat(stored, local)
+	for _, p := range stored {
+		isServingDemo := p.Kind == gateway.KindDemo && !p.IsIdleAmong(all)
+		if isServingDemo && !skips(p.ID) {
+			return nil
+		}
+	}
 	isReal := func(p gateway.Provider) bool { return p.Kind != gateway.KindDemo }
-	hasReal := slices.ContainsFunc(stored, isReal) || slices.ContainsFunc(local, isReal)
+	hasReal := slices.ContainsFunc(all, isReal)
 	for _, p := range local {
 		takesOver := isReal(p) || !hasReal // the built-in demo never answers for a real provider
 		if takesOver && !skips(p.ID) {

@@ -108,4 +108,8 @@ func TestAKeyIsStoppedOnceNoProviderHasBudgetLeft(t *testing.T) {
 	expect("while a shared provider takes over", false)
 	closeProvider("second", "never")
 	expect("until the first budget resets", true)
+	p.Must("PUT", "/v1/providers/idle", `{"kind":"demo"}`)
+	expect("beside a demo that serves nothing", true)
+	p.Must("PUT", "/v1/providers/idle", `{"kind":"demo","models":["*"]}`)
+	expect("beside a demo that serves every model", false)
 }

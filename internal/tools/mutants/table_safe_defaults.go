@@ -24,7 +24,7 @@ var safeDefaultBugs = []bug{
 		name:   "demo: a forgotten demo answers beside a real provider",
 		breaks: "a made-up response is charged at a real model's price",
 		file:   "enforcer/gateway/aliases.go",
-		old:    ` && !p.isIdleAmong(all)`,
+		old:    ` && !p.IsIdleAmong(all)`,
 		new:    ``,
 		test:   "TestDemoDoesNotStandInForARealProvider",
 		in:     "enforcer/gateway",
