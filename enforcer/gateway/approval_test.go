@@ -153,6 +153,25 @@ func TestAToolCallThatHasWaitedGoesByThePresentSettings(t *testing.T) {
 	})
 }
 
+func TestAServerThatIsDeletedBeforeTheCheckGetsNoMessage(t *testing.T) {
+	t.Parallel()
+	for name, deletion := range map[string]func(*withMCPServer){
+		"deleted":  func(w *withMCPServer) { w.server.ID = "other" },
+		"replaced": func(w *withMCPServer) { w.server.SessionKey = []byte("another") },
+	} {
+		withMCP(t, replying(200, toolAnswer), func(r *mcpRig) {
+			settings := &changing{*r.withMCPServer, make(chan func(*withMCPServer), 2)}
+			r.waitForApproval(settings)
+			settings.next <- func(*withMCPServer) {} // the gateway still finds the server when the request arrives
+			settings.next <- deletion
+			status, _, body := r.send(toolCall)
+			if lines := r.ledger(); status != 404 || !strings.Contains(body, "has just been") || r.toolCalls() != nil || len(lines) > 0 {
+				r.Errorf("%s: %d %s, after %d calls; the ledger has %+v", name, status, body, len(r.toolCalls()), lines)
+			}
+		})
+	}
+}
+
 func TestAModelCallThatHasWaitedGoesByThePresentSettings(t *testing.T) {
 	t.Parallel()
 	inVirtualTime(t, func(t *testing.T, on network) {

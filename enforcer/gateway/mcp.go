@@ -107,6 +107,9 @@ func (x *mcpExchange) try() error {
 	if err := x.admit(); err != nil {
 		return err
 	}
+	if err := x.confirmServer(); err != nil {
+		return err
+	}
 	return x.screenMessage()
 }
 
@@ -147,6 +150,22 @@ func (x *mcpExchange) read() (err error) {
 		}
 	}
 	return x.openTasks()
+}
+
+// confirmServer refuses an admitted message whose server has been deleted since read found it, as while a slow body
+// arrived. Nodes guard only the servers that they store, so they would allow that message to any key.
+func (x *mcpExchange) confirmServer() error {
+	providers := x.g.opts.Providers
+	if refresher, ok := providers.(Refresher); ok {
+		if err := refresher.Refresh(x.r.Context(), x.who.Account); err != nil {
+			return err
+		}
+	}
+	present := findMCPServer(providers.(MCPServers).MCPServers(x.who.Account), x.server.ID)
+	if present == nil || !slices.Equal(present.SessionKey, x.server.SessionKey) {
+		return mcpError(http.StatusNotFound, "The MCP server %.64q has just been deleted or replaced. Connect again.", x.server.ID)
+	}
+	return nil
 }
 
 // openTasks gives the message the server's own ids of the tasks that it names.
