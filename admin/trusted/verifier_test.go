@@ -443,6 +443,33 @@ func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
 	r.refuses(eve(), "was removed")
 }
 
+func TestRevokingInAPartEndsTokensOnlyThere(t *testing.T) {
+	r := newRig(t)
+	spendAt := func(entity string) {
+		r.must(r.put(func(x *trust.Trust) {
+			byEmail(x)
+			x.Entity = entity
+		}))
+	}
+	r.must(fsm.PutEntities{Account: "acme", Items: []schema.Entity{{ID: "shop", Type: "project"}}})
+	r.invite("eve", people.Ordinary, true)
+	r.invite("pat", people.ProjectAdmin, true)
+	grants := []people.Grant{{Role: people.Ordinary, Entity: "search"}, {Role: people.Ordinary, Entity: "shop"}}
+	r.must(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: "mem_eve", Grants: grants}))
+	earlier := r.issuer.Token(claims{"email": "eve@acme.test"})
+	for _, entity := range []string{"shop", "search"} {
+		spendAt(entity)
+		r.accepts(earlier)
+	}
+
+	r.must(people.Body(people.SignOut{By: people.By{ID: "mem_pat"}, Account: "acme", Member: "mem_eve", RevokeKeys: true}))
+	r.refuses(earlier, "keys were revoked")
+	r.pass(2 * time.Second)
+	r.accepts(r.issuer.Token(claims{"email": "eve@acme.test"}))
+	spendAt("shop")
+	r.accepts(earlier)
+}
+
 func TestAProvisionedMemberNeedNotHaveOpenedTheConsole(t *testing.T) {
 	r := newRig(t)
 	directory := [32]byte{9}

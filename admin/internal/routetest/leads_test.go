@@ -307,6 +307,20 @@ func TestTrialsOfASharedMembersKeyDoNotFindWhatTheyHaveLeft(t *testing.T) {
 	}
 }
 
+func TestAKeyThatIsSuspendedInAPartIsHandedOverOnlyFromAsHighUp(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"shop","type":"project"}]}`)
+	member, handOver := "/members/"+w.bo.id, "/keys/"+w.bo.key.ID+"/hand-over"
+	w.wants(200, w.Root, "PUT", member+"/roles", `{"roles":[{"role":"member","entity":"web"},{"role":"member","entity":"shop"}]}`)
+	above := w.Holding(people.OrgAdmin, "eng")
+	if got := w.wants(200, above, "POST", member+"/suspend", ""); got.JSON["part_only"] != true {
+		t.Fatalf("the suspension holds in the whole account: %s", got.Body)
+	}
+	w.wants(403, w.admin.token, "POST", handOver, "")
+	w.wants(200, w.Root, "POST", handOver, "")
+}
+
 func TestASuspensionInAPartIsEndedOnlyFromAsHighUp(t *testing.T) {
 	t.Parallel()
 	w := newLedTeams(t)
