@@ -130,8 +130,8 @@ func TestReconcileCommitsAndAnswersWithGrantsFromAnyNode(t *testing.T) {
 			}
 		}
 		wg.Wait()
-		if len(entries) > 2 {
-			t.Errorf("30 parts at once made the entries %v, want one for the first and one for the rest", entries)
+		if len(entries) > maxBatches+1 {
+			t.Errorf("30 parts at once made the entries %v, want those that may be under way at once, and one for the rest", entries)
 		}
 	})
 }
