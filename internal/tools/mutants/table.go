@@ -125,8 +125,8 @@ var coreBugs = []bug{
 		name:   "journal: answer before the write",
 		breaks: "a reservation that was answered is gone after a crash, and what it held is granted again",
 		file:   "enforcer/reservation_create.go",
-		old:    "if err := e.journal.Reserve(rec); err != nil {",
-		new:    "if err := e.journal.Reserve(rec); err != nil && false {",
+		old:    "err = e.journal.Reserve(rec)",
+		new:    "_ = e.journal.Reserve(rec)",
 		test:   "TestAReservationIsAnsweredOnlyOnceItIsInTheJournal",
 	},
 	{
