@@ -21,7 +21,8 @@ func TestARoundWaitsForThoseWhoWereThere(t *testing.T) {
 		{"the window is over", []time.Duration{0}, []time.Duration{3 * ms}, 5, 1, 50 * ms, 0},
 		{"behind an entry", []time.Duration{0, 20 * ms}, []time.Duration{3 * ms}, 5, 1, 21 * ms, 7 * ms},
 		{"a far leader answers an earlier entry", []time.Duration{0, 8 * ms}, []time.Duration{15 * ms}, 5, 1, 15 * ms, ms},
-		{"gateways send on the next tick", []time.Duration{0}, []time.Duration{3 * ms}, 5, 1, Every + ms, 7 * ms},
+		{"gateways send on the next tick", []time.Duration{0}, []time.Duration{3 * ms}, 2, 2, Every + ms, 7 * ms},
+		{"a lone sender on a tick", []time.Duration{0}, []time.Duration{3 * ms}, 1, 1, Every, 0},
 		{"a tick does not prolong a window", []time.Duration{Every - 5*ms}, []time.Duration{Every - 2*ms}, 5, 1, Every + ms, 5 * ms},
 	} {
 		r := Round{Window: 8 * ms}
