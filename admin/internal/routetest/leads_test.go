@@ -313,12 +313,13 @@ func TestAKeyThatIsSuspendedInAPartIsHandedOverOnlyFromAsHighUp(t *testing.T) {
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"shop","type":"project"}]}`)
 	member, handOver := "/members/"+w.bo.id, "/keys/"+w.bo.key.ID+"/hand-over"
 	w.wants(200, w.Root, "PUT", member+"/roles", `{"roles":[{"role":"member","entity":"web"},{"role":"member","entity":"shop"}]}`)
-	above := w.Holding(people.OrgAdmin, "eng")
-	if got := w.wants(200, above, "POST", member+"/suspend", ""); got.JSON["part_only"] != true {
+	if got := w.wants(200, w.admin.token, "POST", member+"/suspend", ""); got.JSON["part_only"] != true {
 		t.Fatalf("the suspension holds in the whole account: %s", got.Body)
 	}
-	w.wants(403, w.admin.token, "POST", handOver, "")
-	w.wants(200, w.Root, "POST", handOver, "")
+	if got := w.wants(403, w.Holding(people.ProjectAdmin, "web"), "POST", handOver, ""); !strings.Contains(string(got.Body), "suspended") {
+		t.Errorf("the team's admin is refused for another reason: %s", got.Body)
+	}
+	w.wants(200, w.admin.token, "POST", handOver, "")
 }
 
 func TestASuspensionInAPartIsEndedOnlyFromAsHighUp(t *testing.T) {
