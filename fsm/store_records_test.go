@@ -353,3 +353,68 @@ func TestARewrittenStoreIsFlushedBeforeTheSwitch(t *testing.T) {
 		t.Errorf("a crash leaves index %d of %d: %v", index, r.index, err)
 	}
 }
+
+// refusesPartialStore checks that a node does not start on a copy of the state as one of its early flushes has left it.
+// Pebble opens such a flush if the manifest is damaged after it.
+func refusesPartialStore(t *testing.T, fs vfs.FS, name string) {
+	t.Helper()
+	if err := store.WriteCurrent(fs, "state", name); err != nil {
+		t.Fatal(err)
+	}
+	m, err := Open("state", Options{FS: fs, Logger: quiet()})
+	if err == nil {
+		index, _ := m.Applied()
+		t.Fatalf("a part of a copy opens as the state at index %d (closing it: %v)", index, m.Close())
+	}
+	if !strings.Contains(err.Error(), name+" is damaged") {
+		t.Errorf("the refusal does not name the damaged store: %v", err)
+	}
+}
+
+func TestAFlushInTheMiddleOfAScrubIsRefused(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	r := emptyRig(t, fs)
+	r.must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: schema.LatestVersion})
+	var halfway vfs.FS
+	err := r.m.RewriteStore(func() error {
+		err := kv.Pebble(r.m.writeBuffer.copy).Flush() // as when the copy's memtable is full
+		halfway = fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	refusesPartialStore(t, halfway, "store-000002")
+	if format := storedFormat(t, r.m); format != schema.LatestVersion.StoreFormat() {
+		t.Errorf("the whole copy has format %d", format)
+	}
+}
+
+func TestAFlushInTheMiddleOfASnapshotIsRefused(t *testing.T) {
+	r := emptyRig(t, vfs.NewMem())
+	r.must(Init{ClusterID: "test", Shares: schema.DefaultShares, MaxStalenessMS: schema.DefaultMaxStaleness.Milliseconds(), Version: schema.LatestVersion})
+	const rows, rowBytes = 80, 64 << 10 // more than LoadSnapshot commits at once
+	for n := range rows {
+		if err := committed(t, r.m).Set(schema.EventKey("acme", nodesID(n)), make([]byte, rowBytes), pebble.NoSync); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var snapshot bytes.Buffer
+	if _, err := r.m.WriteSnapshot(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	snapshot.Truncate(snapshot.Len() - 1) // so that the last batch is not committed
+
+	fs := vfs.NewMem()
+	partial, err := store.Open("state/store-000001", store.Options{FS: fs, Failure: store.NewFailure(quiet())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := partial.LoadSnapshot(&snapshot); !errors.Is(err, store.ErrDamagedSnapshot) {
+		t.Fatalf("a snapshot that is cut short was loaded: %v", err)
+	}
+	if err := errors.Join(partial.Flush(), partial.Close()); err != nil {
+		t.Fatal(err)
+	}
+	refusesPartialStore(t, fs, "store-000001")
+}

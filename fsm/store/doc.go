@@ -20,6 +20,10 @@
 // A store has no write-ahead log. A crash takes the store back to its last flush, and Raft's log has the entries after
 // that. Open still replays a write-ahead log that an older release has left.
 //
+// Pebble ignores a damaged manifest from the damage on, and opens the store as an earlier flush has left it. The early
+// flushes of a copy, from a snapshot or in a scrub, have the applied mark and only some rows. So a copy gets its format
+// number last, and a store that has rows but no format number is refused as damaged.
+//
 // # Shared records
 //
 // From cluster version 14 on, two kinds of row share Pebble's records. Rows that older releases wrote stay valid

@@ -48,6 +48,15 @@ func (s *Store) BeginFormat() error {
 	return s.DB.Set(schema.KeyFormat, FormatValue(schema.LatestVersion), pebble.NoSync)
 }
 
+// CopyFormat ends a copy of another store by writing that store's format number. The next flush makes the number durable.
+func (s *Store) CopyFormat(from *Store) error {
+	format, err := from.Format()
+	if err != nil {
+		return err
+	}
+	return s.DB.Set(schema.KeyFormat, binary.BigEndian.AppendUint32(nil, format), pebble.NoSync)
+}
+
 // FormatValue encodes the store format number of a cluster version, as the value for schema.KeyFormat.
 func FormatValue(v schema.Version) []byte { return binary.BigEndian.AppendUint32(nil, v.StoreFormat()) }
 

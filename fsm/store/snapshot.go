@@ -260,11 +260,17 @@ func (s *snapshotReader) trailer() error {
 const installBatchBytes = 4 << 20
 
 // LoadSnapshot writes the keys and values of a snapshot stream into an empty store, and returns the snapshot's header.
-// It does not flush, so the caller must flush the store afterwards.
+// The format number is written last, because it marks the store as whole. LoadSnapshot does not flush, so the caller
+// must flush the store afterwards.
 func (s *Store) LoadSnapshot(r io.Reader) (SnapshotHeader, error) {
 	batch := s.DB.NewBatch()
 	defer func() { _ = batch.Close() }()
+	var format []byte
 	h, err := ReadSnapshot(r, func(key, value []byte) error {
+		if bytes.Equal(key, schema.KeyFormat) {
+			format = bytes.Clone(value)
+			return nil
+		}
 		if err := batch.Add(key, value); err != nil {
 			return err
 		}
@@ -277,6 +283,9 @@ func (s *Store) LoadSnapshot(r io.Reader) (SnapshotHeader, error) {
 		batch.Reset()
 		return nil
 	})
+	if err == nil && format != nil {
+		err = batch.Add(schema.KeyFormat, format)
+	}
 	if err != nil {
 		return h, err
 	}

@@ -117,6 +117,23 @@ var recordBugs = []bug{
 		test:   "TestARewrittenStoreIsFlushedBeforeTheSwitch",
 	},
 	{
+		name:   "flush: a scrub copies the format number first",
+		breaks: "after damage to its manifest, a part of a rewritten store opens as the whole state",
+		file:   "fsm/store_scrub.go",
+		old:    "if bytes.Equal(key, schema.KeyFormat) {",
+		new:    "if bytes.Equal(key, nil) {",
+		test:   "TestAFlushInTheMiddleOfAScrubIsRefused",
+	},
+	{
+		name:   "flush: a snapshot's format number is loaded first",
+		breaks: "after damage to its manifest, a part of an installed snapshot opens as the whole state",
+		file:   "fsm/store/snapshot.go",
+		old:    "format = bytes.Clone(value)",
+		new:    "_ = batch.Add(key, value)",
+		test:   "TestAFlushInTheMiddleOfASnapshotIsRefused",
+		in:     "fsm",
+	},
+	{
 		name:   "flush: segments are deleted before the state is flushed",
 		breaks: "after a crash, the state lists files that are gone",
 		file:   "fsm/machine.go",
