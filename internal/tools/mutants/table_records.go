@@ -149,4 +149,12 @@ var recordBugs = []bug{
 		new:    "",
 		test:   "TestACrashTakesTheStateBackOnlyToItsLastTimedFlush",
 	},
+	{
+		name:   "flush: every pause has one",
+		breaks: "a few calls a minute keep the store compacting",
+		file:   "cluster/committer.go",
+		old:    "s.spent += flushEvery",
+		new:    "",
+		test:   "TestFlushesAreNeitherLateNorFrequent",
+	},
 }
