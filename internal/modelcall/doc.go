@@ -1,5 +1,5 @@
 // Package modelcall has no code. The packages below it read, estimate and meter calls to model providers, for both the
-// SDK's Transport and the gateway. They know nothing of a cluster.
+// SDK's Transport and the gateway. A node reads reported usage objects with provider, too. They know nothing of a cluster.
 //
 //	provider      the providers' wire formats: requests, streams and usage
 //	meter         estimates of what a call will use, and has used so far

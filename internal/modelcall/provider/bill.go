@@ -49,8 +49,10 @@ func (a *Answer) readUsage(r *Request, e envelope) {
 	}
 }
 
-func (a *Answer) readMainUsage(r *Request, usage []byte) {
-	now := readReport("usage", usageFields, usage)
+func (a *Answer) readMainUsage(r *Request, usage []byte) { a.readMainUsageBy(usageFields, r, usage) }
+
+func (a *Answer) readMainUsageBy(table fields, r *Request, usage []byte) {
+	now := readReport("usage", table, usage)
 	if now.n == [slots]int64{} && now.marks == nil && now.iterations == nil && a.report.tokens() > 0 {
 		return // zeros do not take back what was reported
 	}

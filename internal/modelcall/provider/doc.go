@@ -51,6 +51,8 @@
 //
 // Reranking: rerank.go.
 //
+// Usage objects that applications report, without their requests: library.go.
+//
 // WebSockets: socket.go (messages, and turns of the Responses API) · realtime.go.
 //
 // outline.go keeps what is read of a response that is too large for memory. response_size.go says how large a request lets it get.
