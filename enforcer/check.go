@@ -32,6 +32,7 @@ func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Ti
 	switch {
 	case err == nil:
 		e.countCheck(c, d)
+	case c.shared: // its caller sends it again
 	case errors.Is(err, ErrUnavailable):
 		c.needs(neededAnswer) // a check that was not decided is never local
 		e.countCheck(c, d)
@@ -63,9 +64,11 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 	}
 	sc := getScratch()
 	defer putScratch(sc)
+	c.deferred = nil
 	if err := e.answerCall(ctx, c, d, sc, at); err != nil {
 		return err
 	}
+	e.keepDeferred(c, sc)
 	e.advise(c, d, sc)
 	if sc.wouldRefuse != nil && d.Allowed {
 		d.WouldRefuse = sc.wouldRefuse

@@ -67,6 +67,9 @@ type Call struct {
 	needed   needed     // so far
 	probe    bool       // it leaves out values of subjects that have no place yet; see tryWithoutPlace
 
+	shared   bool      // it must not wait; see check_shared.go
+	deferred []Refusal // what observed limits would have refused of a shared check that is not decided yet
+
 	lastReport uint64 // the node's latest report on rate limits when the call came to them
 
 	noUsage bool // its caller has given none; see DefaultUsage

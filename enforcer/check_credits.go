@@ -57,6 +57,9 @@ func (e *Enforcer) awaitCredits(ctx context.Context, c *Call, sc *scratch, until
 	if len(due) == 0 {
 		return nil
 	}
+	if c.shared {
+		return ErrWouldWait
+	}
 	c.needs(neededAnswer)
 	for first := true; len(due) > 0; first = false {
 		if !first && !pause.For(ctx, askSoon) { // the replica is behind, or this node's clock is far ahead

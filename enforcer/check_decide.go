@@ -114,6 +114,9 @@ func (e *Enforcer) decideLater(
 			v = fits
 			p = proof{}
 		}
+		if c.shared && !isFinal(v, p, via) {
+			return ErrWouldWait
+		}
 		refusedByRows := v == refused && p.needsCatchUp
 		var byExpired, nodeIsDown bool
 		if refusedByRows && caughtUp {

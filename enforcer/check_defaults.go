@@ -77,6 +77,9 @@ func (e *Enforcer) tryWithoutPlace(ctx context.Context, call *Call, d *Decision,
 // awaitDefaults has the defaults applied to the call's spenders, and waits until the slots show it. It returns
 // errOutdated when the call is to be read again.
 func (e *Enforcer) awaitDefaults(ctx context.Context, c *Call, sc *scratch, ap *accountPlans, at time.Time) error {
+	if c.shared {
+		return ErrWouldWait
+	}
 	if sc.ready != behind {
 		return outdatedUnless(e.m.WaitApplied(ctx, sc.ready))
 	}

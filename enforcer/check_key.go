@@ -127,7 +127,7 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 			continue
 		}
 		it.Event.Account, it.Event.Key = string(ref.account), string(ref.id)
-		it.Event.Hash = CanonicalHash(it.Event, it.Timed)
+		it.Event.Hash = it.Hash()
 	}
 	return nil
 }

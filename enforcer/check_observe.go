@@ -151,6 +151,14 @@ func (e *Enforcer) observed(c *Call, sc *scratch, why Refusal) {
 	if c.asked {
 		return
 	}
+	if c.shared {
+		c.deferred = append(c.deferred, why)
+		return
+	}
+	e.keepObserved(c, sc, why)
+}
+
+func (e *Enforcer) keepObserved(c *Call, sc *scratch, why Refusal) {
 	e.observations.add(why.Code)
 	stored := e.refusal(c, sc, why.Code)
 	x := &stored.Refusal

@@ -91,6 +91,9 @@ func (e *Enforcer) judgeLimit(ctx context.Context, c *Call, d *Decision, sc *scr
 	}
 	sc.place(e, e.now())
 	if d.Headroom = sc.budgetHeadroom(e.now()); d.Headroom == 0 {
+		if c.shared {
+			return ErrWouldWait
+		}
 		// The caller's last call may have been settled at another node. Without a leader, the replica is the best answer.
 		_ = e.awaitLog(ctx, at, at.Add(e.tripWait(c)))
 		sc.place(e, e.now())

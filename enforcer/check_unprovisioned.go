@@ -43,6 +43,9 @@ func (sc *scratch) warnOfUnprovisioned(d *Decision) {
 func (e *Enforcer) refuseUnprovisioned(
 	ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time,
 ) error {
+	if c.shared {
+		return ErrWouldWait
+	}
 	c.needs(neededAnswer)
 	if err := e.awaitLog(ctx, at, at.Add(e.tripWait(c))); err != nil {
 		return err

@@ -30,6 +30,7 @@
 //	  check_decide.go                     grants on the leases, or goes the slow way
 //	  check_proof.go                      the proof behind a refusal
 //	  check_queue.go, check_timeout.go    waiting for room, and for how long
+//	  check_shared.go                     a check that must not wait, because other callers share its request
 //	  check_headroom.go                   how far the call is from its limits
 //	  check_decision.go                   the answer
 //	  check_refusals*.go                  what the node keeps of a refusal; package refusallog has it on disk

@@ -171,7 +171,7 @@ func TestOneMoreThanALimitIsRefusedByThatLimit(t *testing.T) {
 		{"/v1/checks", `{"checks":[` + list("{}", 101) + `]}`, 400, "checks has 101 items. Send 1 to 100"},
 		{"/v1/gateway/quotes", `{"items":[` + list("{}", 101) + `]}`, 400, "items has 101 items. Send 1 to 100"},
 		{"/v1/check", `{"parts":[` + list("{}", 33) + `]}`, 400, "at most 32"},
-		{"/v1/check", strings.Repeat("[", 9), 400, "more than 8 levels"},
+		{"/v1/check", strings.Repeat("[", 10), 400, "more than 9 levels"},
 		{"/v1/ingest", values(262_145), 413, "262145 values, and the limit is 262144"},
 		{"/v1/checks", values(262_145), 413, "262145 values, and the limit is 262144"},
 		{"/v1/gateway/put-responses", values(262_145), 413, "262145 values, and the limit is 262144"},

@@ -122,7 +122,7 @@ func (e *Enforcer) splitHash(it *IngestItem) {
 	}
 	member, subjects := ev.Member, ev.Subjects
 	ev.Member, ev.Subjects = "", nil
-	ev.Hash = schema.SplitBodyHash(ev.Hash, CanonicalHash(ev, it.Timed))
+	ev.Hash = schema.SplitBodyHash(ev.Hash, it.Hash())
 	ev.Member, ev.Subjects = member, subjects
 }
 

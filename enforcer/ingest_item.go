@@ -3,6 +3,7 @@ package enforcer
 import (
 	"fmt"
 
+	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -26,7 +27,8 @@ const (
 	RejectReservation = "invalid_reservation"  // reservation: no text of 1 to 128 bytes
 	RejectMetadata    = "invalid_metadata"     // metadata: at most 32 pairs of strings, 4 KiB together
 	RejectParts       = "invalid_parts"        // parts: at most 32, each with a model and usage
-	RejectBilling     = "invalid_billing"      // conditions, served_model, cost_stated, uncertain or provider_usage
+	RejectBilling     = "invalid_billing"      // conditions, served_model, cost_stated, uncertain, provider_usage or already_charged
+	RejectRawUsage    = "usage_unknown"        // raw_usage: a usage object of a known form
 	RejectKeyUnknown  = "key_unknown"          // key: no such key
 	RejectNoAccount   = "account_unknown"      // the account does not exist
 	RejectCapability  = "capability_unknown"   // a capability that was never defined
@@ -35,7 +37,7 @@ const (
 
 // RejectCodes are all of them.
 var RejectCodes = []string{RejectID, RejectAccount, RejectEntities, RejectUsage, RejectAmount, RejectTime, RejectModel, RejectTier, RejectBasis, RejectMember,
-	RejectSubjects, RejectReservation, RejectMetadata, RejectParts, RejectBilling, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
+	RejectSubjects, RejectReservation, RejectMetadata, RejectParts, RejectBilling, RejectRawUsage, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
 
 // IngestItem is one event of an ingest and what becomes of it. It is parsed, recorded and
 // answered in place.
@@ -52,9 +54,33 @@ type IngestItem struct {
 	Digest [32]byte // of the key's secret
 	Timed  bool     // the sender gave a time
 
+	// Sent is set if the node has worked out the event's amounts from a usage object or an earlier report.
+	Sent *SentUsage
+
 	early      bool // the replica that resolved it may lack some of its budgets; see ingest_early.go
 	handedOver bool // a removed node has resolved and drawn it; see outbox_handover.go
 	busy       bool // see EventResult.Busy
+}
+
+// SentUsage has the fields of an event as they were before the node worked out its amounts.
+type SentUsage struct {
+	Model   string
+	Tier    price.Tier
+	Usage   []schema.Quantity
+	Billing *schema.Billing
+}
+
+// Hash returns the CanonicalHash of the event as it was sent.
+func (it *IngestItem) Hash() [32]byte {
+	if it.Sent == nil {
+		return CanonicalHash(it.Event, it.Timed)
+	}
+	sent := *it.Event
+	sent.Model = it.Sent.Model
+	sent.Tier = it.Sent.Tier
+	sent.Usage = it.Sent.Usage
+	sent.Billing = it.Sent.Billing
+	return CanonicalHash(&sent, it.Timed)
 }
 
 // Reject says why the event is not recorded. The first reason stands.

@@ -207,7 +207,11 @@ func (e *Enforcer) decideLimited(ctx context.Context, c *Call, d *Decision, sc *
 		}
 		return nil
 	}
-	e.observeLimits(ctx, c, sc, at)
+	if err := e.observeLimits(ctx, c, sc, at); err != nil {
+		rate.Return(sc.claims)
+		e.handBackClaims(ctx, c, sc.claims, at)
+		return err
+	}
 	if sc.outdated(e, ap) { // it may have waited for the leader's word
 		rate.Return(sc.claims)
 		return errOutdated
@@ -226,12 +230,13 @@ func (e *Enforcer) decideLimited(ctx context.Context, c *Call, d *Decision, sc *
 }
 
 // handBackClaims gives the leader what this node has drawn for a call that is not made, within the time that the call may wait.
+// A shared check does not wait until the leader has it.
 func (e *Enforcer) handBackClaims(ctx context.Context, c *Call, claims []rate.Claim, at time.Time) {
 	var report uint64
 	for i := range claims {
 		report = max(report, e.rates.handBack(claims[i].Pool))
 	}
-	if report == 0 {
+	if report == 0 || c.shared {
 		return
 	}
 	c.needs(neededAnswer)
@@ -260,6 +265,8 @@ func (e *Enforcer) limitedBefore(ctx context.Context, c *Call, d *Decision, sc *
 	c.lastReport = e.rates.node.Asked()
 	refused, wait, err := e.rates.take(ctx, c, sc.claims, at, at.Add(e.patienceFor(c)))
 	switch {
+	case err == ErrWouldWait:
+		return err
 	case err != nil:
 		return nil
 	case refused >= 0:
@@ -273,16 +280,18 @@ func (e *Enforcer) limitedBefore(ctx context.Context, c *Call, d *Decision, sc *
 
 // observeLimits tries the rate limits that are only observed. They have buckets of their own,
 // which nothing else is refused by. What has room there is taken, so that the next call finds less. A
-// call waits for patienceFor at most, and what nobody knows by then is not counted.
-func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at time.Time) {
+// call waits for patienceFor at most, and what nobody knows by then is not counted. The only error is ErrWouldWait.
+func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at time.Time) error {
 	for i := range sc.watched {
 		if len(sc.claims) == maxCallLimits {
-			return
+			return nil
 		}
 		claim, by := sc.watched[i:i+1], sc.watchedBy[i]
 		refused, _, err := e.rates.take(ctx, c, claim, at, at.Add(e.patienceFor(c)))
 		e.rates.node.Withdraw(claim)
 		switch {
+		case err == ErrWouldWait:
+			return err
 		case err != nil:
 		case refused >= 0:
 			detail := by.limiter.reached(e, &claim[0])
@@ -291,6 +300,7 @@ func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at t
 			sc.claims, sc.claimed = append(sc.claims, claim[0]), append(sc.claimed, by)
 		}
 	}
+	return nil
 }
 
 // limited fills the answer to a call that a rate limit has no room for.

@@ -128,6 +128,9 @@ func (r *rates) take(ctx context.Context, call *Call, claims []rate.Claim, came,
 		if r.node.Alone() && !r.e.hasLeaderContact() { // its own share is used up, which proves nothing of the limit
 			return -1, 0, errLeaderless
 		}
+		if call.shared {
+			return -1, 0, ErrWouldWait
+		}
 		call.needs(neededAnswer)
 		kickOn(r.wake)
 		if timeout == nil {

@@ -100,7 +100,7 @@ func (e *Enforcer) announce(rec *journal.Reservation, d *Decision, list *CheckLi
 	return nil
 }
 
-// CheckList lets the checks of one request share a write to the journal; see Call.AmongMany. The zero value is empty.
+// CheckList lets the checks of one request share a write to the journal; see Call.AmongMany and Call.Share. The zero value is empty.
 type CheckList struct{ records journal.List }
 
 // EndList journals the reservations of a list's checks, and empties the list. Call it before any of those checks is

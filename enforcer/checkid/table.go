@@ -29,17 +29,25 @@ type Key [16]byte
 
 // KeyOf returns the key of an id, or false if the id is malformed.
 func KeyOf(token, id []byte) (Key, bool) {
-	if len(id) < MinBytes || len(id) > MaxBytes || !bytes.HasPrefix(id, []byte(Prefix)) {
+	if !IsValid(id) {
 		return Key{}, false
-	}
-	for _, c := range id {
-		if letter := c|0x20 >= 'a' && c|0x20 <= 'z'; !letter && (c < '0' || c > '9') && c != '-' && c != '_' {
-			return Key{}, false
-		}
 	}
 	var buffer [192]byte
 	sum := sha256.Sum256(append(append(append(buffer[:0], id...), ' '), token...))
 	return Key(sum[:len(Key{})]), true
+}
+
+// IsValid reports whether id has the form of a check's id.
+func IsValid(id []byte) bool {
+	if len(id) < MinBytes || len(id) > MaxBytes || !bytes.HasPrefix(id, []byte(Prefix)) {
+		return false
+	}
+	for _, c := range id {
+		if letter := c|0x20 >= 'a' && c|0x20 <= 'z'; !letter && (c < '0' || c > '9') && c != '-' && c != '_' {
+			return false
+		}
+	}
+	return true
 }
 
 // Table maps keys to reservations. The zero value is empty. It is safe for concurrent use.

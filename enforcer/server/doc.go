@@ -8,6 +8,7 @@
 //	auth.go                   its token
 //	parse*.go, value.go       bodies to calls and events; parse_plain.go reads the usual check
 //	endpoints.go              checks, events, reservations, quotes
+//	shared_checks.go          a list of checks from unrelated callers
 //	lost_check.go             the id of a check, and the release by that id
 //	authorize*.go             checks as proxies ask for them
 //	for_gateways.go           providers and stored responses, as gateways ask for them

@@ -13,8 +13,9 @@ import (
 )
 
 var (
-	checkIDForm = fmt.Sprintf("The header %s must be %s followed by %d to %d letters, digits, hyphens or underscores.",
-		client.HeaderCheck, checkid.Prefix, checkid.MinBytes-len(checkid.Prefix), checkid.MaxBytes-len(checkid.Prefix))
+	checkIDShape = fmt.Sprintf("%s followed by %d to %d letters, digits, hyphens or underscores",
+		checkid.Prefix, checkid.MinBytes-len(checkid.Prefix), checkid.MaxBytes-len(checkid.Prefix))
+	checkIDForm      = "The header " + client.HeaderCheck + " must be " + checkIDShape + "."
 	errCheckID       = invalidFraming(client.HeaderCheck, checkIDForm)
 	errCheckReleased = newProblem(enforcer.CodeReservationExpired, "This check ID cannot be used again, because its reservation was already released. Retry with a new ID in the header "+client.HeaderCheck+".")
 )
@@ -24,13 +25,12 @@ func (r *request) checkKey(id []byte) (checkid.Key, bool) {
 	return checkid.KeyOf(r.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)[len(bearer):], id)
 }
 
-// decideCheck is decide for a call of r, whose reservation can be released by the id that r may have.
-func (s *server) decideCheck(r *request, c *enforcer.Call, at time.Time) error {
-	var id []byte
-	if c.ReserveTTL != 0 {
+// decideCheck is decide for a call of r, whose reservation can be released by an id: its own, or else the one that r may have.
+func (s *server) decideCheck(r *request, c *enforcer.Call, id []byte, at time.Time) error {
+	if c.ReserveTTL != 0 && id == nil {
 		id = r.ctx.Request.Header.Peek(client.HeaderCheck)
 	}
-	if len(id) == 0 {
+	if c.ReserveTTL == 0 || len(id) == 0 {
 		return s.decide(c, &r.decision, at)
 	}
 	key, ok := r.checkKey(id)

@@ -99,6 +99,10 @@ paths:
       description: |
         What an earlier check reserves is gone for the later ones. If one cannot be decided, its error is
         the response to all, and nothing stays reserved.
+
+        With `independent`, unrelated callers can share the request. No check waits, and none fails another:
+        a check that would wait or fail gets `null`. Send that check to `/v1/check`, for its decision or its error.
+        A 4xx or a 503 means that no check was decided.
       parameters: [*checkID]
       requestBody:
         required: true
@@ -435,6 +439,12 @@ components:
       required: [checks]
       properties:
         checks: {type: array, minItems: 1, maxItems: ${checks}, items: {$ref: '#/components/schemas/Check'}}
+        independent: {type: boolean, default: false, description: 'Decide each check only if this node can do so at once.'}
+        ids:
+          type: array
+          maxItems: ${checks}
+          items: {type: [string, 'null']}
+          description: One entry for each check, in their order. An id is as in the header `Bursar-Check`, and releases only that check's reservation.
 
     Usage:
       type: object
@@ -558,7 +568,11 @@ components:
       type: object
       required: [items]
       properties:
-        items: {type: array, items: {$ref: '#/components/schemas/Decision'}}
+        items:
+          type: array
+          items:
+            anyOf: [{$ref: '#/components/schemas/Decision'}, {type: 'null'}]
+          description: With `independent`, `null` stands for a check that was not decided. Nothing of it was reserved, counted or listed.
 
     DecisionCode:
       type: string
@@ -674,10 +688,12 @@ components:
       additionalProperties: false
       anyOf:
         - required: [model, usage]
+        - required: [model, raw_usage]
         - required: [parts]
       properties:
         model: *model
         usage: {$ref: '#/components/schemas/Usage'}
+        raw_usage: {type: object, description: 'As in an event. A cost that it states is the quote.'}
         service_tier: {type: string, minLength: 1, maxLength: ${conditionBytes}, description: 'As in a check, but an unknown tier is reported in `unpriced`.'}
         parts: *parts
         alternatives: *alternatives
@@ -715,6 +731,10 @@ components:
         entities: *entities
         key: {type: string, description: 'An API key (bk_…), or its id (key_…) together with `account`.'}
         usage: {$ref: '#/components/schemas/Usage', description: 'What the call used. Default: one request.'}
+        raw_usage:
+          type: object
+          description: A response's usage object from OpenAI, a compatible server, Anthropic, Google, Bedrock's Converse, LangChain or the AI SDK, with names in snake, camel or Pascal case. It is counted as the gateway counts it, as one request. An amount in `usage` is added, and wins over the same metric here. A tier, speed or region that it reports wins over the event's, unless it is the standard one. An unknown field makes the cost uncertain.
+        already_charged: {$ref: '#/components/schemas/EarlierReport'}
         model: *model
         service_tier: *tier
         member: *member
@@ -777,6 +797,15 @@ components:
         code: {$ref: '#/components/schemas/RejectionCode'}
         detail: {type: string, description: 'What is wrong, for people.'}
 
+    EarlierReport:
+      type: object
+      description: What another event has charged for the same call. This event is charged only the amounts and parts beyond that.
+      additionalProperties: false
+      properties:
+        usage: {$ref: '#/components/schemas/Usage'}
+        raw_usage: {type: object, description: As in an event.}
+        parts: *parts
+
     RejectionCode:
       type: string
       x-enumDescriptions:
@@ -784,6 +813,7 @@ components:
         key_unknown: There is no such API key.
         account_unknown: There is no such account.
         capability_unknown: A capability is not defined.
+        usage_unknown: '`raw_usage` is not a usage object of a known form, or has no valid amounts.'
         invalid_id: '`id` is missing or not valid.'
         invalid_account: '`account` is missing or not valid.'
         invalid_entities: '`entities` is missing or not valid.'

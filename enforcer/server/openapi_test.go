@@ -152,9 +152,12 @@ func requestObjects(t *testing.T) map[string]requestObject {
 		"Extension":    {object{"ttl_ms": 60_000, "add": tokens}, extend},
 		"Events":       {object{"events": []any{event}}, events},
 		"Event":        {event, func(p *requestParser, o object) []string { return events(p, object{"events": []any{o}}) }},
-		"OnExpiry":     {object{"event_id": "e"}, func(p *requestParser, o object) []string { return check(p, withField(call, "on_expiry", o)) }},
-		"Part":         {object{"usage": tokens}, func(p *requestParser, o object) []string { return check(p, withField(call, "parts", []any{o})) }},
-		"Alternative":  {object{}, func(p *requestParser, o object) []string { return check(p, withField(call, "alternatives", []any{o})) }},
+		"EarlierReport": {object{"usage": tokens}, func(p *requestParser, o object) []string {
+			return events(p, object{"events": []any{withField(event, "already_charged", o)}})
+		}},
+		"OnExpiry":    {object{"event_id": "e"}, func(p *requestParser, o object) []string { return check(p, withField(call, "on_expiry", o)) }},
+		"Part":        {object{"usage": tokens}, func(p *requestParser, o object) []string { return check(p, withField(call, "parts", []any{o})) }},
+		"Alternative": {object{}, func(p *requestParser, o object) []string { return check(p, withField(call, "alternatives", []any{o})) }},
 	}
 }
 
@@ -206,6 +209,10 @@ func edges(t *testing.T, field string, ref *openapi3.SchemaRef, objects map[stri
 		return append(slices.Clone(s.Enum), "other", 1)
 	case s.Type.Is("boolean"):
 		return []any{true, false, 1}
+	case field == "raw_usage":
+		return []any{object{"prompt_tokens": 1}, "text", 1}
+	case field == "ids": // as many as there are checks
+		return []any{[]any{"chk_0123456789abcdef"}, []any{nil}, []any{1}, "text"}
 	case field == "estimate":
 		longest := "a=1," + strings.Repeat("x", int(*s.MaxLength)-6) + "=2"
 		return []any{"input_tokens=1,output_tokens=2", "", "output_tokens=2", "a=1,b=-2", longest, "x" + longest, 1}

@@ -36,6 +36,9 @@ type requestParser struct {
 	subject  schema.Subjects     // scratch: those of one call
 	number   []byte              // scratch
 
+	independent bool     // of a list of checks
+	checkIDs    [][]byte // one for each of its checks, or none
+
 	problems []schema.FieldError
 	place    place
 	inner    place // within place: a part of a call
@@ -43,6 +46,8 @@ type requestParser struct {
 	quoting bool             // an unknown tier is no problem
 	oddTier []byte           // the unknown tier of the object that is being read
 	missing enforcer.Missing // the first of them
+
+	statedCost *int64 // in nano-dollars, by the usage object of a quote; nil: none
 }
 
 // place is the part of the body that the parser is at: an item of a list, or the body itself.
@@ -52,7 +57,7 @@ type place struct {
 }
 
 const (
-	maxBodyDepth   = 8     // levels of nesting; the deepest of ours is 6
+	maxBodyDepth   = 9     // levels of nesting; the usage object in already_charged may have the last 5
 	maxProblems    = 16    // reported for one request
 	maxModelBytes  = 256   // model
 	maxTierBytes   = 16    // service_tier
@@ -90,15 +95,23 @@ func releaseParser(p *requestParser) {
 
 // reset forgets the request, so that a pooled parser does not keep its body in memory.
 func (p *requestParser) reset() {
+	p.forgetCalls()
+	p.trees = nil
+	p.problems, p.place, p.inner = nil, place{}, place{}
+	p.quoting, p.oddTier, p.missing = false, nil, enforcer.Missing{}
+	p.statedCost = nil
+}
+
+// forgetCalls drops the calls that have been read.
+func (p *requestParser) forgetCalls() {
+	clear(p.checkIDs)
 	clear(p.calls)
 	clear(p.ids)
 	clear(p.amounts)
 	clear(p.parts)
 	p.calls, p.ids, p.amounts, p.parts = p.calls[:0], p.ids[:0], p.amounts[:0], p.parts[:0]
 	p.subjects = p.subjects[:0]
-	p.trees = nil
-	p.problems, p.place, p.inner = nil, place{}, place{}
-	p.quoting, p.oddTier, p.missing = false, nil, enforcer.Missing{}
+	p.independent, p.checkIDs = false, p.checkIDs[:0]
 }
 
 // parse reads a body as one document. Its top level must be an object.

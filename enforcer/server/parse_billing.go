@@ -20,6 +20,8 @@ type sentBilling struct {
 	conditions enforcer.Conditions
 	parts      []enforcer.CallPart
 	served     []byte
+	raw        *rawUsage    // may be nil
+	charged    *usageReport // likewise
 }
 
 // rejecting runs a reader of checks for an event: what it finds wrong rejects the event, not the body.
@@ -38,8 +40,14 @@ func (p *requestParser) billingField(it *enforcer.IngestItem, b *sentBilling, bi
 		p.rejecting(it, enforcer.RejectParts, func() { b.parts = p.callParts("parts", f, true) })
 		return
 	}
+	if bit == eventRawUsage {
+		p.rejecting(it, enforcer.RejectRawUsage, func() { b.raw = p.rawUsage(fieldRawUsage, f) })
+		return
+	}
 	p.rejecting(it, enforcer.RejectBilling, func() {
 		switch bit {
+		case eventCharged:
+			b.charged = p.alreadyCharged(f)
 		case eventServed:
 			b.served = p.text("served_model", f, maxModelBytes)
 		case eventStated:

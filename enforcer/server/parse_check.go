@@ -409,34 +409,26 @@ func (p *requestParser) anyCheck(body []byte, msgpack bool, c *enforcer.Call) er
 	return err
 }
 
-// checks reads the body of POST /v1/checks.
-func (p *requestParser) checks(body []byte, msgpack bool) ([]enforcer.Call, error) {
-	v, err := p.parseList(body, msgpack, checkList)
-	if err != nil {
-		return nil, err
-	}
-	p.list(v, checkList, func(item value) {
-		p.calls = append(p.calls, enforcer.Call{})
-		p.call(item, &p.calls[len(p.calls)-1])
-	})
-	return p.calls, nil
-}
-
 // list reads a body that is an object with one list. It calls f for each item,
 // with p.place set to that item.
 func (p *requestParser) list(v value, of itemList, f func(item value)) {
-	name := of.name
 	var seen fieldSet
-	var list value
+	var list *value
 	v.fields(func(field []byte, content value) {
-		if string(field) != name {
+		if string(field) != of.name {
 			p.unknown(field)
 		} else if p.once(&seen, 1, field) {
-			list = content
+			list = &content
 		}
 	})
+	p.listItems(list, of, f)
+}
+
+// listItems is list for the list itself, which is nil if the body lacks it.
+func (p *requestParser) listItems(list *value, of itemList, f func(item value)) {
+	name := of.name
 	switch {
-	case seen == 0 || list.kind() == kindNull:
+	case list == nil || list.kind() == kindNull:
 		p.problem(name, "The field %s is required.")
 		return
 	case list.kind() != kindArray:

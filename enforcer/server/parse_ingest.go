@@ -32,8 +32,10 @@ const (
 	eventUncertain
 	eventReported
 	eventSubjects
+	eventRawUsage
+	eventCharged
 
-	billingFields = eventParts | eventServed | eventStated | eventUncertain | eventReported | conditionFields
+	billingFields = eventParts | eventServed | eventStated | eventUncertain | eventReported | eventRawUsage | eventCharged | conditionFields
 )
 
 func eventField(name []byte) fieldSet {
@@ -74,6 +76,10 @@ func eventField(name []byte) fieldSet {
 		return eventUncertain
 	case "provider_usage":
 		return eventReported
+	case fieldRawUsage:
+		return eventRawUsage
+	case fieldAlreadyCharged:
+		return eventCharged
 	}
 	return conditionField(name)
 }
@@ -149,6 +155,9 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 	case len(ev.Entities) == 0 && ev.Key == "":
 		it.Reject(enforcer.RejectEntities, "The field entities is required, unless key is set. Name 1 to %d entities.", schema.MaxCallEntities)
 	}
+	if billing.raw != nil || billing.charged != nil {
+		applyRawUsage(&it, &billing)
+	}
 	if len(ev.Usage) == 0 && !billing.countsRequests() {
 		ev.Usage = []schema.Quantity{{Capability: schema.CapRequests, Amount: 1}}
 	}
@@ -156,7 +165,7 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 		p.join(&it, &billing)
 	}
 	it.Timed = ev.At != 0
-	ev.Hash = enforcer.CanonicalHash(ev, it.Timed)
+	ev.Hash = it.Hash()
 	if !it.Timed {
 		ev.At = now
 	}

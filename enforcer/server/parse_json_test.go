@@ -34,7 +34,7 @@ func TestARefusedBodyIsNotBuilt(t *testing.T) {
 		{body: `{"checks" : [` + repeated("{}", 200_000) + `]}`, want: "checks has 200000 items. Send 1 to 100"},
 		{body: `{"checks":[{"parts":[` + repeated("{}", 340_000) + `]}]}`, want: "values, and the limit is 262144"},
 		{body: `{"other":[` + repeated("0", 500_000) + `]}`, want: "values, and the limit is 262144"},
-		{body: strings.Repeat("[", 1<<20), want: "more than 8 levels"},
+		{body: strings.Repeat("[", 1<<20), want: "more than 9 levels"},
 		{body: "\x81\xa6checks\xdd\x00\x0f\x00\x00" + strings.Repeat("\x80", 0xf0000), want: "checks has 983040 items. Send 1 to 100", msgpack: true},
 	} {
 		body := []byte(c.body)
@@ -72,7 +72,7 @@ func TestLargeTreesWaitForMemoryAndSmallOnesDoNot(t *testing.T) {
 		read := func(checks int) (*requestParser, error) {
 			p := &requestParser{trees: trees}
 			check := fmt.Sprintf(`{"account":"a","entities":[%s]}`, repeated(`"a"`, 16))
-			_, err := p.checks([]byte(`{"checks":[`+repeated(check, checks)+`]}`), false)
+			_, err := p.anyChecks([]byte(`{"checks":[`+repeated(check, checks)+`]}`), false) // a plain list has no tree
 			return p, err
 		}
 		first, err := read(maxChecks)

@@ -16,6 +16,11 @@ import (
 // checks that both read a plain body alike.
 func (p *requestParser) plainCheck(body []byte, c *enforcer.Call) bool {
 	s := plainScanner{rest: body}
+	return p.plainCall(&s, c) && s.isAtEnd()
+}
+
+// plainCall reads the object of one check.
+func (p *requestParser) plainCall(s *plainScanner, c *enforcer.Call) bool {
 	if !s.take('{') {
 		return false
 	}
@@ -23,7 +28,7 @@ func (p *requestParser) plainCheck(body []byte, c *enforcer.Call) bool {
 	for {
 		name := s.text(maxFieldBytes)
 		bit := checkField(name)
-		if bit == 0 || seen&bit != 0 || !s.take(':') || !p.plainField(&s, c, bit) {
+		if bit == 0 || seen&bit != 0 || !s.take(':') || !p.plainField(s, c, bit) {
 			return false
 		}
 		seen |= bit
@@ -36,7 +41,7 @@ func (p *requestParser) plainCheck(body []byte, c *enforcer.Call) bool {
 		return false
 	}
 	const who = checkAccount | checkEntities
-	return s.take('}') && s.next() == 0 && len(s.rest) == 0 && (seen&who == who || seen&checkKey != 0)
+	return s.take('}') && (seen&who == who || seen&checkKey != 0)
 }
 
 // maxFieldBytes is longer than any field name.
@@ -165,6 +170,9 @@ func (s *plainScanner) next() byte {
 	s.rest = nil
 	return 0
 }
+
+// isAtEnd reports whether only blanks are left.
+func (s *plainScanner) isAtEnd() bool { return s.next() == 0 && len(s.rest) == 0 }
 
 // take skips blanks and takes the byte c, if it comes next.
 func (s *plainScanner) take(c byte) bool {

@@ -88,6 +88,9 @@ func (s *server) writeQuote(r *request, c *enforcer.Call) *problem {
 		m.Model = cmp.Or(m.Model, string(c.Model))
 		q.Lacks(m)
 	}
+	if cost := r.parser.statedCost; cost != nil { // which an event of that usage is charged
+		q = enforcer.Quotation{Nano: *cost, Complete: true, Version: q.Version}
+	}
 	w := &r.answer
 	w.begin(true)
 	w.intField("usd", q.Nano)
@@ -118,9 +121,17 @@ func (p *requestParser) quote(body []byte, msgpack bool) (*enforcer.Call, error)
 func (p *requestParser) quoted(v value) *enforcer.Call {
 	p.calls, p.oddTier, p.missing = append(p.calls[:0], enforcer.Call{}), nil, enforcer.Missing{}
 	c := &p.calls[0]
-	var seen fieldSet
+	var seen, seenRaw fieldSet
+	var raw *rawUsage
 	p.quoting = true
+	p.statedCost = nil
 	v.fields(func(name []byte, f value) {
+		if string(name) == fieldRawUsage {
+			if p.once(&seenRaw, eventRawUsage, name) && f.kind() != kindNull {
+				raw = p.rawUsage(fieldRawUsage, f)
+			}
+			return
+		}
 		bit := checkField(name)
 		if bit&(checkModel|checkTier|checkUsage|checkParts|checkAlternatives|conditionFields) == 0 {
 			p.unknown(name)
@@ -128,6 +139,9 @@ func (p *requestParser) quoted(v value) *enforcer.Call {
 			p.callField(c, bit, f)
 		}
 	})
+	if raw != nil {
+		p.quoteRawUsage(c, raw)
+	}
 	if p.noteOddTier(c.Model); len(p.problems) == 0 {
 		p.modelOfCall(c)
 	}

@@ -75,6 +75,9 @@ func (s *server) admitToken(c *enforcer.Call, d *enforcer.Decision) (refused boo
 	}
 	id := s.tokens.Known(token)
 	if id == nil || !actsAs(c, key, id) {
+		if c.IsShared() { // the issuer's keys may have to be fetched
+			return false, enforcer.ErrWouldWait
+		}
 		if id, err = s.tokens.Identify(context.Background(), token, c.Within); err != nil {
 			return false, err
 		}

@@ -69,6 +69,8 @@ var bugs = slices.Concat(
 	allocationBugs,
 	observingBugs,
 	logExportBugs,
+	sharedCheckBugs,
+	usageObjectBugs,
 )
 
 var coreBugs = []bug{
