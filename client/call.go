@@ -77,6 +77,8 @@ type request struct {
 	checkID string        // of the present try of a check that reserves
 	ttl     time.Duration // of its longest reservation
 
+	share sharing
+
 	// read decodes a good answer; nil: the answer is ignored. If read returns an error, the answer
 	// does not belong to this request, and counts as lost.
 	read func(*answer) error
@@ -88,17 +90,18 @@ type answer struct {
 	contentType string
 	retryAfter  string
 	body        []byte
-	value       any // in place of body, from a typedTransport
+	value       any // in place of body, from a typedTransport or a shared list
 }
 
 // caller sends requests. It chooses endpoints, retries, and turns failures into errors.
 type caller struct {
 	pool      *pool
-	homes     *homes
+	homes     homes
 	http      *http.Client
 	local     LocalTransport // nil: the node is in another process
 	typed     typedTransport // local, if it is one
 	ownHTTP   bool
+	shares    bool // concurrent callers share requests
 	dataPlane bool // the endpoints have /readyz, and a 503 means that nothing was done
 	token     string
 	source    *tokenSource // in place of token; nil: none
@@ -114,15 +117,15 @@ func newCaller(endpoints []string, token string, h *http.Client, maxTries int, d
 	}
 	c := &caller{http: h, dataPlane: dataPlane, token: token, maxTries: maxTries, budget: retryBudget{tokens: retryTokens}}
 	if h == nil {
-		c.http, c.ownHTTP = newHTTPClient(), true
+		c.http, c.ownHTTP = newHTTPClient(bases, dataPlane), true
 	}
 	c.local, _ = c.http.Transport.(LocalTransport)
 	c.typed, _ = c.local.(typedTransport)
 	c.pool = newPool(bases, c.http, dataPlane)
 	if c.ownHTTP && dataPlane {
 		c.pool.limitLanes(maxConnsPerLane)
+		c.shares = true
 	}
-	c.homes = newHomes(len(bases))
 	return c, nil
 }
 
@@ -148,6 +151,9 @@ type failure struct {
 
 	blameless bool // it says nothing about the node
 	overslept bool // this process did not run, and may have missed the answer
+	retryPaid bool // it was a shared try, which has spent one retry for all of its callers
+
+	connection connection
 }
 
 // do sends r until it is answered, until a failure must not be retried, or until time, tries or the
@@ -169,6 +175,7 @@ func (c *caller) tryEndpoints(ctx context.Context, deadline time.Time, r *reques
 	lost := 0
 	var last failure
 	unsent := false // the last try
+	retryPaid := false
 	reachedCluster := false
 	nodeFailed := false
 	mayBeginAgain := r.decides
@@ -180,7 +187,7 @@ func (c *caller) tryEndpoints(ctx context.Context, deadline time.Time, r *reques
 		}
 		if try > 0 {
 			addsLoad := !unsent || !fresh // a try at a dead node has cost the cluster nothing
-			if !c.pause(ctx, deadline, rest, fresh, try) || addsLoad && !c.budget.spend() {
+			if !c.pause(ctx, deadline, rest, fresh, try) || addsLoad && !retryPaid && !c.budget.spend() {
 				c.pool.abandoned(e)
 				break
 			}
@@ -191,7 +198,12 @@ func (c *caller) tryEndpoints(ctx context.Context, deadline time.Time, r *reques
 			r.checkID = newCheckID()
 			noteTry(ctx, r.checkID)
 		}
-		f := c.try(ctx, &deadline, e, r)
+		var f *failure
+		if try == 1 && c.mayShare(r, deadline) {
+			f = c.tryShared(ctx, &deadline, e, r)
+		} else {
+			f = c.try(ctx, &deadline, e, r)
+		}
 		if f == nil {
 			r.answeredBy = e
 			return nil
@@ -213,6 +225,7 @@ func (c *caller) tryEndpoints(ctx context.Context, deadline time.Time, r *reques
 			continue
 		}
 		unsent = f.unsent
+		retryPaid = f.retryPaid
 		nodeFailed = nodeFailed || !f.blameless
 		reachedCluster = reachedCluster || lacksLease(f.err)
 		if f.turned || !lacksLeader(last.err) && !lacksLease(last.err) { // these say more than a dead node's silence
@@ -291,7 +304,7 @@ func (c *caller) try(ctx context.Context, deadline *time.Time, e *endpoint, r *r
 		return c.unanswered(ctx, e, r, start, due, &failure{err: err, unsent: true})
 	}
 	defer lane.leave()
-	a, unsent, err := c.exchange(ctx, time.Until(due), e.base, r)
+	a, over, err := c.exchange(ctx, time.Until(due), e.base, r)
 	if err == nil {
 		if f := c.judge(e, r, a); f != nil {
 			if f.final {
@@ -305,7 +318,7 @@ func (c *caller) try(ctx context.Context, deadline *time.Time, e *endpoint, r *r
 			return nil
 		}
 	}
-	return c.unanswered(ctx, e, r, start, due, &failure{err: err, unsent: unsent})
+	return c.unanswered(ctx, e, r, start, due, &failure{err: err, unsent: over == noConnection, connection: over})
 }
 
 // unanswered decides whether e is to blame for a try that began at start, and had until due.
@@ -329,22 +342,23 @@ func (c *caller) unanswered(ctx context.Context, e *endpoint, r *request, start,
 	} else {
 		c.pool.suspect(e, true)
 	}
+	c.tendConnections(e, f)
 	return f
 }
 
-// exchange sends r and reads the response. unsent is as of send.
-func (c *caller) exchange(ctx context.Context, timeout time.Duration, base string, r *request) (a *answer, unsent bool, err error) {
+// exchange sends r and reads the response.
+func (c *caller) exchange(ctx context.Context, timeout time.Duration, base string, r *request) (a *answer, over connection, err error) {
 	if c.local != nil && r.method == http.MethodPost {
 		return c.exchangeLocally(ctx, timeout, r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	resp, unsent, err := c.send(ctx, base, r)
+	resp, over, err := c.send(ctx, base, r)
 	if err != nil {
-		return nil, unsent, err
+		return nil, over, err
 	}
 	a, err = readAnswer(resp)
-	return a, false, err
+	return a, over, err
 }
 
 // accept decodes a good answer.
@@ -366,13 +380,19 @@ func (c *caller) foreign(err error) error {
 	return fmt.Errorf("the response does not match the request: %w", err)
 }
 
-// send sends the request. unsent proves that no byte of it has left, because the transport got no
-// connection. A transport that does not report connections never proves that.
-func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.Response, unsent bool, err error) {
-	var looked, got atomic.Bool
+// send sends the request. noConnection proves that no byte of it has left. A transport that does not report
+// connections never proves that.
+func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.Response, over connection, err error) {
+	var used atomic.Int32
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { looked.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { got.Store(true) },
+		GetConn: func(string) { used.CompareAndSwap(int32(unknownConnection), int32(noConnection)) },
+		GotConn: func(got httptrace.GotConnInfo) {
+			if got.Reused {
+				used.Store(int32(reusedConnection))
+			} else {
+				used.Store(int32(newConnection))
+			}
+		},
 	})
 	var body io.Reader = http.NoBody
 	if r.body != nil {
@@ -380,7 +400,7 @@ func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.
 	}
 	req, err := http.NewRequestWithContext(ctx, r.method, base+r.path, body)
 	if err != nil {
-		return nil, true, err
+		return nil, noConnection, err
 	}
 	if token := cmp.Or(r.token, c.token); token != "" { // else the cookies of a sign-in say who it is
 		req.Header.Set("Authorization", "Bearer "+token)
@@ -398,14 +418,18 @@ func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.
 		req.Header.Set("Content-Type", r.contentType)
 	}
 	resp, err = c.http.Do(req)
+	over = connection(used.Load())
 	if err != nil {
-		return nil, looked.Load() && !got.Load(), err
+		return nil, over, err
+	}
+	if over == noConnection { // the transport has reported only half
+		over = unknownConnection
 	}
 	if id := resp.Header.Get(headerRequest); id != "" && id != req.Header.Get(headerRequest) {
 		discard(resp.Body)
-		return nil, false, c.foreign(errors.New("it names another"))
+		return nil, over, c.foreign(errors.New("it names another"))
 	}
-	return resp, false, nil
+	return resp, over, nil
 }
 
 // judge returns nil for a good answer. Otherwise it returns what the answer means for r, and notes

@@ -39,6 +39,8 @@ type lane struct {
 	crowdedUntil atomic.Int64 // nanoseconds after made
 	awayUntil    atomic.Int64 // likewise
 	probing      atomic.Bool
+
+	sharer sharer
 }
 
 func (e *endpoint) laneOf(r *request) *lane { return &e.lanes[restOf(r.ingests)] }

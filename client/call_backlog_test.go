@@ -189,3 +189,9 @@ func OpenReservation(c *Client, id string, expires time.Time) *Reservation {
 	c.open.add(r)
 	return r
 }
+
+// ShareRequests has a client with a test's transport share requests, as one with the default transport does.
+func ShareRequests(c *Client) { c.caller.shares = true }
+
+// LeaveRetries sets what is left of a client's budget of retries.
+func LeaveRetries(c *Client, retries float64) { c.caller.budget.tokens = retries }

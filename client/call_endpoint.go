@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,6 +32,8 @@ type endpoint struct {
 	probing   bool         // a goroutine looks at /readyz
 	restUntil [2]time.Time // it has asked for a pause: for ingests, and for everything else
 	lanes     [2]lane      // likewise; they need no mutex
+
+	connecting atomic.Bool // a goroutine makes a connection for later tries
 }
 
 // restOf returns the index in restUntil. There are two, because a node whose disks are behind still
@@ -154,6 +157,13 @@ func cheaperOfTwo(from []*endpoint, now time.Time) *endpoint {
 		i = j
 	}
 	return from[i]
+}
+
+// begin counts a try at e in flight, as pick does.
+func (p *pool) begin(e *endpoint) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	e.inflight++
 }
 
 // abandoned ends a try whose caller has gone. That says nothing about the endpoint.

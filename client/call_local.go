@@ -65,19 +65,19 @@ func (c *caller) prepare(r *request) (post func() *answer, err error) {
 
 // exchangeLocally is exchange. A handler may wait for a disk and cannot be interrupted, so it has a goroutine, and a
 // caller that gives up loses the response, as over a network.
-func (c *caller) exchangeLocally(ctx context.Context, timeout time.Duration, r *request) (a *answer, unsent bool, err error) {
+func (c *caller) exchangeLocally(ctx context.Context, timeout time.Duration, r *request) (a *answer, over connection, err error) {
 	if err := ctx.Err(); err != nil {
-		return nil, true, err
+		return nil, noConnection, err
 	}
 	if timeout <= 0 {
-		return nil, true, context.DeadlineExceeded
+		return nil, noConnection, context.DeadlineExceeded
 	}
 	post, err := c.prepare(r)
 	if err != nil {
-		return nil, true, err
+		return nil, noConnection, err
 	}
 	if r.path == pathQuote { // it writes nothing and asks no other node
-		return post(), false, nil
+		return post(), unknownConnection, nil
 	}
 	done, late := make(chan *answer, 1), time.NewTimer(timeout)
 	defer late.Stop()
@@ -87,7 +87,7 @@ func (c *caller) exchangeLocally(ctx context.Context, timeout time.Duration, r *
 	}()
 	select {
 	case a = <-done:
-		return a, false, nil
+		return a, unknownConnection, nil
 	case <-late.C:
 		err = context.DeadlineExceeded
 	case <-ctx.Done():
@@ -96,5 +96,5 @@ func (c *caller) exchangeLocally(ctx context.Context, timeout time.Duration, r *
 	if r.safety == holding {
 		c.releaser.late(done, r.ttl)
 	}
-	return nil, false, err
+	return nil, unknownConnection, err
 }

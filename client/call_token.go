@@ -79,6 +79,13 @@ func (s *tokenSource) after(ctx context.Context, deadline time.Time, refused str
 	return s.token, nil
 }
 
+// latest returns the present token, and does not ask the source.
+func (s *tokenSource) latest() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.token
+}
+
 // askIfStill has the source asked if the token is still the refused one. It returns what to wait for, or nil.
 func (s *tokenSource) askIfStill(refused string) <-chan struct{} {
 	s.mu.Lock()

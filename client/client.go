@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,7 +17,10 @@ type Client struct {
 	opts     Options
 	open     openReservations
 	commits  commitQueue
+	offers   *offerQueue
 	unpriced unpricedLog
+
+	unchecked atomic.Int64 // calls that have failed open since a node's latest decision
 }
 
 // New returns a client for o. It does not connect. The first call finds out whether an endpoint is
@@ -36,7 +41,9 @@ func New(o Options) (*Client, error) {
 		c.source = &tokenSource{ask: o.TokenSource}
 	}
 	c.releaser = newReleaser(c, o.Timeout)
-	return &Client{caller: c, opts: o}, nil
+	client := &Client{caller: c, opts: o}
+	client.offers = newOfferQueue(client)
+	return client, nil
 }
 
 // Close releases the reservations that are still open, waits for commits under way, sends the queued ones for up to about
@@ -48,6 +55,7 @@ func (c *Client) Close() {
 	defer cancel()
 	c.open.end(ctx)
 	c.closeCommits()
+	c.offers.close(c.opts.Timeout)
 	c.caller.releaser.close()
 	c.caller.close()
 }
@@ -59,6 +67,7 @@ func (c *Client) Discard() {
 		r.stopRenewing()
 	}
 	c.commits.discard()
+	c.offers.stop()
 	c.caller.releaser.dropped.Store(true)
 	c.Close()
 }
@@ -73,13 +82,19 @@ func (c *Client) Check(ctx context.Context, req CheckRequest) (*CheckResponse, e
 
 // checkUntil is Check with its own end of ClusterWait.
 func (c *Client) checkUntil(ctx context.Context, until time.Time, req CheckRequest) (*CheckResponse, error) {
-	if c.opts.OnDecision == nil {
-		return c.decideOne(ctx, until, req)
-	}
 	start := time.Now()
 	d, err := c.decideOne(ctx, until, req)
-	c.report(req, d, err, time.Since(start))
-	return d, err
+	if c.failOpen(ctx, err) {
+		c.noteFailedOpen(1, err)
+		d = degraded()
+	}
+	if c.opts.OnDecision != nil {
+		c.report(req, d, err, time.Since(start))
+	}
+	if d == nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 func (c *Client) decideOne(ctx context.Context, until time.Time, req CheckRequest) (*CheckResponse, error) {
@@ -96,16 +111,15 @@ func (c *Client) decideOne(ctx context.Context, until time.Time, req CheckReques
 	}
 	callerSetsWait := req.WaitMS != nil
 	var home *endpoint
+	var share sharedKind = sharedChecks{c}
 	err := c.outlast(ctx, until, func(nodeWait time.Duration) (err error) {
 		if !callerSetsWait {
 			req.WaitMS = waitMS(nodeWait)
 		}
-		home, err = c.decide(ctx, "/v1/check", &req, req.ReserveTTLMS, req.wait(), read)
+		home, err = c.decide(ctx, "/v1/check", &req, share, req.ReserveTTLMS, req.wait(), read)
+		share = nil // a repeat goes alone
 		return err
 	})
-	if c.failOpen(ctx, err) {
-		return degraded(), nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -119,6 +133,12 @@ func (c *Client) decideOne(ctx context.Context, until time.Time, req CheckReques
 func (c *Client) Checks(ctx context.Context, reqs []CheckRequest) ([]CheckResponse, error) {
 	start := time.Now()
 	decisions, err := c.decideSeveral(ctx, reqs)
+	cause := err
+	if c.failOpen(ctx, err) {
+		c.noteFailedOpen(len(reqs), cause)
+		decisions = slices.Repeat([]CheckResponse{*degraded()}, len(reqs))
+		err = nil
+	}
 	if c.opts.OnDecision == nil {
 		return decisions, err
 	}
@@ -128,7 +148,7 @@ func (c *Client) Checks(ctx context.Context, reqs []CheckRequest) ([]CheckRespon
 		if err == nil {
 			d = &decisions[i]
 		}
-		c.report(req, d, err, took)
+		c.report(req, d, cause, took)
 	}
 	return decisions, err
 }
@@ -139,7 +159,7 @@ func (c *Client) decideSeveral(ctx context.Context, reqs []CheckRequest) ([]Chec
 		ttlMS, wait = max(ttlMS, reqs[i].ReserveTTLMS), max(wait, reqs[i].wait())
 	}
 	var list List[CheckResponse]
-	home, err := c.decide(ctx, "/v1/checks", ChecksRequest{Checks: reqs}, ttlMS, wait, func(a *answer) error {
+	home, err := c.decide(ctx, "/v1/checks", ChecksRequest{Checks: reqs}, nil, ttlMS, wait, func(a *answer) error {
 		list = List[CheckResponse]{}
 		if err := unmarshal(a.contentType, a.body, &list); err != nil {
 			return err
@@ -149,13 +169,6 @@ func (c *Client) decideSeveral(ctx context.Context, reqs []CheckRequest) ([]Chec
 		}
 		return nil
 	})
-	if c.failOpen(ctx, err) {
-		items := make([]CheckResponse, len(reqs))
-		for i := range items {
-			items[i] = *degraded()
-		}
-		return items, nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -185,9 +198,10 @@ func (r *CheckRequest) wait() time.Duration {
 }
 
 // decide sends one check or several. ttlMS is that of their longest reservation, and wait is how long their
-// decisions may take. It returns the endpoint that has decided.
-func (c *Client) decide(ctx context.Context, path string, req any, ttlMS int64, wait time.Duration, read func(*answer) error) (*endpoint, error) {
+// decisions may take. share is nil for a request that goes alone. It returns the endpoint that has decided.
+func (c *Client) decide(ctx context.Context, path string, req any, share sharedKind, ttlMS int64, wait time.Duration, read func(*answer) error) (*endpoint, error) {
 	r := &request{path: path, safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout, read: read}
+	r.share = sharing{kind: share, timeout: min(r.tryTimeout, r.timeout)} // a list never takes the wait
 	r.allowFor(wait)
 	r.decides = true
 	r.failsOpen = c.opts.WhenAway == FailOpen
@@ -195,6 +209,9 @@ func (c *Client) decide(ctx context.Context, path string, req any, ttlMS int64, 
 		r.safety, r.ttl = holding, time.Duration(ttlMS)*time.Millisecond
 	}
 	err := c.post(ctx, r, req)
+	if err == nil {
+		c.noteDecided()
+	}
 	return r.answeredBy, err
 }
 
@@ -208,22 +225,10 @@ func (c *Client) post(ctx context.Context, r *request, body any) error {
 			return fmt.Errorf("%s: %w", r.path, err)
 		}
 		r.body = b
+		r.share.item = b
 	}
 	r.method, r.contentType, r.accept = http.MethodPost, c.opts.Encoding.contentType(), c.opts.Encoding.accept()
 	return c.caller.do(ctx, r)
-}
-
-// failOpen reports whether this client may grant a call by itself after err: the cluster is away,
-// the caller has not cancelled, and the options allow it.
-func (c *Client) failOpen(ctx context.Context, err error) bool {
-	if unavailable, ok := errors.AsType[*UnavailableError](err); ok && unavailable.reachedCluster {
-		return false
-	}
-	return c.opts.WhenAway == FailOpen && errors.Is(err, ErrUnavailable) && !errors.Is(ctx.Err(), context.Canceled)
-}
-
-func degraded() *CheckResponse {
-	return &CheckResponse{Allowed: true, Code: CodeUnavailable, Degraded: true}
 }
 
 // seal gives the event an id and a time, if it has none. It must not change after that, because the

@@ -63,8 +63,8 @@ type Options struct {
 	// take 2 KiB for each. Default: 20,000.
 	MaxQueuedCommits int
 
-	// UsageLog gets the events that were rejected or dropped, and the checks that a budget cannot count.
-	// Default: slog.Default().
+	// UsageLog gets the events that were rejected or dropped, the checks that a budget cannot count, and the beginning
+	// and the end of failing open. Default: slog.Default().
 	UsageLog *slog.Logger
 
 	// OnDecision is called once for each check and reservation, also those of a Transport, for metrics or a log.
@@ -73,6 +73,7 @@ type Options struct {
 
 	// HTTPClient replaces the default one, which has up to 512 connections to each node, half of them for ingests. Its
 	// Timeout and MaxConnsPerHost should be zero, because the client would take their effects for a node's silence.
+	// With a client of your own, concurrent callers share no requests.
 	HTTPClient *http.Client
 }
 
@@ -136,13 +137,20 @@ func baseURLs(endpoints []string) ([]string, error) {
 
 // newHTTPClient returns the default HTTP client. It reuses connections. It returns a redirect as
 // the answer, so the token never follows one.
-func newHTTPClient() *http.Client {
+func newHTTPClient(bases []string, dataPlane bool) *http.Client {
+	h := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	if dataPlane {
+		h.Transport = newHostTransports(bases)
+	} else {
+		h.Transport = newTransport()
+	}
+	return h
+}
+
+func newTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.MaxIdleConns = 0
 	t.MaxConnsPerHost, t.MaxIdleConnsPerHost = maxConnsPerNode, maxConnsPerNode // a node that pauses must not be flooded
 	t.IdleConnTimeout = idleTimeout
-	return &http.Client{
-		Transport:     t,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	return t
 }

@@ -206,7 +206,7 @@ func TestReserveThenCommit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.ID() != "rsv_1" || r.ExpiresAt().Year() != 2029 {
+	if !strings.HasPrefix(r.ID(), "rsv_") || r.ExpiresAt().Year() != 2029 {
 		t.Errorf("reservation %s until %v", r.ID(), r.ExpiresAt())
 	}
 	if err := r.Extend(t.Context(), time.Minute); err != nil || r.ExpiresAt().Year() != 2030 {
@@ -226,7 +226,7 @@ func TestReserveThenCommit(t *testing.T) {
 		t.Fatalf("events: %v", cluster.events)
 	}
 	for _, body := range cluster.events {
-		for _, want := range []string{`"account":"acme"`, `"entities":["alice"]`, `"reservation":"rsv_1"`, `"tokens":700`} {
+		for _, want := range []string{`"account":"acme"`, `"entities":["alice"]`, `"reservation":"` + r.ID() + `"`, `"tokens":700`} {
 			if !strings.Contains(body, want) {
 				t.Errorf("event %s lacks %s", body, want)
 			}

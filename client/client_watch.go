@@ -8,9 +8,10 @@ type DecisionReport struct {
 	Operation string
 	// Request may have the secret of an API key, in Key.
 	Request CheckRequest
-	// Decision is nil after an error. A refusal is a decision, also that of Reserve. Do not change it.
+	// Decision is nil if the caller gets none. A refusal is a decision, also that of Reserve. Do not change it.
 	Decision *CheckResponse
-	Err      error
+	// Err is why no node has decided. Beside a Decision with Degraded set, it is the cause of failing open.
+	Err error
 	// Duration is how long the caller has waited, with all tries.
 	Duration time.Duration
 }

@@ -20,7 +20,10 @@ func TestEachDecisionIsReportedOnce(t *testing.T) {
 			o.MaxTries = 1
 			o.OnDecision = func(r client.DecisionReport) {
 				outcome := "error"
-				if r.Err == nil {
+				if hasCause := r.Err != nil; hasCause != (r.Decision == nil || r.Decision.Degraded) {
+					t.Errorf("the decision %+v comes with the error %v", r.Decision, r.Err)
+				}
+				if r.Decision != nil {
 					outcome = string(r.Decision.Code)
 				}
 				reported = append(reported, fmt.Sprint(r.Operation, " ", r.Request.Account, " ", outcome, " ", r.Duration))

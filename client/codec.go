@@ -99,6 +99,44 @@ func (e Encoding) events(encoded [][]byte) []byte {
 	return b.Bytes()
 }
 
+// independentChecks joins encoded checks into the body of a list in which each is decided alone. An empty id is null.
+func (e Encoding) independentChecks(checks [][]byte, ids []string) []byte {
+	if e == MsgPack {
+		var b bytes.Buffer
+		enc := msgpack.NewEncoder(&b)
+		// A bytes.Buffer does not fail.
+		_ = enc.EncodeMapLen(3)
+		_ = enc.EncodeMulti("independent", true, "ids")
+		_ = enc.EncodeArrayLen(len(ids))
+		for _, id := range ids {
+			if id == "" {
+				_ = enc.EncodeNil()
+			} else {
+				_ = enc.EncodeString(id)
+			}
+		}
+		_ = enc.EncodeString("checks")
+		_ = enc.EncodeArrayLen(len(checks))
+		b.Write(bytes.Join(checks, nil))
+		return b.Bytes()
+	}
+	size := len(`{"independent":true,"ids":[],"checks":[]}`)
+	for i := range checks {
+		size += len(checks[i]) + len(ids[i]) + len("null,,")
+	}
+	w := jsonWriter{b: append(make([]byte, 0, size), '{')}
+	w.flag("independent", true)
+	writeList(&w, "ids", ids, func(id string) {
+		if id == "" {
+			w.b = append(w.b, "null"...)
+		} else {
+			w.string(id)
+		}
+	})
+	writeList(&w, "checks", checks, func(check []byte) { w.b = append(w.b, check...) })
+	return append(w.b, '}')
+}
+
 // eventsOverhead bounds what events adds to the size of n encoded events: the envelope, and a comma
 // for each event.
 func eventsOverhead(n int) int { return len(`{"events":[]}`) + n }
@@ -125,6 +163,8 @@ type msgpackEvent struct {
 	CostStated    bool          `json:"cost_stated,omitempty"`
 	Uncertain     []string      `json:"uncertain,omitempty"`
 	ProviderUsage ProviderUsage `json:"provider_usage,omitempty"`
+
+	RawUsage map[string]any `json:"raw_usage,omitempty"`
 }
 
 // EncodeMsgpack writes the event with its time as RFC 3339 text.
@@ -137,5 +177,6 @@ func (e Event) EncodeMsgpack(enc *msgpack.Encoder) error {
 		ID: e.ID, Account: e.Account, Entities: e.Entities, Key: e.Key, Usage: e.Usage, Model: e.Model, ServiceTier: e.ServiceTier, Basis: e.Basis,
 		Member: e.Member, Subjects: e.Subjects, At: at, Reservation: e.Reservation, Metadata: e.Metadata,
 		Conditions: e.Conditions, ServedModel: e.ServedModel, Parts: e.Parts, CostStated: e.CostStated, Uncertain: e.Uncertain, ProviderUsage: e.ProviderUsage,
+		RawUsage: e.RawUsage,
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// readPlain is json.Unmarshal for the usual responses of a node: an allowed call and a complete quote, without spaces
+// readPlain is json.Unmarshal for the usual responses of a node: allowed calls and a complete quote, without spaces
 // and escapes. For anything else it reports false and leaves v as it is.
 func readPlain(data []byte, v any) bool {
 	switch v := v.(type) {
@@ -16,6 +16,13 @@ func readPlain(data []byte, v any) bool {
 			return false
 		}
 		*v = d
+	case *independentDecisions:
+		var list independentDecisions
+		r := jsonReader{rest: string(data)}
+		if v.Items != nil || !r.decisions(&list) || r.rest != "" {
+			return false
+		}
+		*v = list
 	case *Quote:
 		q, r := *v, jsonReader{rest: string(data)}
 		if !r.object(func(name string) { r.quote(name, &q) }) || r.rest != "" {
@@ -68,6 +75,20 @@ func (r *jsonReader) decision(name string, d *CheckResponse) {
 	default:
 		r.other = true
 	}
+}
+
+// decisions reads a list that is not empty. It reports whether all has been as expected.
+func (r *jsonReader) decisions(list *independentDecisions) bool {
+	r.expect(`{"items":[`)
+	for more := !r.other; more; more = !r.other && r.skip(",") {
+		var d *CheckResponse
+		if !r.skip("null") {
+			d = new(CheckResponse)
+			r.object(func(name string) { r.decision(name, d) })
+		}
+		list.Items = append(list.Items, d)
+	}
+	return r.expect("]}")
 }
 
 func (r *jsonReader) quote(name string, q *Quote) {

@@ -29,6 +29,8 @@ func fillIn(r *rand.Rand, v reflect.Value, text string) {
 		v.SetBool(true)
 	case reflect.Int64:
 		v.SetInt(int64(r.Uint64()) >> r.IntN(64))
+	case reflect.Interface:
+		v.Set(reflect.ValueOf([]any{int64(7), 0.5, text, map[string]any{"b": 1, "a": text}}[r.IntN(4)]))
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		fillIn(r, v.Elem(), text)
@@ -79,6 +81,8 @@ func FuzzWriteJSON(f *testing.F) {
 var plainResponses = map[string]any{
 	`{"allowed":true,"code":"ok","reservation":"rsv_1","expires_at":"2026-11-22T10:00:00.123Z","priced":true,"remaining":{"usd":10,"requests":0},"warnings":[],"index":70}`: new(CheckResponse),
 	`{"usd":1500,"priced":true,"price_version":3,"price_model":"gpt-4o"}`:                                                                                                   new(Quote),
+
+	`{"items":[{"allowed":true,"code":"ok","remaining":{"usd":10}},null,{"allowed":true,"code":"ungoverned"}]}`: new(independentDecisions),
 }
 
 func readsAsTheLibrary(t *testing.T, data []byte) {

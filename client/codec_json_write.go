@@ -70,6 +70,9 @@ func (w *jsonWriter) event(e *Event) {
 	if len(e.ProviderUsage) > 0 {
 		writeMap(w.key("provider_usage"), e.ProviderUsage, w.number)
 	}
+	if len(e.RawUsage) > 0 {
+		w.key("raw_usage").any(e.RawUsage)
+	}
 	w.b = append(w.b, '}')
 }
 

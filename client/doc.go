@@ -61,8 +61,9 @@
 // The reservation is renewed while the call runs: until Commit or Release, until ctx ends, and for an hour at most.
 // Options.Timeout bounds each operation on it. After that time a commit is queued, and sent in the background.
 //
-// CommitUsage takes reply.Usage as the OpenAI, Anthropic or Google SDK returns it. Close the client before the
-// process exits: that releases open reservations, and sends commits that are still unconfirmed.
+// CommitUsage takes reply.Usage as a provider's SDK returns it. If a commit is rejected, as for a misspelt metric, the
+// reserved amount is charged in its place. Close the client before the process exits:
+// that releases open reservations, and sends commits that are still unconfirmed.
 // The folder example has a whole application.
 //
 // Amounts are integers in the capability's smallest unit. usd has 9 decimals, so $1.50 is
@@ -111,6 +112,13 @@
 // All retries of a Client stay below a fifth of its calls, after a burst of 20. So clients do not
 // overload a cluster that is already down.
 //
+// After a 202 that it did not ask for, the client offers the events once to another node, in the background.
+//
+// # Concurrent callers
+//
+// With four requests under way to a node, further checks, reservations and commits share one. A caller waits 2 ms at
+// most for that, and never for another caller's budget. With Options.HTTPClient, each caller sends its own request.
+//
 // # Several endpoints
 //
 // Each try draws two endpoints at random and takes the one with the shorter expected wait. An
@@ -125,7 +133,8 @@
 // FailClosed, the default, returns an error that matches ErrUnavailable: the call must not be made.
 // FailOpen grants the call, with Degraded set, also if the context's deadline passes first. Limits do not hold then. A refused token or a
 // malformed request is an error under both. So is a call that a working cluster has left undecided:
-// a Problem with the Reason timeout or lease_unreachable.
+// a Problem with the Reason timeout or lease_unreachable. The client logs when it begins to fail open, with the cause, and
+// when it ends.
 //
 // # Errors
 //
@@ -147,17 +156,17 @@ package client
 // The files of this package. This comment follows the package clause, so that it is not in the users' documentation.
 // A file has the API's JSON for its subject, which the servers share, and the methods that send it.
 //
-//	client*.go       Client, its Options, and what it reports
+//	client*.go       Client, its Options, failing open, and what it reports
 //	check*.go        checks, decisions and quotes, and the sentence of a refusal
-//	event*.go        events, their parts, Ingest, and the log of those that are lost
-//	reservation*.go  Reserve, Commit, Release, Extend; renewals, commits and releases for which no caller waits
+//	event*.go        events, their parts, Ingest, second copies, and the log of those that are lost
+//	reservation*.go  Reserve, Commit, Release, Extend; rejected reports; renewals, commits and releases for which no caller waits
 //	recorder*.go     Recorder
 //	holder.go        Holder: a key's balance and child keys, at a gateway
 //	errors.go        Problem and the other errors
 //	amount.go        amounts as people read them
 //	admin*.go        Admin: the control plane, by resource
 //	hash_*.go        the hash chains of the ledger and the audit trail, and signed checkpoints
-//	call*.go         one call to the cluster: its token, the choice of an endpoint, the backlog, tries, and what a response means
+//	call*.go         one call to the cluster: its token, the choice of an endpoint, the backlog, shared lists, tries, and what a response means
 //	codec*.go        JSON without reflection, and msgpack
 //	gateway*.go      the seam to the gateway: its requests to nodes, and the steps of batches, tool calls and WebSockets
 //	transport*.go    Transport, and Governed: one call to a provider, from its check to its event

@@ -130,11 +130,22 @@ func (e *DeniedError) Is(target error) bool { return target == ErrDenied }
 // RejectedError has the reason why an event was rejected. It matches ErrRejected.
 type RejectedError struct {
 	Rejection Rejection
+	// Charged says that a reservation has charged its reserved amount in place of the event, or has queued that charge.
+	Charged bool
+
+	cause error // if the request was refused as a whole
 }
 
 func (e *RejectedError) Error() string {
-	return fmt.Sprintf("event %s was rejected: %s: %s", e.Rejection.ID, e.Rejection.Code, e.Rejection.Detail)
+	text := fmt.Sprintf("event %s was rejected: %s: %s", e.Rejection.ID, e.Rejection.Code, e.Rejection.Detail)
+	if e.Charged {
+		text += " The reserved amount was charged as an estimate."
+	}
+	return text
 }
+
+// Unwrap returns the *Problem with which a node has refused the event's whole request, or nil.
+func (e *RejectedError) Unwrap() error { return e.cause }
 
 // Is matches ErrRejected.
 func (e *RejectedError) Is(target error) bool { return target == ErrRejected }

@@ -36,6 +36,10 @@ type Event struct {
 	CostStated    bool          `json:"cost_stated,omitempty"`    // the usd in Usage is what the provider says the whole call cost
 	Uncertain     []string      `json:"uncertain,omitempty"`      // why the cost may be wrong, as "usage.foo"
 	ProviderUsage ProviderUsage `json:"provider_usage,omitempty"` // kept only in a line that is uncertain
+
+	// RawUsage is a provider's or a framework's usage object, which the node reads as the gateway does. It may have only
+	// numbers and labels; Reservation.CommitUsage makes it so. An amount in Usage wins over one that is read.
+	RawUsage map[string]any `json:"raw_usage,omitempty"`
 }
 
 // IngestRequest is the body of POST /v1/ingest: 1 to 1,000 events, at most 1 MiB.

@@ -9,6 +9,8 @@ import (
 	"slices"
 )
 
+const pathIngest = "/v1/ingest"
+
 // Ingest records what calls have used. It takes any number of events, and sends them in as many requests as they need.
 // It never refuses an event for lack of budget.
 //
@@ -19,6 +21,7 @@ import (
 //
 // Events that were recorded before are counted in Duplicates. An event that can never be recorded as it is fails alone:
 // it is logged, and listed in Rejected with its index in events. So an error is never an event's fault.
+// If a firewall blocks an event, the others are recorded, and the error is its 403.
 func (c *Client) Ingest(ctx context.Context, events []Event) (*IngestResponse, error) {
 	total := &IngestResponse{Rejected: []Rejection{}, Durability: DurabilityQuorum}
 	records := make([]record, 0, len(events))
@@ -34,12 +37,14 @@ func (c *Client) Ingest(ctx context.Context, events []Event) (*IngestResponse, e
 		}
 		records = append(records, record{seq: uint64(i), id: e.ID, bytes: b, reservation: e.Reservation})
 	}
+	var batches [][]record
 	for len(records) > 0 {
 		n := fitOneRequest(records, maxBatchEvents)
-		if err := c.ingestInto(ctx, total, records[:n]); err != nil {
-			return nil, err
-		}
+		batches = append(batches, records[:n])
 		records = records[n:]
+	}
+	if err := c.ingestEach(ctx, total, batches...); err != nil {
+		return nil, err
 	}
 	slices.SortFunc(total.Rejected, func(a, b Rejection) int { return a.Index - b.Index })
 	for _, why := range total.Rejected {
@@ -48,17 +53,27 @@ func (c *Client) Ingest(ctx context.Context, events []Event) (*IngestResponse, e
 	return total, nil
 }
 
+// ingestEach sends batches in order, until one fails. Later batches pass one that a firewall blocks.
+func (c *Client) ingestEach(ctx context.Context, total *IngestResponse, batches ...[]record) (blocked error) {
+	for _, batch := range batches {
+		err := c.ingestInto(ctx, total, batch)
+		if isBlocked(err) {
+			blocked = err
+		} else if err != nil {
+			return err
+		}
+	}
+	return blocked
+}
+
 // ingestInto sends records whose seq is their index in the caller's slice, and adds the result to total. If a node
 // refuses the request as a whole, it is halved until the event at fault is alone.
 func (c *Client) ingestInto(ctx context.Context, total *IngestResponse, records []record) error {
 	resp, err := c.ingest(ctx, c.ingestRequest(""), records)
 	switch {
-	case refusesBody(err) && len(records) > 1:
+	case mayPassInHalves(err) && len(records) > 1:
 		half := len(records) / 2
-		if err := c.ingestInto(ctx, total, records[:half]); err != nil {
-			return err
-		}
-		return c.ingestInto(ctx, total, records[half:])
+		return c.ingestEach(ctx, total, records[:half], records[half:])
 	case refusesBody(err):
 		total.Rejected = append(total.Rejected, rejection(int(records[0].seq), records[0].id, err))
 		return nil
@@ -94,7 +109,7 @@ func fitOneRequest(records []record, most int) int {
 // ingestRequest has the limits for a batch. query is empty or "?ack=node".
 func (c *Client) ingestRequest(query string) *request {
 	return &request{
-		method: http.MethodPost, path: "/v1/ingest" + query, contentType: c.opts.Encoding.contentType(), accept: c.opts.Encoding.accept(),
+		method: http.MethodPost, path: pathIngest + query, contentType: c.opts.Encoding.contentType(), accept: c.opts.Encoding.accept(),
 		safety: repeatable, ingests: true, tryTimeout: c.opts.IngestTryTimeout, timeout: c.opts.IngestTimeout,
 	}
 }
@@ -113,26 +128,40 @@ func (c *Client) ingest(ctx context.Context, r *request, records []record) (*Ing
 		return nil, &Problem{Status: http.StatusRequestEntityTooLarge, Code: ErrTooLarge.Code, Detail: detail}
 	}
 	var resp *IngestResponse
-	r.read = func(a *answer) error {
-		resp = new(IngestResponse)
-		if err := unmarshal(a.contentType, a.body, resp); err != nil {
-			return err
-		}
-		if n := resp.Accepted + resp.Duplicates + len(resp.Rejected); n != len(records) {
-			return fmt.Errorf("it accounts for %d of %d events", n, len(records))
-		}
-		for _, why := range resp.Rejected {
-			if why.Index < 0 || why.Index >= len(records) {
-				return fmt.Errorf("it rejects event %d of %d", why.Index, len(records))
-			}
-		}
-		return nil
+	var status int
+	r.read = func(a *answer) (err error) {
+		status = a.status
+		resp, err = readIngested(a, len(records))
+		return err
 	}
 	if err := c.caller.do(ctx, r); err != nil {
 		return nil, err
 	}
+	if wantsQuorum := r.path == pathIngest; wantsQuorum && status == http.StatusAccepted {
+		c.offers.add(r.answeredBy, records, resp.Rejected)
+	}
 	return resp, nil
 }
+
+// readIngested decodes the response to an ingest of so many events.
+func readIngested(a *answer, events int) (*IngestResponse, error) {
+	resp := new(IngestResponse)
+	if err := decode(a, resp); err != nil {
+		return nil, err
+	}
+	if n := resp.Accepted + resp.Duplicates + len(resp.Rejected); n != events {
+		return nil, fmt.Errorf("it accounts for %d of %d events", n, events)
+	}
+	for _, why := range resp.Rejected {
+		if why.Index < 0 || why.Index >= events {
+			return nil, fmt.Errorf("it rejects event %d of %d", why.Index, events)
+		}
+	}
+	return resp, nil
+}
+
+// mayPassInHalves reports whether a request was refused as a whole, although some of its events may be taken.
+func mayPassInHalves(err error) bool { return refusesBody(err) || isBlocked(err) }
 
 // refusesBody reports whether a request was refused for what its events say, or for their size. If the token is refused
 // or the endpoint has no such path, that is not the events' fault.

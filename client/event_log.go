@@ -19,6 +19,10 @@ func (c *Client) logRejected(e Event, why Rejection) {
 	c.logOf(e).Error("bursar: event rejected", "code", why.Code, "detail", why.Detail)
 }
 
+func (c *Client) logEstimate(e Event) {
+	c.logOf(e).Warn("bursar: the reserved amount is sent as an estimate in place of the rejected event")
+}
+
 func (c *Client) logDropped(e Event, why error) {
 	c.logOf(e).Error("bursar: event dropped, so its usage may not be recorded", "error", why)
 }

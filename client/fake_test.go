@@ -40,12 +40,18 @@ type fakeCluster struct {
 	reject   func(e map[string]any) string // code; empty: accept
 	refuse   func(body []byte) int         // status for a whole ingest; 0: none
 	wire     *wire                         // nil: the nodes listen on loopback
+
+	bodies      map[string][]string      // of the requests that nodes have read, by path
+	waits       map[string]time.Duration // for the leader, by the account of a check; a list leaves such a check undecided
+	isOld       bool                     // the nodes refuse lists of independent checks
+	lacksLeader bool                     // ingests get 202
 }
 
 // fakeNode is a data plane that misbehaves as told.
 type fakeNode struct {
 	*httptest.Server
 	cluster *fakeCluster
+	number  int
 	calls   atomic.Int64 // requests but probes
 	probes  atomic.Int64
 	ready   atomic.Bool
@@ -64,10 +70,10 @@ type fault struct {
 
 func newFakeCluster(t *testing.T, nodes int) (*fakeCluster, []*fakeNode) {
 	t.Helper()
-	c := &fakeCluster{events: map[string]string{}, sends: map[string]int{}}
+	c := &fakeCluster{events: map[string]string{}, sends: map[string]int{}, bodies: map[string][]string{}}
 	all := make([]*fakeNode, nodes)
 	for i := range all {
-		n := &fakeNode{cluster: c}
+		n := &fakeNode{cluster: c, number: i}
 		n.ready.Store(true)
 		n.Server = httptest.NewServer(http.HandlerFunc(n.serve))
 		t.Cleanup(n.Close)
@@ -155,8 +161,8 @@ func (n *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 		answerTwice(w, r, answer)
 		return
 	}
-	if status >= 400 {
-		writeProblem(w, status, answer.(string))
+	if code, isProblem := answer.(string); isProblem {
+		writeProblem(w, status, code)
 		return
 	}
 	n.write(w, r, status, answer)
@@ -170,24 +176,22 @@ func (n *fakeNode) act(r *http.Request, body []byte) (int, any) {
 		return 400, "invalid_request"
 	}
 	c := n.cluster
+	var one map[string]any
+	if r.URL.Path == "/v1/check" {
+		n.decode(r, body, &one)
+		time.Sleep(c.waits[accountOf(one)])
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.bodies[r.URL.Path] = append(c.bodies[r.URL.Path], string(body))
 	switch path := r.URL.Path; {
+	case path == "/v1/check" && accountOf(one) == "malformed":
+		return 400, "invalid_request"
 	case path == "/v1/check":
-		var req map[string]any
-		n.decode(r, body, &req)
 		c.checkIDs = append(c.checkIDs, r.Header.Get(client.HeaderCheck))
-		return 200, c.check(req)
+		return 200, c.check(n, one)
 	case path == "/v1/checks":
-		var req struct {
-			Checks []map[string]any `json:"checks"`
-		}
-		n.decode(r, body, &req)
-		items := []any{}
-		for _, one := range req.Checks {
-			items = append(items, c.check(one))
-		}
-		return 200, map[string]any{"items": items, "next": nil}
+		return c.checkList(n, r, body)
 	case path == "/v1/quote":
 		return http.StatusOK, map[string]any{"priced": true}
 	case path == "/v1/ingest":
@@ -201,7 +205,38 @@ func (n *fakeNode) act(r *http.Request, body []byte) (int, any) {
 	return 404, "not_found"
 }
 
-func (c *fakeCluster) check(req map[string]any) map[string]any {
+func accountOf(check map[string]any) string {
+	account, _ := check["account"].(string)
+	return account
+}
+
+func (c *fakeCluster) checkList(n *fakeNode, r *http.Request, body []byte) (int, any) {
+	var req struct {
+		Independent bool             `json:"independent"`
+		IDs         []string         `json:"ids"`
+		Checks      []map[string]any `json:"checks"`
+	}
+	n.decode(r, body, &req)
+	if req.Independent && c.isOld {
+		return 400, client.Problem{Code: "invalid_request", Errors: []client.FieldError{{Field: "independent"}}}
+	}
+	if len(req.Checks) > 100 || bytes.Contains(body, []byte("malformed")) {
+		return 400, "invalid_request"
+	}
+	items := make([]any, len(req.Checks))
+	for i, one := range req.Checks {
+		if _, wouldWait := c.waits[accountOf(one)]; wouldWait && req.Independent {
+			continue
+		}
+		if req.Independent {
+			c.checkIDs = append(c.checkIDs, req.IDs[i])
+		}
+		items[i] = c.check(n, one)
+	}
+	return 200, map[string]any{"items": items}
+}
+
+func (c *fakeCluster) check(n *fakeNode, req map[string]any) map[string]any {
 	c.checks++
 	if c.limit > 0 && c.checks > c.limit {
 		return map[string]any{"allowed": false, "code": "budget_exhausted", "denied_by": map[string]any{
@@ -215,7 +250,7 @@ func (c *fakeCluster) check(req map[string]any) map[string]any {
 	}
 	if req["reserve_ttl_ms"] != nil {
 		c.holds++
-		out["reservation"] = fmt.Sprintf("rsv_%d", c.holds)
+		out["reservation"] = fmt.Sprintf("rsv_%04x%d", n.number, c.holds)
 		out["expires_at"] = "2029-01-01T00:00:00Z"
 	}
 	return out
@@ -252,6 +287,9 @@ func (c *fakeCluster) ingest(n *fakeNode, r *http.Request, body []byte) (int, an
 		default:
 			c.conflict = append(c.conflict, id)
 		}
+	}
+	if c.lacksLeader {
+		return 202, map[string]any{"accepted": accepted, "duplicates": duplicates, "rejected": rejected, "durability": "node"}
 	}
 	return 200, map[string]any{"accepted": accepted, "duplicates": duplicates, "rejected": rejected, "durability": "quorum"}
 }

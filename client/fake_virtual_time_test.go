@@ -21,7 +21,7 @@ func inVirtualTime(t *testing.T, count int, test func(t *testing.T, nodes []*fak
 		nodes := make([]*fakeNode, count)
 		for i := range nodes {
 			host := fmt.Sprint("node-", i)
-			nodes[i] = &fakeNode{Server: &httptest.Server{URL: "http://" + host}, cluster: c}
+			nodes[i] = &fakeNode{Server: &httptest.Server{URL: "http://" + host}, cluster: c, number: i}
 			nodes[i].ready.Store(true)
 			w.nodes[host] = nodes[i]
 		}

@@ -16,6 +16,7 @@ import (
 //	admitting a call    Transport.AdmitTo, Unreserved and FactsAt; Governed.RerouteWith, CountsOnCache, OutputLimit; MayPassSoon
 //	running it          Governed.Send, Describe, BeforeCut, Forget, Stopped and RequestWasRejected; ErrNothingDone
 //	ending it           Governed.Release and ReleaseNow; Transport.Watch and ResumeAt, for a response that its provider stores
+//	a second copy       Client.OfferThrough, for a gateway inside a node
 //	a tool call         Transport.AdmitTool; Governed.SendTool and ChargeTool
 //	a batch             Transport.BatchNeeds, OpenBatchHold and BatchEvent
 
@@ -51,4 +52,12 @@ func (c *Client) AskForGateway(ctx context.Context, how GatewayRequest, in, out 
 		r.read = func(a *answer) error { return json.Unmarshal(a.body, out) }
 	}
 	return c.caller.do(ctx, r)
+}
+
+// OfferThrough gives a client with a LocalTransport its way to another node, for the events that only its own node has
+// acknowledged. other has one endpoint, and the same encoding. It is for the gateway alone.
+func (c *Client) OfferThrough(other *Client) {
+	c.offers.mu.Lock()
+	defer c.offers.mu.Unlock()
+	c.offers.through = other
 }

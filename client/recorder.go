@@ -70,12 +70,14 @@ const (
 // call Close before the process exits. If an event must survive a crash of the process, use Ingest.
 // Safe for concurrent use.
 //
-// Invariant: every event that Record has accepted is in queue, or in one batch being sent, or was
+// Invariant: every event that Record has accepted is in queue, or in blocked, or in one batch being sent, or was
 // acknowledged, or was passed to OnRejected, or is listed by Close's *UnsentError.
 type Recorder struct {
 	client *Client
 	opts   RecorderOptions
 	query  string
+	// replace returns an event to send in place of a rejected one, or nil. Only the recorder of commits has it.
+	replace func(Event, Rejection) *Event
 
 	ctx     context.Context // for sending; ends when Close runs out of time
 	abandon context.CancelCauseFunc
@@ -97,6 +99,9 @@ type Recorder struct {
 	unsent   []record
 	changed  chan struct{} // closed and replaced whenever events are acknowledged or refused
 	stats    RecorderStats
+
+	blocked        []record // by a firewall; each counts as a batch in inflight
+	retriesBlocked bool     // a goroutine sends them
 }
 
 // record is one sealed event.

@@ -35,8 +35,7 @@ func (r *Recorder) run() {
 		}
 		batch := r.cut(r.opts.BatchEvents)
 		r.senders.Go(func() {
-			r.deliver(batch)
-			r.resolved(batch)
+			r.resolved(batch, r.deliver(batch, false))
 			<-r.slots
 		})
 	}
@@ -74,8 +73,8 @@ func (r *Recorder) cut(n int) []record {
 	return batch
 }
 
-// resolved forgets a batch, which makes room.
-func (r *Recorder) resolved(batch []record) {
+// resolved forgets a batch, which makes room. It keeps the events of the batch that are blocked.
+func (r *Recorder) resolved(batch, blocked []record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.inflight, batch[0].seq)
@@ -83,31 +82,33 @@ func (r *Recorder) resolved(batch []record) {
 	for _, rec := range batch {
 		r.bytes -= len(rec.bytes)
 	}
+	r.keepBlocked(blocked)
 	r.announce()
 }
 
-// deliver sends records until each is acknowledged or refused, or the recorder gives up. If Bursar
-// refuses a request as a whole, deliver halves it until the event at fault is alone.
-func (r *Recorder) deliver(records []record) {
-	for try := 1; ; try++ {
+// deliver sends records until each is acknowledged, refused or blocked, or the recorder gives up. If a request is
+// refused as a whole, deliver halves it until the event at fault is alone. It returns the events that a firewall blocks.
+// wasBlocked says that the log has told of that.
+func (r *Recorder) deliver(records []record, wasBlocked bool) (blocked []record) {
+	for try := 1; len(records) > 0; try++ {
 		resp, err := r.client.ingest(r.ctx, r.client.ingestRequest(r.query), records)
 		switch {
 		case err == nil:
-			r.account(records, resp)
-			return
+			return r.deliver(r.account(records, resp), false)
 		case r.ctx.Err() != nil:
 			r.giveUp(records)
-			return
-		case refusesBody(err) && len(records) > 1:
+			return nil
+		case mayPassInHalves(err) && len(records) > 1:
 			half := len(records) / 2
-			r.deliver(records[:half])
-			r.deliver(records[half:])
-			return
+			return slices.Concat(r.deliver(records[:half], false), r.deliver(records[half:], false))
 		case refusesBody(err):
-			r.reject(records[0], err)
-			return
+			refused := &IngestResponse{Rejected: []Rejection{rejection(0, records[0].id, err)}}
+			return r.deliver(r.account(records, refused), false)
+		case isBlocked(err):
+			r.failed(err, 1, !wasBlocked)
+			return records
 		}
-		r.failed(err, len(records), try)
+		r.failed(err, len(records), try == 1)
 		pause := max(backoff(resendMin, resendMax, try-1), spread(comeBack(err)))
 		if refusesToken(err) {
 			pause = min(pause, askSourceEvery)
@@ -115,9 +116,10 @@ func (r *Recorder) deliver(records []record) {
 		}
 		if !sleep(r.ctx, pause) {
 			r.giveUp(records)
-			return
+			return nil
 		}
 	}
+	return nil
 }
 
 // closeWithRefusedToken is how long Close waits for a new token.
@@ -139,8 +141,8 @@ func comeBack(err error) time.Duration {
 	return 0
 }
 
-// account counts the results in an answer and reports rejections.
-func (r *Recorder) account(records []record, resp *IngestResponse) {
+// account counts the results in an answer and reports rejections. It returns what is to be sent in their place.
+func (r *Recorder) account(records []record, resp *IngestResponse) (replacements []record) {
 	r.mu.Lock()
 	r.stats.Accepted += uint64(resp.Accepted)
 	r.stats.Duplicates += uint64(resp.Duplicates)
@@ -148,8 +150,19 @@ func (r *Recorder) account(records []record, resp *IngestResponse) {
 	r.mu.Unlock()
 	r.recorded(records, resp.Rejected)
 	for _, why := range resp.Rejected {
-		r.opts.OnRejected(r.client.unseal(records[why.Index : why.Index+1])[0], why)
+		rec := records[why.Index]
+		e := r.client.unseal([]record{rec})[0]
+		r.opts.OnRejected(e, why)
+		if r.replace == nil {
+			continue
+		}
+		if other := r.replace(e, why); other != nil {
+			rec.id = other.ID
+			rec.bytes, _ = r.client.encode(other) // it has only what its check and the rejected event were encoded with
+			replacements = append(replacements, rec)
+		}
 	}
+	return replacements
 }
 
 // recorded reports the acknowledged events, which are all but the rejected ones.
@@ -164,22 +177,13 @@ func (r *Recorder) recorded(records []record, rejected []Rejection) {
 	}
 }
 
-// reject reports an event whose request was refused as a whole.
-func (r *Recorder) reject(rec record, err error) {
-	e := r.client.unseal([]record{rec})[0]
-	r.mu.Lock()
-	r.stats.Rejected++
-	r.mu.Unlock()
-	r.opts.OnRejected(e, rejection(0, e.ID, err))
-}
-
-func (r *Recorder) failed(err error, events, try int) {
+func (r *Recorder) failed(err error, events int, isFirst bool) {
 	r.mu.Lock()
 	r.stats.Failures++
 	r.mu.Unlock()
 	if r.opts.OnFailure != nil {
 		r.opts.OnFailure(err, events)
-	} else if try == 1 {
+	} else if isFirst {
 		slog.Warn("bursar: events could not be sent, and will be retried", "events", events, "error", err)
 	}
 }

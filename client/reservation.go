@@ -27,8 +27,11 @@ type Reservation struct {
 	mu      sync.Mutex
 	expires time.Time
 	event   *Event // set by the first Event or Commit
-	done    bool   // the event is recorded
+	done    bool   // the event is recorded, or its estimate is charged
 	grown   Usage  // what has been added to the request's usage
+
+	estimate *Event // in place of a rejected event
+	outcome  error  // of a Commit that is done
 
 	renewal *time.Timer // nil: it is not renewed; under mu
 
@@ -115,9 +118,11 @@ func (r *Reservation) Event(used Usage) Event {
 //
 // If no node confirms the event within Timeout, or ctx ends, the client goes on sending it in the background until Close.
 // The error then matches ErrQueued as well as its cause, and needs no action. After ErrUnauthorized or ErrForbidden the
-// event is kept likewise, but only a valid token can send it. After any other error the usage is logged
-// and may not be recorded: the queue is full (ErrRecorderFull), the client is closed (ErrClosed), or the event is invalid
-// (*RejectedError or *Problem), which releases the hold unless it has OnExpiry.
+// event is kept likewise, but only a valid token can send it.
+//
+// An invalid event, as with a misspelt metric, is a *RejectedError. The reserved amount is then charged in its place, unless
+// the ledger has the event's id already. After any other error the usage is logged and may not be recorded: the queue is full
+// (ErrRecorderFull), or the client is closed (ErrClosed).
 //
 // A repeated Commit sends the same event under the same id, so nothing is charged twice.
 func (r *Reservation) Commit(ctx context.Context, used Usage) error {
@@ -129,38 +134,38 @@ func (r *Reservation) Commit(ctx context.Context, used Usage) error {
 func (r *Reservation) CommitEvent(ctx context.Context, e Event) error {
 	sealed := r.seal(e)
 	r.mu.Lock()
-	done := r.done
+	done, outcome := r.done, r.outcome
 	r.mu.Unlock()
 	if done {
-		return nil
+		return outcome
 	}
 	defer r.client.commits.begin()()
 	r.Detach()
-	resp, err := r.send(ctx, sealed)
+	rejected, err := r.send(ctx, sealed)
 	switch {
-	case refusesBody(err):
-		r.client.logDropped(*sealed, err)
-		r.releaseRejected()
-		return err
+	case rejected != nil:
+		return r.endRejected(ctx, sealed, rejected)
 	case err != nil:
 		return r.queue(sealed, err)
-	case len(resp.Rejected) > 0:
-		r.client.logRejected(*sealed, resp.Rejected[0])
-		r.releaseRejected()
-		return &RejectedError{Rejection: resp.Rejected[0]}
 	}
-	r.mu.Lock()
-	r.done = true
-	r.mu.Unlock()
+	r.finish(nil)
 	return nil
 }
 
-// send ingests the reservation's event within Timeout.
-func (r *Reservation) send(ctx context.Context, e *Event) (*IngestResponse, error) {
+// finish notes that the call is charged, and what a repeated Commit returns.
+func (r *Reservation) finish(outcome error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.done = true
+	r.outcome = outcome
+}
+
+// send ingests an event of the reservation within Timeout. After rejected, sending it again would not help. After err, it may.
+func (r *Reservation) send(ctx context.Context, e *Event) (rejected *RejectedError, err error) {
 	c := r.client
 	b, err := c.encode(e)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalidRequest, err)
+		return &RejectedError{Rejection: rejection(0, e.ID, err), cause: fmt.Errorf("%w: %w", ErrInvalidRequest, err)}, nil
 	}
 	commit := c.ingestRequest("")
 	commit.bounded = true
@@ -168,14 +173,15 @@ func (r *Reservation) send(ctx context.Context, e *Event) (*IngestResponse, erro
 	if r.Degraded() { // the cluster was away a moment ago, and the caller has waited for it once
 		commit.timeout = min(commit.timeout, c.opts.TryTimeout)
 	}
-	return c.ingest(ctx, commit, []record{{bytes: b, reservation: e.Reservation}})
-}
-
-// releaseRejected frees the hold of an event that was rejected.
-func (r *Reservation) releaseRejected() {
-	if r.ID() != "" && r.request.OnExpiry == nil { // otherwise the reserved amount stands in for the event
-		r.client.caller.releaser.later(r.ID(), r.ExpiresAt())
+	commit.share = sharing{kind: sharedCommits{c}, item: b, timeout: min(commit.tryTimeout, commit.timeout)}
+	resp, err := c.ingest(ctx, commit, []record{{bytes: b, reservation: e.Reservation}})
+	switch {
+	case refusesBody(err):
+		return &RejectedError{Rejection: rejection(0, e.ID, err), cause: err}, nil
+	case err == nil && len(resp.Rejected) > 0:
+		return &RejectedError{Rejection: resp.Rejected[0]}, nil
 	}
+	return nil, err
 }
 
 // seal fixes the event at the first call.
@@ -189,6 +195,13 @@ func (r *Reservation) seal(e Event) *Event {
 		e.At = r.granted // so a call that outlasts a period is charged to the one that holds it
 	}
 	e.seal()
+	r.fillFromRequest(&e)
+	r.event = &e
+	return r.event
+}
+
+// fillFromRequest completes an event of the reservation, and gives it copies of its maps and lists. r.mu is held.
+func (r *Reservation) fillFromRequest(e *Event) {
 	if e.Account == "" {
 		e.Account = r.request.Account
 	}
@@ -217,8 +230,7 @@ func (r *Reservation) seal(e Event) *Event {
 	e.Usage, e.Metadata = maps.Clone(e.Usage), maps.Clone(e.Metadata)
 	e.PriceAs, e.Parts = slices.Clone(e.PriceAs), cloneParts(e.Parts)
 	e.Uncertain, e.ProviderUsage = slices.Clone(e.Uncertain), maps.Clone(e.ProviderUsage)
-	r.event = &e
-	return r.event
+	e.RawUsage = cloneRawUsage(e.RawUsage).(map[string]any)
 }
 
 // Release gives the hold back. It does nothing once Event or Commit has been called, so you can

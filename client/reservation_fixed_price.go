@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strconv"
 )
 
 // The hazard: a provider's usage knows nothing of the caller's own metrics. If it replaced all that was reserved, an action
@@ -26,6 +25,7 @@ var measuredMetrics = []string{
 	// The providers' own names
 	"prompt_tokens", "completion_tokens", "total_tokens", "cache_read_input_tokens", "cache_creation_input_tokens",
 	"prompt_token_count", "total_token_count", "promptTokenCount", "totalTokenCount",
+	"inputTokens", "outputTokens", "totalTokens", "promptTokens", "completionTokens",
 }
 
 func isOwnMetric(name string) bool { return !slices.Contains(measuredMetrics, name) }
@@ -37,24 +37,29 @@ type fixedPrice struct {
 	stated   Usage          // by the caller, with the usage
 }
 
-// takeStated moves the amounts that the caller has added to a provider's usage out of its fields.
-func (f *fixedPrice) takeStated(fields map[string]json.RawMessage) {
+// takeStated moves the amounts that the caller has added to a provider's usage out of its fields. It reports whether
+// there were any.
+func (f *fixedPrice) takeStated(fields map[string]any) (found bool) {
 	for name, value := range fields {
 		_, isReserved := f.reserved[name]
 		_, isDerived := f.derived[name]
-		isMetric := isReserved || isDerived
 		isProviders := !isOwnMetric(name) || name == "seconds" || name == "cost"
-		if amount, err := strconv.ParseInt(string(value), 10, 64); err == nil && isMetric && !isProviders {
+		isCallers := (isReserved || isDerived) && !isProviders
+		number, _ := value.(json.Number)
+		amount, err := number.Int64()
+		if isStated := isCallers || name == "usd"; isStated && err == nil {
 			f.stated[name] = amount
 			delete(fields, name)
+			found = true
 		}
 	}
+	return found
 }
 
 // addTo completes an event. A metric that follows cost is left to the node, unless the call has no cost to follow.
 func (f *fixedPrice) addTo(e *Event, model string) {
 	_, statesCost := f.stated["usd"]
-	hasCost := model != "" || e.CostStated || statesCost
+	hasCost := model != "" || statesCost || e.RawUsage["cost"] != nil || e.RawUsage["cost_in_usd_ticks"] != nil
 	for name, amount := range f.reserved {
 		_, isDerived := f.derived[name]
 		if followsCost := isDerived && hasCost; isOwnMetric(name) && !followsCost {
@@ -62,11 +67,4 @@ func (f *fixedPrice) addTo(e *Event, model string) {
 		}
 	}
 	maps.Copy(e.Usage, f.stated)
-	for name := range f.stated {
-		for _, part := range e.Parts {
-			if isOwnMetric(name) {
-				part.Usage[name] = 0 // or the part's cost would be added to the price
-			}
-		}
-	}
 }

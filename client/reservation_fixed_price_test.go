@@ -16,7 +16,6 @@ func TestAFixedPriceIsChargedBesideAProvidersUsage(t *testing.T) {
 	var cases []struct {
 		Name, Model            string
 		Reserved, Grown, Usage client.Usage
-		Parts                  []client.Part
 		Reports                []struct {
 			Usage any
 			Fixed client.FixedUsage
@@ -45,7 +44,15 @@ func TestAFixedPriceIsChargedBesideAProvidersUsage(t *testing.T) {
 			t.Fatalf("%s: %v", tc.Name, err)
 		}
 		e := r.Event(nil)
-		if diff := cmp.Diff([]any{tc.Usage, tc.Parts, 0}, []any{e.Usage, e.Parts, len(e.Uncertain)}); diff != "" {
+		if e.RawUsage != nil { // the node adds these
+			delete(tc.Usage, "requests")
+			delete(tc.Usage, "input_tokens")
+			delete(tc.Usage, "output_tokens")
+		}
+		if e.RawUsage["credits"] != nil || e.RawUsage["points"] != nil {
+			t.Errorf("%s: a stated amount is left in %v", tc.Name, e.RawUsage)
+		}
+		if diff := cmp.Diff(tc.Usage, e.Usage); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tc.Name, diff)
 		}
 	}

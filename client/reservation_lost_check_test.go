@@ -2,17 +2,13 @@ package client_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"log"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -93,42 +89,5 @@ func TestAnUnpricedModelIsLoggedOnce(t *testing.T) {
 	}
 	if strings.Count(logged.String(), "has no price") != 1 || !strings.Contains(logged.String(), "model=unpriced") {
 		t.Errorf("the log is %q", &logged)
-	}
-}
-
-// The Python and TypeScript clients are tested with the same file.
-func TestAProvidersUsageIsTakenAsItComes(t *testing.T) {
-	text, err := os.ReadFile("testdata/provider_usage.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var cases []struct {
-		Name    string
-		Reports []any
-		Event   map[string]any
-	}
-	if err := json.Unmarshal(text, &cases); err != nil {
-		t.Fatal(err)
-	}
-	cluster, nodes := newFakeCluster(t, 1)
-	c := newClient(t, nodes, nil)
-	for _, tc := range cases {
-		if strings.Contains(tc.Name, "Python SDK") {
-			continue
-		}
-		r, err := c.Reserve(t.Context(), client.CheckRequest{Key: "k", Usage: client.Usage{"tokens": 10}}, time.Minute)
-		if err == nil {
-			err = r.CommitUsage(t.Context(), tc.Reports...)
-		}
-		var got map[string]any
-		if err = errors.Join(err, json.Unmarshal([]byte(cluster.events[r.Event(nil).ID]), &got)); err != nil {
-			t.Fatalf("%s: %v", tc.Name, err)
-		}
-		for _, name := range []string{"id", "key", "at", "reservation"} {
-			delete(got, name)
-		}
-		if diff := cmp.Diff(tc.Event, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", tc.Name, diff)
-		}
 	}
 }

@@ -25,26 +25,32 @@ type commitQueue struct {
 	sending map[chan struct{}]struct{} // one for each Commit under way, closed at its end
 
 	waitingMu sync.Mutex              // not mu, which is held during calls of the recorder
-	waiting   map[string]*Reservation // of each event in the recorder, by the event's id
+	waiting   map[string]queuedCommit // for each event in the recorder, by the event's id
+}
+
+// queuedCommit says whose a queued event is.
+type queuedCommit struct {
+	reservation *Reservation
+	isEstimate  bool // it replaces a rejected report
 }
 
 // await notes the reservation of an event that goes to the recorder.
-func (q *commitQueue) await(eventID string, r *Reservation) {
+func (q *commitQueue) await(eventID string, commit queuedCommit) {
 	q.waitingMu.Lock()
 	defer q.waitingMu.Unlock()
 	if q.waiting == nil {
-		q.waiting = map[string]*Reservation{}
+		q.waiting = map[string]queuedCommit{}
 	}
-	q.waiting[eventID] = r
+	q.waiting[eventID] = commit
 }
 
-// forget removes the reservation of an event, and returns it. It returns nil if there is none.
-func (q *commitQueue) forget(eventID string) *Reservation {
+// forget removes the reservation of an event, and returns it.
+func (q *commitQueue) forget(eventID string) (commit queuedCommit, isKnown bool) {
 	q.waitingMu.Lock()
 	defer q.waitingMu.Unlock()
-	r := q.waiting[eventID]
+	commit, isKnown = q.waiting[eventID]
 	delete(q.waiting, eventID)
-	return r
+	return commit, isKnown
 }
 
 // begin notes a Commit for which Close has to wait, and returns what ends it.
@@ -64,8 +70,19 @@ func (q *commitQueue) begin() (end func()) {
 	}
 }
 
-// queue hands the event of a failed Commit to the recorder, once, and returns the Commit's error.
+// queue hands the event of a failed Commit to the recorder, and returns the Commit's error.
 func (r *Reservation) queue(e *Event, failure error) error {
+	if err := r.enqueue(e, false); err != nil {
+		return fmt.Errorf("%w; %w", failure, err)
+	}
+	if refusesToken(failure) {
+		return fmt.Errorf("%w; the usage is kept in memory, and is lost unless a valid token sends it", failure)
+	}
+	return fmt.Errorf("%w; %w", failure, ErrQueued)
+}
+
+// enqueue hands the recorder one event of the reservation. If that is a report, the recorder makes its estimate itself.
+func (r *Reservation) enqueue(e *Event, isEstimate bool) error {
 	q := &r.client.commits
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -74,19 +91,16 @@ func (r *Reservation) queue(e *Event, failure error) error {
 	case q.closed:
 		err = fmt.Errorf("the client is %w", ErrClosed)
 	case !r.queued:
-		q.await(e.ID, r)
+		q.await(e.ID, queuedCommit{reservation: r, isEstimate: isEstimate})
 		err = r.client.commitRecorder().Record(context.Background(), *e)
 	}
 	if err != nil {
 		q.forget(e.ID)
 		r.client.logDropped(*e, err)
-		return fmt.Errorf("%w; the usage is not queued: %w", failure, err)
+		return fmt.Errorf("the usage is not queued: %w", err)
 	}
 	r.queued = true
-	if refusesToken(failure) {
-		return fmt.Errorf("%w; the usage is kept in memory, and is lost unless a valid token sends it", failure)
-	}
-	return fmt.Errorf("%w; %w", failure, ErrQueued)
+	return nil
 }
 
 // commitRecorder returns the recorder, which never blocks. commits.mu is held.
@@ -98,18 +112,12 @@ func (c *Client) commitRecorder() *Recorder {
 			MaxBytes:   max(maxIngestBytes, events*queuedCommitBytes),
 			WhenFull:   Refuse,
 			OnRecorded: func(id string) { c.commits.forget(id) },
-			OnRejected: c.commitRejected,
+
+			TimeOfReceipt: true, // a report has its time, and an estimate may have to do without
 		})
+		c.commits.recorder.replace = c.replaceRejected
 	}
 	return c.commits.recorder
-}
-
-// commitRejected ends a queued commit as Commit ends one that is rejected at once.
-func (c *Client) commitRejected(e Event, why Rejection) {
-	c.logRejected(e, why)
-	if r := c.commits.forget(e.ID); r != nil {
-		r.releaseRejected()
-	}
 }
 
 // discard drops the queued commits, and takes no more.

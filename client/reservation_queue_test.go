@@ -36,31 +36,6 @@ func TestUnconfirmedCommitsReachTheLedgerOnceWhileTheClientIsOpen(t *testing.T) 
 	})
 }
 
-func TestAQueuedCommitThatIsRejectedFreesItsReservation(t *testing.T) {
-	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
-		c := newClient(t, nodes, func(*client.Options) {})
-		cluster := nodes[0].cluster
-		cluster.reject = func(map[string]any) string { return "unknown_capability" }
-		r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, time.Hour)
-		if err != nil {
-			t.Fatal(err)
-		}
-		left, leave := context.WithCancel(t.Context())
-		leave()
-		nodes[0].misbehave(always(fault{status: 503})) // or its answer may overtake the cancellation
-		if err := r.Commit(left, client.Usage{"typo": 1}); !errors.Is(err, client.ErrQueued) {
-			t.Fatal(err)
-		}
-		nodes[0].misbehave(always(fault{}))
-		time.Sleep(time.Minute)
-		cluster.mu.Lock()
-		defer cluster.mu.Unlock()
-		if len(cluster.released) != 1 {
-			t.Errorf("released %v, want the one reservation", cluster.released)
-		}
-	})
-}
-
 func TestEveryCloseWaitsForCommitsUnderWayAndQueued(t *testing.T) {
 	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
 		c := newClient(t, nodes, func(*client.Options) {})

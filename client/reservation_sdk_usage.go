@@ -1,119 +1,215 @@
 package client
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"maps"
+	"math"
+	"reflect"
+	"regexp"
 	"slices"
-
-	"github.com/bursar-dev/bursar/internal/modelcall/provider"
+	"strings"
 )
 
-// CommitUsage is Commit with the usage of a response as the OpenAI, Anthropic or Google SDK returns it, or as a
-// json.RawMessage. It is read as the gateway reads it. For a stream, pass the usage of each event that has one: later
-// amounts replace earlier ones. If there is no usage at all, the reserved amount is charged.
+// The client does not read a provider's usage. It sends the numbers and a few labels, and the node reads them as the gateway
+// does. The hazard is a caller who passes a whole response: no text of it may leave the process.
+
+// maxRawUsageDepth is how many levels of objects and lists are sent.
+const maxRawUsageDepth = 5
+
+var (
+	rawUsageKey   = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{0,63}$`)
+	rawUsageLabel = regexp.MustCompile(`^[A-Za-z0-9_.:/@-]{1,128}$`)
+	// labelKeys are the folded names of the strings that can change a price.
+	labelKeys = []string{"type", "model", "modality", "ttl", "speed", "servicetier", "traffictype", "inferencegeo"}
+)
+
+// CommitUsage is Commit with the usage of a response as a provider's SDK or a framework returns it, or as a
+// json.RawMessage. Only its numbers and known labels are sent, and the node reads them as the gateway does. For a stream,
+// pass the usage of each event that has one: later amounts replace earlier ones.
+//
+// If there is no usage at all, the reserved amount is charged. So it is if the node does not know the usage's form, and the
+// error is then a *RejectedError with the code usage_unknown.
 //
 // Your own metrics keep their reserved amounts, unless they follow cost. To state an amount, pass a FixedUsage too.
 func (r *Reservation) CommitUsage(ctx context.Context, usage ...any) error {
+	fixed := fixedPrice{reserved: r.reservedUsage(), derived: r.decision.Derived, stated: Usage{}}
+	e := Event{Usage: Usage{}, RawUsage: mergeReports(usage, &fixed)}
+	if e.RawUsage == nil {
+		e.Usage = maps.Clone(fixed.reserved)
+		e.Basis = BasisHeld
+	}
 	r.mu.Lock()
-	e := Event{Usage: maps.Clone(r.request.Usage), Basis: BasisHeld, Conditions: r.request.Conditions}
-	if len(e.Usage) == 0 {
-		e.Usage = Usage{"requests": 1}
-	}
-	for capability, amount := range r.grown {
-		e.Usage[capability] += amount
-	}
 	model := r.request.Model
 	r.mu.Unlock()
-	fixed := fixedPrice{reserved: maps.Clone(e.Usage), derived: r.decision.Derived, stated: Usage{}}
-	fields, err := usageFields(usage, &fixed)
-	if err != nil {
-		return err
-	}
-	if len(fields) > 0 {
-		if err := e.readUsage(fields); err != nil {
-			return err
-		}
-	}
 	fixed.addTo(&e, model)
 	return r.CommitEvent(ctx, e)
 }
 
-// usageFields merges usage objects. The SDKs' structs have zeros for the fields that an event leaves out.
-// The amounts that the caller states go to fixed.
-func usageFields(usage []any, fixed *fixedPrice) (map[string]json.RawMessage, error) {
-	merged := map[string]json.RawMessage{}
-	for _, u := range usage {
-		if stated, ok := u.(FixedUsage); ok {
+// mergeReports returns the raw usage of a call, or nil if it has none. The amounts that the caller states go to fixed.
+func mergeReports(reports []any, fixed *fixedPrice) map[string]any {
+	merged := map[string]any{}
+	isReported := false
+	for _, report := range reports {
+		if stated, ok := report.(FixedUsage); ok {
 			maps.Copy(fixed.stated, stated)
 			continue
 		}
-		var fields map[string]json.RawMessage
-		text, err := json.Marshal(u)
-		if err == nil {
-			err = json.Unmarshal(text, &fields)
+		fields, isNull := usageObject(report)
+		if isNull {
+			continue
 		}
-		if err != nil {
-			return nil, fmt.Errorf("a %T is not a provider's usage: %w", u, err)
-		}
-		fixed.takeStated(fields)
-		for name, value := range fields {
-			if !isZeroJSON(value) {
-				merged[name] = value
+		statesAmounts := fixed.takeStated(fields)
+		// An SDK's struct has zeros for the fields that a response leaves out.
+		isStruct := reflect.Indirect(reflect.ValueOf(report)).Kind() == reflect.Struct
+		filter := usageFilter{dropsZeros: isStruct}
+		mergeUsage(merged, filter.object(fields, 1))
+		isUnknown := fields == nil || !isStruct && !filter.sawZero && !statesAmounts
+		isReported = isReported || filter.sawAmount || isUnknown
+	}
+	switch {
+	case !isReported:
+		return nil
+	case len(merged) == 0:
+		return map[string]any{"unknown": int64(1)} // an empty map would be left out, and the call would be free
+	}
+	return merged
+}
+
+// usageObject returns the members of a report, or those of its usage if it is a whole response. It returns nil for a
+// report that is no object.
+func usageObject(report any) (fields map[string]any, isNull bool) {
+	text, err := json.Marshal(report)
+	if err != nil {
+		return nil, false
+	}
+	var value any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&value); err != nil {
+		return nil, false
+	}
+	response, _ := value.(map[string]any)
+	for _, key := range slices.Sorted(maps.Keys(response)) {
+		if name := foldKey(key); name == "usage" || name == "usagemetadata" {
+			value = response[key]
+			if value != nil {
+				break
 			}
 		}
 	}
-	return merged, nil
+	fields, _ = value.(map[string]any)
+	return fields, value == nil
 }
 
-func isZeroJSON(text json.RawMessage) bool {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(text, &members) == nil {
-		return !slices.ContainsFunc(slices.Collect(maps.Values(members)), func(m json.RawMessage) bool { return !isZeroJSON(m) })
-	}
-	return slices.Contains([]string{"0", `""`, "[]", "false"}, string(text))
+// foldKey makes a key's spellings in snake, camel and Pascal case alike.
+func foldKey(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "")) }
+
+// usageFilter keeps the numbers and the known labels of decoded JSON. Its numbers are int64 or float64.
+type usageFilter struct {
+	dropsZeros bool
+	sawZero    bool
+	sawAmount  bool // a number that is not zero
 }
 
-// readUsage sets the event's amounts, and what else a usage object says of their price.
-func (e *Event) readUsage(fields map[string]json.RawMessage) error {
-	has := func(names ...string) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return fields[name] != nil })
+func (f *usageFilter) object(fields map[string]any, depth int) map[string]any {
+	kept := map[string]any{}
+	for key, value := range fields {
+		if !rawUsageKey.MatchString(key) {
+			continue
+		}
+		if value := f.value(key, value, depth+1); value != nil {
+			kept[key] = value
+		}
 	}
-	path, member := "/v1/chat/completions", "usage"
-	switch {
-	case has("promptTokenCount", "totalTokenCount"):
-		path, member = "/v1beta/models/m:generateContent", "usageMetadata"
-	case has("prompt_tokens", "total_tokens"):
-	case has("seconds"):
-		path = "/v1/audio/transcriptions"
-	case has("input_tokens", "output_tokens", "iterations"):
-		path = "/v1/messages"
-	default:
-		return errors.New("the usage has no amounts: pass a response's Usage or UsageMetadata, not the response")
-	}
-	body, err := json.Marshal(map[string]any{member: fields})
-	if err != nil {
-		return err
-	}
-	request := &provider.Request{Endpoint: provider.Match(path)}
-	a := provider.ReadAnswer(request, body)
-	parts := a.Parts(request)
-	main := parts[0]
-	e.Usage, e.Basis, e.ServiceTier = amounts(main), "", knownTier(main.Tier)
-	e.Speed, e.Region = cmp.Or(term(main.Speed), e.Speed), cmp.Or(term(main.Region), e.Region)
-	for _, p := range parts[1:] {
-		part := Part{Model: p.Model, ServiceTier: knownTier(p.Tier), Usage: amounts(p), Speed: term(p.Speed), Region: term(p.Region)}
-		delete(part.Usage, "requests")
-		e.Parts = append(e.Parts, part)
-	}
-	if a.CostStated {
-		e.CostStated, e.Usage["usd"] = true, a.Cost
-	}
-	if e.Uncertain = a.Uncertain; len(e.Uncertain) > 0 {
-		e.ProviderUsage = a.Reported()
+	return kept
+}
+
+// value returns nil if nothing is kept. depth is the level that an object or a list would have.
+func (f *usageFilter) value(key string, value any, depth int) any {
+	switch value := value.(type) {
+	case json.Number:
+		return f.number(value)
+	case string:
+		if slices.Contains(labelKeys, foldKey(key)) && rawUsageLabel.MatchString(value) {
+			return value
+		}
+	case map[string]any:
+		if depth > maxRawUsageDepth {
+			return nil
+		}
+		if kept := f.object(value, depth); len(kept) > 0 {
+			return kept
+		}
+	case []any:
+		var kept []any
+		for _, item := range value {
+			if _, isObject := item.(map[string]any); !isObject {
+				continue
+			}
+			if item := f.value(key, item, depth+1); item != nil {
+				kept = append(kept, item)
+			}
+		}
+		if len(kept) > 0 {
+			return kept
+		}
 	}
 	return nil
+}
+
+func (f *usageFilter) number(text json.Number) any {
+	n, err := text.Float64()
+	switch {
+	case err != nil:
+		return nil
+	case n != 0:
+		f.sawAmount = true
+	case f.dropsZeros:
+		return nil
+	default:
+		f.sawZero = true
+	}
+	if whole, err := text.Int64(); err == nil {
+		return whole
+	}
+	if n == math.Trunc(n) && math.Abs(n) < 1<<53 {
+		return int64(n)
+	}
+	return n
+}
+
+// mergeUsage adds a later report of a stream. Objects are merged, and a zero replaces nothing.
+func mergeUsage(earlier, later map[string]any) {
+	for key, value := range later {
+		before, isKnown := earlier[key]
+		beforeObject, wasObject := before.(map[string]any)
+		object, isObject := value.(map[string]any)
+		switch {
+		case wasObject && isObject:
+			mergeUsage(beforeObject, object)
+		case !isKnown || value != int64(0):
+			earlier[key] = value
+		}
+	}
+}
+
+// cloneRawUsage copies the objects and lists of an event's RawUsage.
+func cloneRawUsage(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		clone := maps.Clone(value)
+		for key, member := range clone {
+			clone[key] = cloneRawUsage(member)
+		}
+		return clone
+	case []any:
+		clone := slices.Clone(value)
+		for i, item := range clone {
+			clone[i] = cloneRawUsage(item)
+		}
+		return clone
+	}
+	return value
 }

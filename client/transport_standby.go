@@ -18,7 +18,8 @@ type Standby interface {
 	// Decided reports that Bursar has allowed or refused a call that costs something.
 	Decided(c CheckRequest, allowed bool)
 	// Admit reports whether a call may go out. c has the most that it can use. Its event will have that id.
-	Admit(ctx context.Context, c CheckRequest, event string) bool
+	// cause is why Bursar has not decided.
+	Admit(ctx context.Context, c CheckRequest, event string, cause error) bool
 }
 
 // admitOrStandIn asks Bursar, and the standby if Bursar gives no answer.
@@ -34,7 +35,7 @@ func (t *Transport) admitOrStandIn(ctx context.Context, g *Governed) (*Governed,
 	g.meter.Mode, g.decision = meter.FailOpen, degraded()
 	g.meter.Reserved, g.reservation = g.meter.Wanted(), &Reservation{client: t.Client, decision: g.decision}
 	id := NewEventID()
-	if !t.Standby.Admit(ctx, g.check(g.reserved()), id) {
+	if !t.Standby.Admit(ctx, g.check(g.reserved()), id, err) {
 		return nil, err
 	}
 	g.event = g.held(id)

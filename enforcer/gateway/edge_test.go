@@ -204,6 +204,31 @@ func TestFailingOpenIsOnlyForWhatWasLatelyAllowed(t *testing.T) {
 	})
 }
 
+func TestEachOutageIsLoggedWithItsCauseAndItsEnd(t *testing.T) {
+	t.Parallel()
+	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 1e9}, func(r *edgeRig) {
+		var logged strings.Builder // written under the standby's mutex
+		standby := r.gateway.standby
+		standby.log = slog.New(slog.NewTextHandler(&logged, nil))
+		r.chat(200)
+		for range 2 {
+			r.away(true)
+			r.chat(200)
+			r.chat(200)
+			r.away(false)
+			time.Sleep(10 * time.Second)
+			r.chat(200)
+		}
+		standby.mu.Lock()
+		defer standby.mu.Unlock()
+		for _, want := range []string{"failing open", "http_503", "unchecked=2"} {
+			if strings.Count(logged.String(), want) != 2 {
+				r.Errorf("two outages have logged %q, want %q twice", &logged, want)
+			}
+		}
+	})
+}
+
 func TestFailingOpenIsNotForASecretThatWasRotatedOut(t *testing.T) {
 	t.Parallel()
 	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 1e9}, func(r *edgeRig) {

@@ -62,6 +62,7 @@ type standby struct {
 	away      time.Time                         // when no node was last found ready, or the gateway started
 	running   map[string]standIn                // by event id
 	exhausted bool                              // the log has said so
+	unchecked int                               // calls that were admitted since the cluster's latest decision
 }
 
 // standIn is a call that the standby has admitted.
@@ -98,6 +99,10 @@ func (s *standby) Decided(c client.CheckRequest, allowed bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.unchecked > 0 {
+		s.log.Warn("a node decides again: calls are checked", "unchecked", s.unchecked)
+		s.unchecked = 0
+	}
 	if !allowed {
 		s.kinds -= len(s.allowed[c.KeyID])
 		delete(s.allowed, c.KeyID)
@@ -142,7 +147,7 @@ func (s *standby) outage() (since time.Time, lasts bool) {
 }
 
 // Admit implements client.Standby.
-func (s *standby) Admit(_ context.Context, c client.CheckRequest, event string) bool {
+func (s *standby) Admit(_ context.Context, c client.CheckRequest, event string, cause error) bool {
 	if !errors.Is(s.g.state(), errNoNode) {
 		return false // a cluster that is busy, or near the end of a budget, is not away
 	}
@@ -163,14 +168,14 @@ func (s *standby) Admit(_ context.Context, c client.CheckRequest, event string) 
 		s.exhausted = true
 		return false
 	}
-	first := s.allowance.Since.IsZero()
 	if err := s.allowance.write(since, s.allowance.Spent+most); err != nil {
 		s.log.Error("the fail-open allowance cannot be written: the call is refused", "error", err)
 		return false
 	}
-	if first {
-		s.log.Warn("no node can decide: failing open", "for", s.For.String(), "usd", client.Dollars(s.USD))
+	if s.unchecked == 0 {
+		s.log.Warn("no node can decide: failing open", "for", s.For.String(), "usd", client.Dollars(s.USD), "error", cause)
 	}
+	s.unchecked++
 	s.running[event] = standIn{prices, most}
 	s.calls.Inc()
 	return true

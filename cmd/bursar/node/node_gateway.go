@@ -54,6 +54,11 @@ func (n *Node) openGateway() error {
 	if err != nil {
 		return err
 	}
+	other, err := n.memberClient()
+	if err != nil {
+		return err
+	}
+	c.OfferThrough(other)
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
 	_ = n.gatewayPort.SetDeadline(time.Time{}) // the starting server's turn has left one; only a closed port fails
 	s, err := serveGateway(n.gatewayPort, n.C.Edge, gateway.Options{

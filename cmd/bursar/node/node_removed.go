@@ -101,7 +101,7 @@ func (n *Node) handOverJournal(ctx context.Context) error {
 	if _, err := os.Stat(dir); err != nil {
 		return nil // it has never had a gateway
 	}
-	c, err := client.New(client.Options{Endpoints: []string{"http://cluster"}, Token: n.own, HTTPClient: &http.Client{Transport: toMember{n.cluster}}})
+	c, err := n.memberClient()
 	if err != nil {
 		return err
 	}
@@ -114,6 +114,11 @@ func (n *Node) handOverJournal(ctx context.Context) error {
 	return g.Close(ctx)
 }
 
+// memberClient returns a client whose ingests another node answers.
+func (n *Node) memberClient() (*client.Client, error) {
+	return client.New(client.Options{Endpoints: []string{"http://cluster"}, Token: n.own, HTTPClient: &http.Client{Transport: toMember{n.cluster}}})
+}
+
 // relayed is a request to the data plane, or its response, between two nodes.
 type relayed struct {
 	Path        string `msgpack:"p,omitempty"` // with the query
@@ -122,7 +127,8 @@ type relayed struct {
 	Body        []byte `msgpack:"b"`
 }
 
-// toMember has a member answer the ingests of a removed node's gateway.
+// toMember has another member answer a gateway's ingests: all those of a removed node, and those that a node has
+// acknowledged alone.
 type toMember struct{ cluster *cluster.Node }
 
 // RoundTrip implements http.RoundTripper.

@@ -49,6 +49,7 @@ var bugs = slices.Concat(
 	creditBugs,
 	allowanceBugs,
 	applicationBugs,
+	goClientBugs,
 	healingBugs,
 	restartBugs,
 	reportBugs,
