@@ -60,7 +60,7 @@ func TestWhatEachClientCosts(t *testing.T) {
 	fmt.Println("| client | at once | operation | caller's CPU, µs | against bare | p50, ms | p99, ms | a second |")
 	fmt.Println("|---|--:|---|--:|--:|--:|--:|--:|")
 	for _, d := range drivers {
-		for _, load := range []struct{ workers, times int }{{1, 1_000}, {1_000, 10_000}} {
+		for _, load := range []struct{ workers, times int }{{1, 1_000}, {256, 10_000}, {1_000, 10_000}} {
 			job.Workers, job.Times = load.workers, load.times
 			printCosts(d.name, job, measureRounds(t, d, job, rounds))
 		}
@@ -132,8 +132,11 @@ func startRedis(t *testing.T) string {
 }
 
 // measureGo is the bench script of Go. The nodes are other processes, so this one's CPU time is the caller's.
-func measureGo(job step) (result, error) {
-	c, err := client.New(client.Options{Endpoints: job.Endpoints, Token: job.Token})
+func measureGo(job step) (result, error) { return measureGoWith(nil, job) }
+
+// measureGoWith is measureGo with an HTTP client; nil: the default.
+func measureGoWith(h *http.Client, job step) (result, error) {
+	c, err := client.New(client.Options{Endpoints: job.Endpoints, Token: job.Token, HTTPClient: h})
 	if err != nil {
 		return result{}, err
 	}

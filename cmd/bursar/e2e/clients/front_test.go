@@ -64,6 +64,9 @@ func (f *front) stall(verbs []string) (resume func()) {
 // hold does not return if the verb is stalled.
 func (f *front) hold(verb string) {
 	f.mu.Lock()
+	if verb == "checks" { // concurrent checks share such a request
+		verb = "check"
+	}
 	isStalled, resumed := slices.Contains(f.stalled, verb), f.resumed
 	f.mu.Unlock()
 	if isStalled {
@@ -78,8 +81,8 @@ func (f *front) unused() map[string][]string {
 	return maps.Clone(f.faults)
 }
 
-// before returns the URL that leads to node.
-func (f *front) before(c *e2e.Cluster, node *e2e.Node) string {
+// before returns the URL that leads to the URL of a node or a balancer.
+func (f *front) before(c *e2e.Cluster, target string) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.hold(path.Base(r.URL.Path))
 		fault := f.next(path.Base(r.URL.Path))
@@ -95,7 +98,7 @@ func (f *front) before(c *e2e.Cluster, node *e2e.Node) string {
 			fmt.Fprintf(w, `{"code":%q}`, fault)
 			return
 		}
-		response, err := forward(c, node, r)
+		response, err := forward(c, target, r)
 		if err != nil {
 			panic(http.ErrAbortHandler)
 		}
@@ -118,14 +121,14 @@ func (f *front) before(c *e2e.Cluster, node *e2e.Node) string {
 	return server.URL
 }
 
-func forward(c *e2e.Cluster, node *e2e.Node, r *http.Request) (response *http.Response, err error) {
+func forward(c *e2e.Cluster, target string, r *http.Request) (response *http.Response, err error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return nil, err
 	}
 	ctx := context.WithoutCancel(r.Context())
 	err = e2e.Retry(r.Context(), e2e.ReadyWithin, func() error {
-		out, err := http.NewRequestWithContext(ctx, r.Method, "http://"+node.HTTP+r.URL.RequestURI(), bytes.NewReader(body))
+		out, err := http.NewRequestWithContext(ctx, r.Method, target+r.URL.RequestURI(), bytes.NewReader(body))
 		if err != nil {
 			return err
 		}
@@ -136,7 +139,7 @@ func forward(c *e2e.Cluster, node *e2e.Node, r *http.Request) (response *http.Re
 		// After a 202 the event is not in the ledger yet, so a later step would not see it.
 		if response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusAccepted {
 			response.Body.Close()
-			return fmt.Errorf("%s: %s", node.Name, response.Status)
+			return fmt.Errorf("%s: %s", target, response.Status)
 		}
 		return nil
 	})

@@ -8,6 +8,7 @@
 //	kill_test.go       a node that is killed under load, and a lost quorum
 //	batch_test.go      large batches with bad events
 //	cost_test.go       the benchmark: what an operation costs each client's caller
+//	sharing_test.go    the benchmark of what Go's callers gain by sharing requests
 //	outside_test.go    package bursartest, from another module
 //	admin_test.go      the generated clients of the control plane
 //	types_test.go      the clients' types against the API's

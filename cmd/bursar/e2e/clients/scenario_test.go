@@ -161,8 +161,30 @@ func TestScenarios(t *testing.T) {
 	var token client.Token
 	create(c, "/v1/tokens", client.Token{Name: "app", Role: "service", Account: new(e2e.Account)}, &token)
 	t.Run("the control plane", func(t *testing.T) { administer(c.In(t), drivers) })
+	var nodes []string
+	for _, node := range c.Nodes {
+		nodes = append(nodes, "http://"+node.HTTP)
+	}
+	for i := range scenarios {
+		scenarios[i].Token = cmp.Or(scenarios[i].Token, token.Token)
+	}
+	t.Run("behind HAProxy", func(t *testing.T) {
+		balanced := slices.DeleteFunc(slices.Clone(scenarios), func(s scenario) bool { return !s.runsBehindBalancer() })
+		runScenarios(t, c, drivers, balanced, "balanced-", []string{c.In(t).StartBalancer()})
+	})
+	runScenarios(t, c, drivers, scenarios, "", nodes)
+}
+
+// runsBehindBalancer leaves out the scenarios that stop nodes. A quick run has only those whose callers share requests.
+func (s scenario) runsBehindBalancer() bool {
+	const mostAlone = 4
+	shares := slices.ContainsFunc(s.Steps, func(s step) bool { return s.Workers > mostAlone })
+	return !s.Kill && !s.LoseQuorum && (shares || suite.Full())
+}
+
+// runScenarios runs each scenario with every driver. targets are the URLs of the nodes, or that of their balancer.
+func runScenarios(t *testing.T, c *e2e.Cluster, drivers []driver, scenarios []scenario, teamPrefix string, targets []string) {
 	for i, s := range scenarios {
-		s.Token = cmp.Or(s.Token, token.Token)
 		t.Run(s.Name, func(t *testing.T) {
 			if s.Slow && !suite.Full() {
 				t.Skip("runs with BURSAR_FULL=1")
@@ -172,7 +194,7 @@ func TestScenarios(t *testing.T) {
 				if s.Exit && d.again != nil {
 					d = d.again(t)
 				}
-				runs = append(runs, newRun(c.In(t), s, d, fmt.Sprintf("%s-%d", d.name, i)))
+				runs = append(runs, newRun(c.In(t), s, d, fmt.Sprintf("%s%s-%d", teamPrefix, d.name, i), targets))
 			}
 			switch {
 			case s.Kill:
@@ -215,7 +237,7 @@ type run struct {
 	err       error
 }
 
-func newRun(c *e2e.Cluster, s scenario, d driver, team string) *run {
+func newRun(c *e2e.Cluster, s scenario, d driver, team string, targets []string) *run {
 	r := &run{scenario: s, cluster: c, driver: d, team: team, ids: map[string]bool{}, front: newFront(s.Faults)}
 	const account = "/v1/accounts/" + e2e.Account
 	c.Put(0, account+"/entities", client.Entities{Entities: []client.Entity{{ID: team, Type: "team"}}})
@@ -241,11 +263,11 @@ func newRun(c *e2e.Cluster, s scenario, d driver, team string) *run {
 	for range s.DeadEndpoints {
 		r.endpoints = append(r.endpoints, "http://"+e2e.Loopback(e2e.FreePorts(c.T, 1)))
 	}
-	for _, node := range c.Nodes {
+	for _, target := range targets {
 		if s.Kill || s.Direct {
-			r.endpoints = append(r.endpoints, "http://"+node.HTTP)
+			r.endpoints = append(r.endpoints, target)
 		} else {
-			r.endpoints = append(r.endpoints, r.front.before(c, node))
+			r.endpoints = append(r.endpoints, r.front.before(c, target))
 		}
 	}
 	return r
