@@ -14,7 +14,7 @@ export interface Options {
   token?: string;
   /** In place of `token`, for one that changes. It is asked at the first request, and again after a 401. */
   tokenSource?: TokenSource;
-  /** Allow calls while no node responds. Limits do not hold then. Default: false. */
+  /** Allow calls while no node responds. Limits do not hold then. Its beginning and end are logged. Default: false. */
   failOpen?: boolean;
   /** For a check, or a step of a reservation, with all its tries. Default: 3,000. */
   timeoutMs?: number;
@@ -30,7 +30,7 @@ export interface Options {
   onDecision?: (report: DecisionReport) => unknown;
   /** Gets the failures that have no caller to throw to. Default: console.warn. */
   log?: (message: string) => void;
-  /** Your own HTTP client, for a private CA or a proxy. Default: node:http, or else the global fetch. */
+  /** Your own HTTP client, for a private CA or a proxy. With it, callers share no request. Default: node:http, or else the global fetch. */
   fetch?: typeof fetch;
 }
 
@@ -94,7 +94,7 @@ export class Client {
    */
   async ingest(events: readonly (UsageEvent & { id: string })[]): Promise<IngestResponse> {
     const given = [...events];
-    const response = await ingest(this.#core.nodes, given, this.#ingestTimeoutMs);
+    const response = await ingest(this.#core.nodes, given, { timeoutMs: this.#ingestTimeoutMs, offers: this.#core.offers });
     for (const why of response.rejected) this.#core.options.log(describeRejection(given[why.index]!, why));
     return response;
   }

@@ -1,9 +1,12 @@
+import { backgroundTimer } from "./connections.js";
 import { ProblemError, UnavailableError } from "./errors.js";
 import { setUnfinished } from "./exit.js";
 import { stringifyJSON } from "./json.js";
 import type { Clock } from "./lane.js";
 import { backoff, type Home, type Nodes } from "./nodes.js";
+import { Offers } from "./offers.js";
 import { Recorder, type RecorderOptions } from "./recorder.js";
+import type { ListFormat } from "./sharing.js";
 import type { CheckRequest, Decision, DecisionReport } from "./wire.js";
 
 const checkHeader = "Bursar-Check"; // an id by which a check's reservation can be released if its response is lost
@@ -29,12 +32,28 @@ type WireCheck = CheckRequest & { reserve_ttl_ms?: number; on_expiry?: object };
 
 export const isDecision = (response: Partial<Decision>) => typeof response.allowed === "boolean";
 
+/** checkList is the format in which concurrent checks and reservations share a request. */
+const checkList: ListFormat<Decision> = {
+  path: "/v1/checks",
+  body(items) {
+    const ids = items.some((item) => item.id) ? `"ids":${JSON.stringify(items.map((item) => item.id ?? null))},` : "";
+    return `{"independent":true,${ids}"checks":[${items.map((item) => item.text).join(",")}]}`;
+  },
+  results({ items: decisions }: { items?: (Decision | null)[] }, items) {
+    if (!Array.isArray(decisions) || decisions.length !== items.length) return undefined;
+    return decisions.every((decision) => decision === null || isDecision(decision)) ? decisions : undefined;
+  },
+};
+
 /** What a client shares with its reservations. */
 export class Core {
   readonly recorder: Recorder;
+  readonly offers: Offers;
   readonly #open = new Set<Open>();
   readonly #lostChecks = new Map<string, number>(); // when each one's reservation would expire
   readonly #unpriced = new Set<string | undefined>();
+  readonly #causes = new WeakMap<Decision, UnavailableError>(); // of degraded decisions
+  #unchecked = 0; // calls that were allowed since the last decision of a node
   #loggedUnknownEntity = false;
   #loggedForeignEntity = false;
   #sweepAt = minOpenToSweep;
@@ -46,7 +65,8 @@ export class Core {
     readonly nodes: Nodes,
     readonly options: CoreOptions,
   ) {
-    this.recorder = new Recorder(nodes, options, () => this.#noteWork());
+    this.offers = new Offers(nodes, options.ingestTimeoutMs);
+    this.recorder = new Recorder(nodes, this.offers, options, () => this.#noteWork());
   }
 
   /** Returns what `decide` returns, and tells the hook. */
@@ -62,7 +82,7 @@ export class Core {
       }
     };
     decided.then(
-      (decision) => void tell({ decision }),
+      (decision) => void tell(decision.degraded ? { decision, error: this.#causes.get(decision) } : { decision }),
       (error: unknown) => void tell({ error }),
     );
     return decided;
@@ -73,11 +93,13 @@ export class Core {
     return Math.max(this.options.timeoutMs, request.wait_ms ? 2 * (request.wait_ms + 500) : 0);
   }
 
-  async decide(request: WireCheck, checkID?: string, home?: Home, clock?: Clock) {
+  async decide(request: WireCheck, checkID?: string, home?: Home, clock?: Clock, isRetry = false) {
     const timeoutMs = this.timeoutOf(request);
+    const body = stringifyJSON(request);
     const decision = await this.nodes.post<Decision>({
       path: "/v1/check",
-      body: stringifyJSON(request),
+      body,
+      item: isRetry ? undefined : { format: checkList, text: body, id: checkID },
       headers: checkID ? { [checkHeader]: checkID } : undefined,
       fits: isDecision,
       timeoutMs,
@@ -86,6 +108,11 @@ export class Core {
       once: request.reserve_ttl_ms !== undefined,
       home,
     });
+    if (this.#unchecked > 0) {
+      const unchecked = this.#unchecked;
+      this.#unchecked = 0;
+      this.options.log(`Bursar is available again, so calls are checked. Calls allowed without a check: ${unchecked}`);
+    }
     const unknown = decision.warnings?.find((warning) => warning.code === "entity_unknown");
     if (unknown && !this.#loggedUnknownEntity) {
       this.#loggedUnknownEntity = true;
@@ -118,7 +145,11 @@ export class Core {
   degrade(error: unknown): Decision {
     const isAway = error instanceof UnavailableError && !error.reason;
     if (!(this.options.failOpen && isAway)) throw error;
-    return { allowed: true, code: "unavailable", degraded: true };
+    this.#unchecked++;
+    if (this.#unchecked === 1) this.options.log(`Bursar is unavailable, so calls are allowed without a check: ${error.message}`);
+    const decision: Decision = { allowed: true, code: "unavailable", degraded: true };
+    this.#causes.set(decision, error);
+    return decision;
   }
 
   /** Frees what a check whose response was lost has reserved. Returns false if no node responds. */
@@ -150,8 +181,8 @@ export class Core {
     clearTimeout(this.#retry);
     for (const [id, expires] of this.#lostChecks) {
       if (performance.now() < expires && !(await this.releaseCheck(id))) {
-        this.#retry = setTimeout(() => void this.releaseChecks(), backoff(50, 5000, this.#releaseFailures++));
-        (this.#retry as unknown as { unref?(): void }).unref?.(); // they end with their ttl, so no exit waits for them
+        // They end with their ttl, so no exit waits for them.
+        this.#retry = backgroundTimer(() => void this.releaseChecks(), backoff(50, 5000, this.#releaseFailures++));
         return;
       }
       this.#lostChecks.delete(id);
@@ -195,6 +226,7 @@ export class Core {
       this.#logUnsent("the client is closed");
       this.#lostChecks.clear();
       this.#noteWork();
+      await this.offers.close(deadline - performance.now());
     }
   }
 

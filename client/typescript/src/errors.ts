@@ -1,4 +1,5 @@
 import type { DecisionCode, ErrorCode, Problem } from "./control.js";
+import { chargedAsEstimate } from "./estimate.js";
 import type { Decision, Rejection, UsageEvent } from "./wire.js";
 
 /** The base of the client's errors. Logging one shows no token or key. */
@@ -52,13 +53,17 @@ export class DeniedError extends BursarError {
   }
 }
 
-/** The event that settles a reservation is invalid, and was not recorded. */
+/** The report of a reservation is invalid, and was not recorded. With `charged`, the reserved amount was charged in its place. */
 export class RejectedError extends BursarError {
   override name = "RejectedError";
   readonly code: Rejection["code"];
 
-  constructor(readonly rejection: Rejection) {
-    super(`event ${rejection.id} was rejected: ${rejection.code}: ${rejection.detail}`);
+  constructor(
+    readonly rejection: Rejection,
+    readonly charged = false,
+  ) {
+    const message = `event ${rejection.id} was rejected: ${rejection.code}: ${rejection.detail}`;
+    super(charged ? `${message} ${chargedAsEstimate}` : message);
     this.code = rejection.code;
   }
 }

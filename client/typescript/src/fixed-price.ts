@@ -1,7 +1,7 @@
 // A provider's usage knows nothing of the caller's own metrics. If it replaced all that was reserved, an action with a
 // fixed price would be free. client/testdata/fixed_price.json holds the three clients to the same results.
-import { providerNames, type Fields } from "./usage.js";
-import type { Usage } from "./wire.js";
+import { providerNames } from "./usage.js";
+import type { RawUsage, Usage } from "./wire.js";
 
 // Estimates in a reservation, which a provider's usage replaces even if it leaves them out.
 const measured = new Set([
@@ -21,9 +21,12 @@ export function own(usage: Usage, but: string[] = []): Usage {
 }
 
 /** Returns the amounts that the caller has added to a provider's usage. */
-export function statedIn(fields: Fields, metrics: string[]): Usage {
-  const names = metrics.filter((name) => Number.isInteger(fields[name]) || typeof fields[name] === "bigint");
-  return own(Object.fromEntries(names.map((name) => [name, fields[name]])) as Usage, ["seconds", "cost"]);
+export function statedIn(report: RawUsage, metrics: string[]): Usage {
+  const isInteger = (name: string): boolean => Number.isInteger(report[name]) || typeof report[name] === "bigint";
+  const amounts = Object.fromEntries(metrics.filter(isInteger).map((name) => [name, report[name]])) as Usage;
+  const stated = own(amounts, ["seconds", "cost"]);
+  if (isInteger("usd")) stated.usd = report.usd as Usage[string];
+  return stated;
 }
 
 /** Anthropic's shortest usage has only names that are Bursar's too. */

@@ -1,5 +1,6 @@
 // Node's fetch costs several times what node:http does, so the data plane uses node:http wherever fetch would take the
-// same way. Nothing is imported, so that the package also loads in other runtimes and in bundlers.
+// same way. Nothing is imported from Node, so that the package also loads in other runtimes and in bundlers.
+import { Connections, type HTTPModule } from "./connections.js";
 
 export interface HTTPRequest {
   method: string;
@@ -24,40 +25,34 @@ export interface Exchange {
 /** Sends requests to one endpoint. */
 export type Sender = (path: string, request: HTTPRequest) => Exchange;
 
-interface Emitter {
-  on(event: string, listener: (value: never) => void): void;
-}
-
-interface IncomingMessage extends Emitter {
-  statusCode: number;
-  headers: Record<string, string | undefined>;
-  setEncoding(encoding: string): void;
-}
-
-/** node:http or node:https. */
-interface HTTPModule {
-  Agent: new (options: object) => object;
-  request(options: object): Emitter & { end(body?: string): void; destroy(reason: Error): void };
-}
-
 interface Runtime {
   process?: { getBuiltinModule?(name: string): HTTPModule | undefined };
   navigator?: { userAgent?: string };
   [dispatcherKey]?: Record<symbol, { connect?: unknown } | undefined>;
 }
 
-const idleMs = 30_000; // shorter than a node's, and than a balancer's usual minute
 const dispatcherKey = Symbol.for("undici.globalDispatcher.2");
 const runtime = globalThis as Runtime;
 
-// By module, and shared by all clients. An idle connection keeps no process alive.
-const agents = new Map<HTTPModule, object>();
+// By origin, and shared by all clients.
+const pools = new Map<string, Connections>();
+
+/** WrongFetchError says that the option `fetch` is another kind of HTTP client. It is no reason to fail open. */
+export class WrongFetchError extends TypeError {
+  constructor() {
+    super("fetch: give a function that works like the global fetch, and returns a Response");
+  }
+}
 
 /** Sends with `custom`, or else with the global fetch. */
 export function fetchSender(endpoint: string, custom?: typeof fetch): Sender {
   return (path, request) => {
     const limit = new AbortController();
-    const send = async () => (custom ?? fetch)(endpoint + path, { ...request, redirect: "manual", signal: limit.signal });
+    const send = async () => {
+      const response = await (custom ?? fetch)(endpoint + path, { ...request, redirect: "manual", signal: limit.signal });
+      if (typeof response?.text !== "function" || typeof response.headers?.get !== "function") throw new WrongFetchError();
+      return response;
+    };
     return { response: send(), abort: (reason) => limit.abort(reason) };
   };
 }
@@ -83,34 +78,8 @@ function fetchIsConfigured(): boolean {
 }
 
 function nodeSender(http: HTTPModule, url: URL): Sender {
-  const agent = agents.get(http) ?? new http.Agent({ keepAlive: true, timeout: idleMs });
-  agents.set(http, agent);
-  const host = url.hostname.replace(/^\[|\]$/g, "");
-  const port = url.port;
+  const pool = pools.get(url.origin) ?? new Connections(http, url);
+  pools.set(url.origin, pool);
   const prefix = url.pathname.replace(/\/+$/, "");
-  return (path, { method, headers, body }) => {
-    let abort: Exchange["abort"] = () => {};
-    const response = new Promise<HTTPResponse>((resolve, reject) => {
-      const request = http.request({ agent, host, port, path: prefix + path, method, headers });
-      abort = (reason) => request.destroy(reason);
-      request.on("error", reject);
-      request.on("response", (message: IncomingMessage) => {
-        let text = "";
-        message.setEncoding("utf8");
-        message.on("data", (chunk: string) => (text += chunk));
-        message.on("error", reject);
-        message.on("end", () => resolve(responseOf(message, text)));
-      });
-      request.end(body);
-    });
-    return { response, abort };
-  };
-}
-
-function responseOf(message: IncomingMessage, text: string): HTTPResponse {
-  return {
-    status: message.statusCode,
-    headers: { get: (name) => message.headers[name.toLowerCase()] ?? null },
-    text: () => Promise.resolve(text),
-  };
+  return (path, request) => pool.send(prefix + path, request);
 }

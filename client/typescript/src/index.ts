@@ -4,11 +4,15 @@
 //   core.ts, exit.ts     checks, and what closing or exiting has to finish
 //   reservation.ts       a reservation, from its check to its event
 //   renewal.ts           its renewal while its block runs
-//   usage.ts             the usage objects of the providers' SDKs
+//   usage.ts             what is sent of a library's usage object, which a node reads
+//   estimate.ts          the charge for a report that is rejected
 //   ingest.ts            batches of events, of which a bad one fails alone
 //   recorder.ts          the queue that retries events
+//   offers.ts            a second copy of the events that only one node has
 //   nodes.ts             the choice of a node, and retries
 //   lane.ts              the client's own backlog, and the time limit of a try
+//   sharing.ts           the lists in which concurrent callers share a request
+//   connections.ts       the pool of node:http connections
 //   http.ts, token.ts    node:http or fetch; a token that can be renewed
 //   wire.ts, errors.ts   the data plane's JSON; errors
 //   json.ts              JSON with exact 64-bit integers

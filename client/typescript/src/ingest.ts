@@ -1,19 +1,43 @@
 // The hazard: a node refuses a whole request for one bad event, and a caller that sends it again never gets further.
 import { ProblemError } from "./errors.js";
-import { parseJSON, stringifyJSON } from "./json.js";
-import type { Nodes, Request } from "./nodes.js";
+import { byteLength, parseJSON, stringifyJSON } from "./json.js";
+import { isBlocked, type Nodes, type Request } from "./nodes.js";
+import type { Offers } from "./offers.js";
+import type { Item, ListFormat } from "./sharing.js";
 import type { ErrorCode, IngestResponse, Rejection, UsageEvent } from "./wire.js";
 
 // The API's limits, less the commas and brackets.
-const maxBatchEvents = 1000;
-const maxBatchBytes = 2 ** 20 - 1024;
+export const maxBatchEvents = 1000;
+export const maxBatchBytes = 2 ** 20 - 1024;
 
 // A refused token is not among these: it is not the events' fault.
 const refusesBody: ErrorCode[] = ["invalid_request", "too_large", "http_413", "conflict"];
 
-const encoder = new TextEncoder();
+export type Sending = Pick<Request<unknown>, "timeoutMs" | "clock" | "signal" | "home"> & {
+  offers: Offers;
+  /** With this, a batch of one event may share its request with other callers. */
+  item?: Item<IngestResponse>;
+};
 
-export type Sending = Pick<Request<unknown>, "timeoutMs" | "clock" | "signal" | "home">;
+/** settlementList is the format in which concurrent settlements share a request. */
+export const settlementList: ListFormat<IngestResponse> = {
+  path: "/v1/ingest",
+  body: (items) => bodyOf(items.map((item) => item.text)),
+  results(response: Partial<IngestResponse>, items) {
+    if (!answersAll(response, items.length)) return undefined;
+    // The response does not say which events were duplicates, and a settlement does not ask.
+    const accepted: IngestResponse = { accepted: 1, duplicates: 0, rejected: [], durability: response.durability ?? "quorum" };
+    const results = items.map(() => accepted);
+    for (const why of response.rejected ?? []) results[why.index] = { ...accepted, accepted: 0, rejected: [{ ...why, index: 0 }] };
+    return results;
+  },
+};
+
+export const bodyOf = (events: string[]): string => `{"events":[${events.join(",")}]}`;
+
+function answersAll(response: Partial<IngestResponse>, events: number): boolean {
+  return (response.accepted ?? 0) + (response.duplicates ?? 0) + (response.rejected?.length ?? 0) === events;
+}
 
 export interface Encoded {
   text: string;
@@ -23,7 +47,7 @@ export interface Encoded {
 export const decode = (event: string) => parseJSON(event) as UsageEvent;
 
 export function measure(text: string): Encoded {
-  const bytes = /[^ -~]/.test(text) ? encoder.encode(text).length : text.length;
+  const bytes = byteLength(text);
   if (bytes > maxBatchBytes) throw new EventTooLarge(`the event has ${bytes} bytes, and the limit is ${maxBatchBytes}`);
   return { text, bytes };
 }
@@ -31,13 +55,13 @@ export function measure(text: string): Encoded {
 class EventTooLarge extends RangeError {}
 
 /** Returns the events from `start` on that fit into one request. */
-export function nextBatch<T extends Encoded>(events: readonly T[], start = 0): T[] {
+export function nextBatch<T extends Encoded>(events: readonly T[], start: number, maxEvents: number): T[] {
   let size = 0;
-  return events.slice(start, start + maxBatchEvents).filter((event) => (size += event.bytes) <= maxBatchBytes);
+  return events.slice(start, start + maxEvents).filter((event) => (size += event.bytes) <= maxBatchBytes);
 }
 
 /** Sends any number of events in batches, one after another. An event that cannot be sent is rejected alone. */
-export async function ingest(nodes: Nodes, events: readonly UsageEvent[], timeoutMs: number): Promise<IngestResponse> {
+export async function ingest(nodes: Nodes, events: readonly UsageEvent[], sending: Sending): Promise<IngestResponse> {
   const total = emptyResponse();
   const good: (Encoded & { index: number })[] = [];
   for (const [index, event] of events.entries()) {
@@ -54,10 +78,17 @@ export async function ingest(nodes: Nodes, events: readonly UsageEvent[], timeou
       total.rejected.push({ index, id: event.id, code, detail: String(error) });
     }
   }
+  let maxEvents = maxBatchEvents;
   for (let start = 0; start < good.length; ) {
-    const batch = nextBatch(good, start);
-    const response = await deliver(nodes, batch.map((event) => event.text), { timeoutMs });
-    merge(total, response, (index) => batch[index]!.index);
+    const batch = nextBatch(good, start, maxEvents);
+    try {
+      const response = await deliver(nodes, batch.map((event) => event.text), sending);
+      merge(total, response, (index) => batch[index]!.index);
+    } catch (error) {
+      if (!isBlocked(error) || batch.length === 1) throw error;
+      maxEvents = batch.length >> 1;
+      continue;
+    }
     start += batch.length;
   }
   total.rejected.sort((a, b) => a.index - b.index);
@@ -68,12 +99,18 @@ export async function ingest(nodes: Nodes, events: readonly UsageEvent[], timeou
 export async function deliver(nodes: Nodes, events: string[], sending: Sending): Promise<IngestResponse> {
   const total = emptyResponse();
   try {
+    let holder = "";
     const response = await nodes.post<IngestResponse>({
       path: "/v1/ingest",
-      body: `{"events":[${events.join(",")}]}`,
-      fits: (r) => (r.accepted ?? 0) + (r.duplicates ?? 0) + (r.rejected?.length ?? 0) === events.length,
+      body: bodyOf(events),
+      fits: (r) => answersAll(r, events.length),
+      answered: (url) => (holder = url),
       ...sending,
     });
+    if (response.durability === "node") {
+      const rejected = new Set(response.rejected?.map((why) => why.index));
+      sending.offers.add(events.filter((_, index) => !rejected.has(index)), holder);
+    }
     return merge(total, response, (index) => index);
   } catch (error) {
     if (!isEventsFault(error)) throw error;

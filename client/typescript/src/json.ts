@@ -2,6 +2,13 @@
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
+const encoder = new TextEncoder();
+
+/** Returns the length of a text in UTF-8. */
+export function byteLength(text: string): number {
+  return /[^ -~]/.test(text) ? encoder.encode(text).length : text.length;
+}
+
 /** JSON.parse, with integers beyond Number.MAX_SAFE_INTEGER as bigint. */
 export function parseJSON(text: string): unknown {
   if (!/\d{16}/.test(text)) return JSON.parse(text);

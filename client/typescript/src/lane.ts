@@ -15,11 +15,25 @@ export class Lane {
   answers = 0;
   readonly #waiting = new Set<() => void>();
   readonly #order = this.#waiting.values(); // a new iterator would pass over all that have left
+  readonly #left: () => void;
   #inFlight = 0;
+
+  /** `left` is called whenever a request that was under way has ended. */
+  constructor(left: () => void) {
+    this.#left = left;
+  }
+
+  get inFlight(): number {
+    return this.#inFlight;
+  }
+
+  get isFull(): boolean {
+    return this.#inFlight >= maxInFlight;
+  }
 
   /** Calls `start` now, or when a request leaves. */
   enter(start: () => void): void {
-    if (this.#inFlight >= maxInFlight) return void this.#waiting.add(start);
+    if (this.isFull) return void this.#waiting.add(start);
     this.#inFlight++;
     start();
   }
@@ -28,10 +42,12 @@ export class Lane {
   leave(start: () => void): void {
     if (this.#waiting.delete(start)) return;
     this.#inFlight--;
-    if (this.#waiting.size === 0) return;
-    const next = this.#order.next().value!;
-    this.#waiting.delete(next);
-    this.enter(next);
+    if (this.#waiting.size > 0) {
+      const next = this.#order.next().value!;
+      this.#waiting.delete(next);
+      this.enter(next);
+    }
+    this.#left();
   }
 }
 

@@ -1,6 +1,9 @@
 import { RecorderFullError, UnsentError } from "./errors.js";
-import { decode, deliver, measure, nextBatch, type Encoded } from "./ingest.js";
-import { backoff, isRefusedToken, sleep, type Nodes } from "./nodes.js";
+import { chargedAsEstimate, needsEstimate } from "./estimate.js";
+import { decode, deliver, maxBatchEvents, measure, nextBatch, type Encoded } from "./ingest.js";
+import { byteLength } from "./json.js";
+import { backoff, isBlocked, isRefusedToken, sleep, type Nodes } from "./nodes.js";
+import type { Offers } from "./offers.js";
 import { askEveryMs } from "./token.js";
 import type { Rejection, UsageEvent } from "./wire.js";
 
@@ -38,32 +41,48 @@ export function describeRejection(event: UsageEvent, why: Rejection): string {
   return `event ${why.id} was rejected: ${why.code}: ${why.detail} (${whose(event)})`;
 }
 
+interface Queued extends Encoded {
+  /** Counts up in the order in which the recorder has taken the events. */
+  number: number;
+  isCommit: boolean;
+  /** The event that is sent in place of a rejected settlement. */
+  estimate?: string;
+}
+
 /**
- * Invariant: an event that `add` has taken stays in the queue, with the same text, until Bursar has acknowledged or
- * rejected it. Only one sender runs at a time, so the batch that it sends is always the head of the queue.
+ * Invariant: an event that `add` has taken stays in the queue or among the blocked events, with the same text, until
+ * Bursar has acknowledged or rejected it. Only one sender runs at a time, so the batch that it sends is always the head
+ * of one of these lists.
  */
 export class Recorder {
   readonly #nodes: Nodes;
+  readonly #offers: Offers;
   readonly #options: RecorderOptions;
-  readonly #queue: (Encoded & { isCommit: boolean })[] = [];
+  readonly #queue: Queued[] = [];
+  /** Events that a firewall has refused alone. They are retried in turn, so that later events pass them. */
+  readonly #blocked: Queued[] = [];
   readonly #closed = new AbortController();
   readonly #changed: () => void;
   #bytes = 0;
-  #resolved = 0;
+  #taken = 0;
+  #batchEvents = maxBatchEvents; // halved when a firewall refuses a batch, and doubled when a batch passes
+  #blockedRetries = 0; // that have failed in a row
+  #retryBlockedAt = 0;
   #commits = 0;
   #sending = false;
   #failure: unknown; // of the latest try
   #refusals = 0; // tries whose token was refused
 
   /** `changed` is called when the queue has grown or shrunk. */
-  constructor(nodes: Nodes, options: RecorderOptions, changed: () => void) {
+  constructor(nodes: Nodes, offers: Offers, options: RecorderOptions, changed: () => void) {
+    this.#offers = offers;
     this.#nodes = nodes;
     this.#options = options;
     this.#changed = changed;
   }
 
   get queued(): number {
-    return this.#queue.length;
+    return this.#queue.length + this.#blocked.length;
   }
 
   get queuedCommits(): number {
@@ -73,7 +92,7 @@ export class Recorder {
   /** Counts the queued events by whose they are. */
   queuedByCaller(): Map<string, number> {
     const counts = new Map<string, number>();
-    for (const event of this.#queue) {
+    for (const event of this.#all()) {
       const caller = whose(decode(event.text));
       counts.set(caller, (counts.get(caller) ?? 0) + 1);
     }
@@ -85,14 +104,14 @@ export class Recorder {
   }
 
   /** `room` is above 1 for an event that ends a reservation. */
-  add(text: string, room = 1): void {
+  add(text: string, room = 1, estimate?: string): void {
     const { bytes } = measure(text);
     if (this.#closed.signal.aborted) throw new UnsentError([decode(text)]);
-    if (this.#queue.length >= room * this.#options.maxEvents || this.#bytes + bytes > room * this.#options.maxBytes) {
+    if (this.queued >= room * this.#options.maxEvents || this.#bytes + bytes > room * this.#options.maxBytes) {
       throw new RecorderFullError(decode(text));
     }
     const isCommit = room > 1;
-    this.#queue.push({ text, bytes, isCommit });
+    this.#queue.push({ text, bytes, number: this.#taken++, isCommit, estimate });
     this.#commits += Number(isCommit);
     this.#bytes += bytes;
     this.#changed();
@@ -107,38 +126,54 @@ export class Recorder {
     if (this.#closed.signal.aborted) return;
     const deadline = performance.now() + timeoutMs;
     const maxRefusals = this.#refusals + maxRefusalsAtClose;
-    while (this.#queue.length > 0 && (await this.#flushed(deadline - performance.now(), maxRefusals))) {
+    while (this.queued > 0 && (await this.#flushed(deadline - performance.now(), maxRefusals))) {
       // More events may have come during the flush.
     }
     this.#closed.abort();
-    if (this.#queue.length > 0) throw this.#unsent();
+    if (this.queued > 0) throw this.#unsent();
   }
 
   async #flushed(timeoutMs: number, maxRefusals = Infinity): Promise<boolean> {
-    const target = this.#resolved + this.#queue.length;
+    const target = this.#taken;
+    const isAwaited = (event?: Queued): boolean => event !== undefined && event.number < target;
     const deadline = performance.now() + timeoutMs;
-    while (this.#resolved < target) {
+    while (isAwaited(this.#queue[0]) || this.#blocked.some(isAwaited)) {
       if (this.#closed.signal.aborted || performance.now() >= deadline || this.#refusals >= maxRefusals) return false;
       await sleep(flushPollMs);
     }
     return true;
   }
 
+  #all(): Queued[] {
+    return [...this.#blocked, ...this.#queue];
+  }
+
   #unsent(): UnsentError {
-    return new UnsentError(this.#queue.map((event) => decode(event.text)), this.#failure);
+    return new UnsentError(this.#all().map((event) => decode(event.text)), this.#failure);
   }
 
   async #drain(): Promise<void> {
     const { signal } = this.#closed;
     this.#sending = true;
     await sleep(lingerMs, signal);
-    for (let failures = 0; this.#queue.length > 0 && !signal.aborted; ) {
-      const batch = nextBatch(this.#queue).map((event) => event.text);
+    for (let failures = 0; this.queued > 0 && !signal.aborted; ) {
+      const retriesBlocked = this.#blocked.length > 0 && performance.now() >= this.#retryBlockedAt;
+      const source = retriesBlocked ? this.#blocked : this.#queue;
+      const batch = nextBatch(source, 0, retriesBlocked ? 1 : this.#batchEvents);
+      if (batch.length === 0) {
+        await sleep(lingerMs, signal);
+        continue;
+      }
       try {
-        const { rejected } = await deliver(this.#nodes, batch, { timeoutMs: this.#options.ingestTimeoutMs, signal });
-        for (const why of rejected) void this.#reject(batch, why);
+        const sending = { timeoutMs: this.#options.ingestTimeoutMs, signal, offers: this.#offers };
+        const { rejected } = await deliver(this.#nodes, batch.map((event) => event.text), sending);
+        this.#resolve(source, batch.length, rejected);
       } catch (error) {
         this.#failure = error;
+        if (isBlocked(error)) {
+          await this.#passFirewall(source, batch.length, error);
+          continue;
+        }
         this.#refusals += Number(isRefusedToken(error));
         if (failures === 0 && !signal.aborted) {
           this.#options.log(`${batch.length} events could not be sent, and will be retried: ${String(error)}`);
@@ -148,20 +183,51 @@ export class Recorder {
         continue;
       }
       failures = 0;
-      this.#failure = undefined;
-      for (const event of this.#queue.splice(0, batch.length)) {
-        this.#bytes -= event.bytes;
-        this.#commits -= Number(event.isCommit);
-      }
-      this.#resolved += batch.length;
-      this.#changed();
+      if (retriesBlocked) this.#blockedRetries = 0;
+      else this.#batchEvents = Math.min(maxBatchEvents, 2 * this.#batchEvents);
+      if (this.#blocked.length === 0) this.#failure = undefined;
     }
     this.#sending = false;
   }
 
-  async #reject(batch: string[], why: Rejection): Promise<void> {
+  /** Halves the batches after a firewall's refusal, or puts an event that was refused alone behind the other blocked events. */
+  async #passFirewall(source: Queued[], count: number, refusal: unknown): Promise<void> {
+    if (count > 1) {
+      this.#batchEvents = count >> 1;
+      return;
+    }
+    const event = source.shift()!;
+    const isFirst = source === this.#queue && this.#blocked.length === 0;
+    if (isFirst) this.#options.log(`event ${decode(event.text).id} was refused before it reached Bursar, and will be retried: ${String(refusal)}`);
+    if (isFirst || source === this.#blocked) this.#retryBlockedAt = performance.now() + backoff(50, 5000, this.#blockedRetries++);
+    this.#blocked.push(event);
+    await sleep(lingerMs, this.#closed.signal); // the firewall may refuse everything
+  }
+
+  /** Takes a delivered batch from the head of `source`, and puts the estimates of its rejected settlements in its place. */
+  #resolve(source: Queued[], count: number, rejected: Rejection[]): void {
+    const batch = source.slice(0, count);
+    const estimates: Queued[] = [];
+    for (const why of rejected.toSorted((a, b) => a.index - b.index)) {
+      const { text, number, estimate } = batch[why.index]!;
+      const isEstimated = estimate !== undefined && needsEstimate(why);
+      if (isEstimated) estimates.push({ text: estimate, bytes: byteLength(estimate), number, isCommit: true });
+      void this.#reject(text, isEstimated ? { ...why, detail: `${why.detail} ${chargedAsEstimate}` } : why);
+    }
+    for (const event of source.splice(0, count, ...estimates)) {
+      this.#bytes -= event.bytes;
+      this.#commits -= Number(event.isCommit);
+    }
+    for (const estimate of estimates) {
+      this.#bytes += estimate.bytes;
+      this.#commits++;
+    }
+    this.#changed();
+  }
+
+  async #reject(event: string, why: Rejection): Promise<void> {
     try {
-      await this.#options.onRejected(decode(batch[why.index]!), why);
+      await this.#options.onRejected(decode(event), why);
     } catch (error) {
       this.#options.log(`onRejected failed for event ${why.id}: ${String(error)}`);
     }

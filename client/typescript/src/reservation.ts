@@ -1,14 +1,15 @@
 import { isDecision, type Core, type Open } from "./core.js";
 import { BursarError, DeniedError, ProblemError, RejectedError, UnavailableError } from "./errors.js";
+import { needsEstimate } from "./estimate.js";
 import { covered, mayBeAnthropics, own, statedIn } from "./fixed-price.js";
-import { decode, deliver } from "./ingest.js";
+import { decode, deliver, measure, settlementList } from "./ingest.js";
 import { stringifyJSON } from "./json.js";
 import type { Clock } from "./lane.js";
 import { isRefusedToken, type Home } from "./nodes.js";
 import { describeRejection, newEventID, settlementRoom, whose } from "./recorder.js";
 import { Renewal } from "./renewal.js";
-import { fieldsOf, read, type Fields } from "./usage.js";
-import type { Caller, CheckRequest, Decision, EventDetails, Part, Pricing, ProviderUsage, Usage, UsageEvent } from "./wire.js";
+import { isInBursarsNames, isObject, merged, numbersAndLabels, usageIn } from "./usage.js";
+import type { Caller, CheckRequest, Decision, EventDetails, Part, Pricing, ProviderUsage, RawUsage, Rejection, Usage, UsageEvent } from "./wire.js";
 
 declare global {
   // So that projects compile whose `lib` lacks esnext.disposable.
@@ -39,6 +40,7 @@ export interface ReportDetails extends EventDetails {
 /** A report, without the amounts that are stated beside it. */
 interface Reading {
   usage: Usage;
+  rawUsage?: RawUsage;
   details: EventDetails;
 }
 
@@ -54,7 +56,8 @@ export let inBlock: <T>(reservation: Reservation, call: (reservation: Reservatio
 /** Copies the named fields that are set. */
 function pick<T extends object, K extends keyof T>(source: T, names = Object.keys(source) as readonly PropertyKey[] as readonly K[]) {
   const set = names.filter((name) => source[name] !== undefined);
-  return structuredClone(Object.fromEntries(set.map((name) => [name, source[name]]))) as Pick<T, K>;
+  const copyOf = (value: unknown): unknown => (typeof value === "string" ? value : structuredClone(value));
+  return Object.fromEntries(set.map((name) => [name, copyOf(source[name])])) as Pick<T, K>;
 }
 
 /** Returns a + sign × b for each capability, without the amounts that are not above 0. */
@@ -64,15 +67,20 @@ function sum(a: Usage, b: Usage, sign: bigint): Usage {
 }
 
 /** The amounts of a report. */
-interface Reported {
-  usage: Usage;
-  parts: number;
-}
+type Reported = Pick<UsageEvent, "usage" | "raw_usage" | "parts">;
+
+const nothingCharged: Reported = { usage: {} };
 
 /** Returns an event for what is not charged yet, or nothing if all is. */
 function remainder(event: UsageEvent, charged: Reported): string | undefined {
+  if (event.raw_usage || charged.raw_usage) {
+    // Only the node can read such a report, so the node subtracts.
+    const { usage, raw_usage, parts } = event;
+    if (stringifyJSON({ usage, raw_usage, parts }) === stringifyJSON(charged)) return undefined;
+    return stringifyJSON({ ...event, already_charged: charged === nothingCharged ? undefined : charged });
+  }
   const usage = sum(event.usage, charged.usage, -1n);
-  const parts = event.parts?.slice(charged.parts) ?? [];
+  const parts = event.parts?.slice(charged.parts?.length ?? 0) ?? [];
   if (Object.keys(usage).length + parts.length === 0) return undefined;
   const rest = covered({ requests: 0, ...usage }, event.usage);
   return stringifyJSON({ ...event, usage: rest, parts: parts.length > 0 ? parts : undefined });
@@ -99,7 +107,7 @@ export async function reserve(core: Core, request: CheckRequest, options: Reserv
     const checkID = `chk_${newEventID()}`;
     try {
       const on_expiry = chargeOnExpiry ? { event_id: eventID } : undefined;
-      return await core.decide({ ...request, reserve_ttl_ms: Math.round(ttlMs), on_expiry }, checkID, home, clock);
+      return await core.decide({ ...request, reserve_ttl_ms: Math.round(ttlMs), on_expiry }, checkID, home, clock, lost);
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
       if (error.outcomeUnknown && chargeOnExpiry) voidEvent(core, request, eventID);
@@ -137,12 +145,13 @@ export class Reservation {
   #pricing: Pricing;
   #reserved: Usage;
   #expires: number;
-  #providerFields: Fields = {};
+  #rawUsage: RawUsage = {}; // the merged reports of a library
   #reading?: Reading; // of the last report
   #stated: Usage = {}; // by the caller, beside the usage
   #event?: string;
+  #unencodable?: Rejection; // why the last report cannot be sent; the event is then the estimate
   #reported?: Reported;
-  #priced?: Pricing & Pick<UsageEvent, "usage" | "parts">; // what decides the cost of the last report
+  #priced?: Pricing & Reported; // what decides the cost of the last report
   #charged?: Reported; // when the client ended the reservation early
   #earlyEvents = 0;
   #detached = false;
@@ -216,14 +225,31 @@ export class Reservation {
   /**
    * Notes the call's total usage so far, without I/O. The last report is charged when the reservation ends.
    *
-   * `usage` is in Bursar's names, or as the OpenAI, Anthropic or Google SDK returns it. Null or undefined says that the
-   * provider has responded without usage: unless another report has some, the reserved amount is charged.
+   * `usage` is in Bursar's names, or as a provider's SDK, LangChain or the AI SDK returns it. Null or undefined says that
+   * the provider has responded without usage: unless another report has some, the reserved amount is charged.
+   * It is also charged for a report that is rejected, and then the end of the reservation throws RejectedError.
    * Beside a provider's usage, your own metrics keep their reserved amounts, unless they follow cost.
    */
-  report(usage: Usage | ProviderUsage | null | undefined, { fixed, ...given }: ReportDetails = {}): void {
+  report(usage: Usage | ProviderUsage | null | undefined, details: ReportDetails = {}): void {
     if (this.#ended) throw new BursarError("the reservation has ended; record further usage as an event of its own");
-    if (!usage && this.#reported && !fixed) return;
-    if (usage) this.#reading = this.#read(usage, pick(given), fixed);
+    const found = usageIn(usage) ?? undefined;
+    if (found === undefined && this.#reported && !details.fixed) return;
+    try {
+      this.#note(found, details);
+      this.#unencodable = undefined;
+    } catch (error) {
+      const rejection: Rejection = { index: 0, id: this.eventID, code: "invalid_request", detail: String(error) };
+      if (this.#charged) throw new RejectedError(rejection);
+      this.#unencodable = rejection;
+      this.#event = this.#estimate();
+      this.#noteCharge(this.#estimatedEvent());
+    }
+    if (!this.#detached) this.#core.track(this.#open);
+  }
+
+  /** Makes the event of a report. It throws if the event cannot be encoded. */
+  #note(usage: unknown, { fixed, ...given }: ReportDetails): void {
+    if (usage !== undefined) this.#reading = this.#read(usage, pick(given), fixed);
     this.#reading ??= { usage: this.#reserved, details: { basis: "held", parts: this.#reservedParts, ...pick(given) } };
     Object.assign(this.#stated, pick(fixed ?? {}));
     const amounts = { ...this.#reading.usage, ...this.#stated };
@@ -232,32 +258,52 @@ export class Reservation {
     // The other conditions belong to the reserved model.
     const sameModel = (details.model ?? this.#pricing.model) === this.#pricing.model;
     const pricing = sameModel ? this.#pricing : pick(this.#pricing, ["service_tier"]);
-    const event = { ...this.#caller, ...pricing, at: this.#granted, ...details, usage: amounts };
+    const event = { ...this.#caller, ...pricing, at: this.#granted, ...details, usage: amounts, raw_usage: this.#reading.rawUsage };
     this.#event = this.#charged
       ? remainder({ ...event, id: `${this.eventID}-${this.#earlyEvents}` }, this.#charged)
       : stringifyJSON({ ...event, id: this.eventID, reservation: this.#id || undefined });
-    this.#reported = { usage: amounts, parts: details.parts?.length ?? 0 };
-    this.#priced = pick(event, [...pricingFields, "usage", "parts"]);
-    if (!this.#detached) this.#core.track(this.#open);
+    if (this.#event !== undefined) measure(this.#event);
+    this.#noteCharge(event);
   }
 
-  #read(usage: Usage | ProviderUsage, details: EventDetails, fixed?: Usage): Reading {
+  #noteCharge(event: UsageEvent): void {
+    this.#reported = { usage: event.usage, raw_usage: event.raw_usage, parts: event.parts };
+    this.#priced = { ...pick(event, pricingFields), ...this.#reported };
+  }
+
+  /** Returns the event that charges the reserved amount. It has nothing of a report, because any part may be the invalid one. */
+  #estimatedEvent(): UsageEvent {
+    const usage = Object.keys(this.#reserved).length > 0 ? this.#reserved : { requests: 1 };
+    const ids = { id: this.eventID, reservation: this.#id || undefined };
+    return { ...this.#caller, ...this.#pricing, at: this.#granted, basis: "held", parts: this.#reservedParts, usage, ...ids };
+  }
+
+  #estimate(): string {
+    return stringifyJSON(this.#estimatedEvent());
+  }
+
+  #read(usage: unknown, details: EventDetails, fixed?: Usage): Reading {
     const derived = Object.keys(this.decision.derived ?? {});
-    const fields = fieldsOf(usage, this.#reserved, this.#providerFields, this.#stated);
-    let reading: Reading = { usage: { ...(usage as Usage) }, details };
-    if (fields) {
-      const stated = statedIn(fields, [...Object.keys(this.#reserved), ...derived]);
+    const reading: Reading = { usage: {}, details };
+    if (isInBursarsNames(usage, this.#reserved, this.#rawUsage, this.#stated)) {
+      reading.usage = { ...usage };
+      if (!mayBeAnthropics(usage)) {
+        this.#stated = {}; // a report in Bursar's names is complete
+        return reading;
+      }
+    } else {
+      const report = isObject(usage) ? usage : {};
+      const stated = statedIn(report, [...Object.keys(this.#reserved), ...derived]);
       Object.assign(this.#stated, stated);
-      this.#providerFields = Object.fromEntries(Object.entries(fields).filter(([path]) => !(path in stated)));
-      reading = read(this.#providerFields);
-    } else if (!mayBeAnthropics(reading.usage)) {
-      this.#stated = {}; // a report in Bursar's names is complete
-      return reading;
+      const rawUsage = numbersAndLabels(report);
+      for (const name of Object.keys(stated)) delete rawUsage[name];
+      this.#rawUsage = merged(this.#rawUsage, rawUsage);
+      reading.rawUsage = this.#rawUsage;
     }
     // A metric that follows cost is left to the node, unless the call has no cost to follow.
     const hasCost = Boolean(details.model ?? this.#pricing.model) || "usd" in { ...reading.usage, ...this.#stated, ...fixed };
     const kept = own(this.#reserved, hasCost ? derived : []);
-    return { usage: { ...reading.usage, ...kept }, details: { ...reading.details, ...details } };
+    return { ...reading, usage: { ...reading.usage, ...kept } };
   }
 
   /** Keeps the reservation when the client closes or the process exits, for another process to settle by id. */
@@ -306,13 +352,19 @@ export class Reservation {
     const priced = this.#priced;
     if (priced?.usage.usd !== undefined) return priced.usage.usd;
     if (!priced?.model && !priced?.parts?.length) return undefined;
-    const quote = await this.#core.nodes.post<{ usd: number | bigint; priced: boolean }>({
-      path: "/v1/quote",
-      body: stringifyJSON(priced),
-      fits: (response) => "usd" in response,
-      timeoutMs: this.#core.options.timeoutMs,
-    });
-    return quote.priced ? quote.usd : undefined;
+    try {
+      const quote = await this.#core.nodes.post<{ usd: number | bigint; priced: boolean }>({
+        path: "/v1/quote",
+        body: stringifyJSON(priced),
+        fits: (response) => "usd" in response,
+        timeoutMs: this.#core.options.timeoutMs,
+      });
+      return quote.priced ? quote.usd : undefined;
+    } catch (error) {
+      const isUnreadable = error instanceof ProblemError && error.problem.errors?.some(({ field }) => field === "raw_usage");
+      if (isUnreadable) return undefined;
+      throw error;
+    }
   }
 
   /** Settles what was reported, or releases the reservation if nothing was. Later calls only wait for the first. */
@@ -345,13 +397,16 @@ export class Reservation {
       this.#core.options.log(`reservation ${this.#id} is not released, because its id was read: close or detach it`);
       return true;
     }
+    const estimate = event === undefined ? undefined : this.#estimateFor(event);
+    if (this.#unencodable) this.#core.options.log(new RejectedError(this.#unencodable, true).message);
+    this.#unencodable = undefined;
     this.#event = undefined;
-    this.#charged = this.#reported ?? { usage: {}, parts: 0 };
+    this.#charged = this.#reported ?? nothingCharged;
     this.#earlyEvents++;
     if (unused && release) return this.#release();
     if (unused && this.#id) voidEvent(this.#core, this.#caller, this.eventID, this.#id);
     try {
-      if (event !== undefined) this.#queue(event, Infinity);
+      if (event !== undefined) this.#queue(event, estimate, Infinity);
     } catch {
       // It is logged.
     }
@@ -366,9 +421,15 @@ export class Reservation {
     else if (expiredMs > forgottenMs) void this.#endEarly(false);
   }
 
-  #queue(event: string, room = settlementRoom): void {
+  /** Returns the estimate that is sent if `event` is rejected. A remainder has none, and neither has the estimate itself. */
+  #estimateFor(event: string): string | undefined {
+    const estimate = this.#charged ? undefined : this.#estimate();
+    return estimate === event ? undefined : estimate;
+  }
+
+  #queue(event: string, estimate: string | undefined, room = settlementRoom): void {
     try {
-      this.#core.recorder.add(event, room);
+      this.#core.recorder.add(event, room, estimate);
     } catch (error) {
       this.#core.options.log(`the usage of event ${this.eventID} is not recorded: ${String(error)} (${whose(decode(event))})`);
       throw error;
@@ -390,19 +451,37 @@ export class Reservation {
   }
 
   async #settle(event: string): Promise<void> {
-    const { nodes, recorder, options } = this.#core;
-    if (this.decision.degraded && !recorder.closed) return this.#queue(event);
+    const { options } = this.#core;
     const clock: Clock = { spentMs: 0 };
-    const sending = { timeoutMs: options.timeoutMs, clock, home: this.#home };
-    const response = await deliver(nodes, [event], sending).catch((error: unknown) => {
-      this.#queue(event);
-      if (!(error instanceof UnavailableError)) throw error;
-    });
-    const rejection = response?.rejected[0];
+    const rejection = this.#unencodable ?? (await this.#deliver(event, clock, true));
     if (!rejection) return;
     options.log(describeRejection(decode(event), rejection));
-    if (!this.#options.chargeOnExpiry && !this.#charged) await this.#release(clock); // otherwise the reserved amount stands in
-    throw new RejectedError(rejection);
+    let charged = false;
+    if (!this.#charged && needsEstimate(rejection)) {
+      charged = (await this.#deliver(this.#estimate(), clock, false)) === undefined;
+      if (charged) this.#noteCharge(this.#estimatedEvent());
+    }
+    // With chargeOnExpiry, the expiry charges the reserved amount.
+    const needsRelease = !charged && !this.#charged && !this.#options.chargeOnExpiry;
+    if (needsRelease) await this.#release(clock);
+    const isTooLarge = rejection.code === "too_large" || rejection.code === "http_413";
+    throw new RejectedError(isTooLarge ? { ...rejection, code: "invalid_request" } : rejection, charged);
+  }
+
+  /** Sends an event, and returns its rejection if there is one. The recorder takes over an event that no node confirms. */
+  async #deliver(event: string, clock: Clock, mayShare: boolean): Promise<Rejection | undefined> {
+    const { nodes, offers, recorder, options } = this.#core;
+    if (this.decision.degraded && !recorder.closed) return void this.#queue(event, this.#estimateFor(event));
+    // An id begins with its origin. A list of one origin is forwarded to that node as a whole, or not at all.
+    const item = mayShare ? { format: settlementList, text: event, origin: this.#id.slice(0, "rsv_0000".length) } : undefined;
+    try {
+      const response = await deliver(nodes, [event], { timeoutMs: options.timeoutMs, clock, home: this.#home, offers, item });
+      return response.rejected[0];
+    } catch (error) {
+      this.#queue(event, this.#estimateFor(event));
+      if (!(error instanceof UnavailableError)) throw error;
+      return undefined;
+    }
   }
 
   /** Returns false if no node responds. */

@@ -5,12 +5,20 @@ export type { DecisionCode, ErrorCode, Integer, RejectionCode, WarningCode };
 /** An amount per capability, in its smallest unit: $1.50 is 1_500_000_000. */
 export type Usage = Record<string, Integer>;
 
-/** The usage of a response from the OpenAI, Anthropic or Google SDK. */
+/** Count is an amount that a library may leave out. */
+type Count = number | null | undefined;
+
+/** The usage of a response, as a provider's SDK, LangChain or the AI SDK returns it. A node reads it. */
 export type ProviderUsage =
-  | { prompt_tokens: number }
-  | { input_tokens?: number | null; output_tokens: number }
-  | { seconds: number }
-  | { promptTokenCount?: number; totalTokenCount?: number };
+  | { prompt_tokens?: Count; completion_tokens?: Count; total_tokens?: Count }
+  | { input_tokens?: Count; output_tokens?: Count }
+  | { inputTokens?: Count; outputTokens?: Count; totalTokens?: Count }
+  | { promptTokens?: Count; completionTokens?: Count }
+  | { promptTokenCount?: Count; totalTokenCount?: Count }
+  | { seconds: number };
+
+/** RawUsage is a library's usage object in its own names, with only numbers and labels. */
+export type RawUsage = Record<string, unknown>;
 
 /** What selects a price. */
 export interface Pricing {
@@ -66,6 +74,7 @@ export interface DecisionReport {
   operation: "check" | "reserve";
   request: CheckRequest;
   decision?: Decision;
+  /** Beside a degraded decision, this is why the client has failed open. */
   error?: unknown;
   /** As the caller has waited, with all tries. */
   durationMs: number;
@@ -88,6 +97,10 @@ export interface UsageEvent extends EventDetails {
   id?: string;
   usage: Usage;
   reservation?: string;
+  /** The node charges what it reads in this object. An amount in `usage` is added, and wins over one of the same name. */
+  raw_usage?: RawUsage;
+  /** An earlier report of the same call, which the node subtracts. */
+  already_charged?: { usage?: Usage; raw_usage?: RawUsage; parts?: Part[] };
 }
 
 /** Why an event was not recorded. Sending it again has the same result. */

@@ -1,14 +1,13 @@
 // What the scenarios in cmd/bursar/e2e/clients cannot stage with a real cluster.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { URL } from "node:url";
 import { inspect } from "node:util";
 
-import { BursarError, parseJSON, RejectedError, stringifyJSON, UnavailableError, UnsentError } from "@bursar-dev/client";
+import { BursarError, parseJSON, stringifyJSON, UnavailableError, UnsentError } from "@bursar-dev/client";
 
 import { call, hang, lost, problem, setUp } from "./fake.js";
 
@@ -153,30 +152,6 @@ test("an unpriced model is logged once", async () => {
   assert.deepEqual(logged, ['"gpt4o"', '"other"']);
 });
 
-for (const { name, reports, event } of JSON.parse(readFileSync(new URL("../../testdata/provider_usage.json", import.meta.url), "utf8"))) {
-  test(`a provider's usage is taken as it comes: ${name}`, async () => {
-    const { client, events } = setUp();
-    await client.withReservation(call, (r) => reports.forEach((usage) => r.report(usage)));
-    const [{ id, at }] = events();
-    assert.deepEqual(events(), [{ ...event, id, at, key: call.key, reservation: "rsv_1" }]);
-  });
-}
-
-const creditsFollowCost = ({ verb }) =>
-  verb === "check" ? Response.json({ allowed: true, code: "ok", reservation: "rsv_1", derived: { credits: 0 } }) : undefined;
-
-for (const c of JSON.parse(readFileSync(new URL("../../testdata/fixed_price.json", import.meta.url), "utf8"))) {
-  test(`a fixed price is charged beside a provider's usage: ${c.name}`, async () => {
-    const { client, events } = setUp(creditsFollowCost);
-    await client.withReservation({ key: "k", model: c.model, usage: c.reserved }, async (r) => {
-      await r.grow(c.grown ?? {});
-      for (const { usage, fixed } of c.reports) r.report(usage, { fixed });
-    });
-    const [{ usage, parts, uncertain, fixed }] = events();
-    assert.deepEqual([usage, parts, uncertain, fixed], [c.usage, c.parts, undefined, undefined]);
-  });
-}
-
 test("a report in Bursar's names is complete, unless it may be Anthropic's", async () => {
   const { client, events } = setUp();
   for (const usage of [{ input_tokens: 8, output_tokens: 2 }, { requests: 1, input_tokens: 8 }]) {
@@ -189,11 +164,6 @@ test("a capability may have a provider's name", async () => {
   const { client, events } = setUp();
   await client.withReservation({ key: "k", usage: { prompt_tokens: 9 } }, (r) => r.report({ prompt_tokens: 5 }));
   assert.deepEqual(events()[0].usage, { prompt_tokens: 5 });
-});
-
-test("a whole response is not taken for its usage", async () => {
-  const response = { id: "chatcmpl-1", created: 17, usage: { prompt_tokens: 5 } };
-  await assert.rejects(setUp().client.withReservation(call, (r) => r.report(response)), /not the response/);
 });
 
 test("a release that is not confirmed goes to the recorder", async () => {
@@ -231,12 +201,6 @@ test("a batch that is too large for a proxy is halved", async () => {
   const ids = [1, 2, 3].map(() => client.record(call));
   await client.close();
   assert.deepEqual(seen.filter((r) => r.body.events.length === 1).map((r) => r.body.events[0].id), ids);
-});
-
-test("a rejected settlement throws once and releases", async () => {
-  const { client, seen } = setUp((r) => (r.verb === "ingest" ? problem(400, "invalid_request") : undefined));
-  await client.withReservation(call, (r) => assert.rejects(r.settle({ tokens: 1 }), RejectedError));
-  assert.deepEqual(seen.map((r) => r.verb), ["check", "ingest", "release"]);
 });
 
 test("the event follows the model that the reservation grew as", async () => {
@@ -295,8 +259,33 @@ test("close returns what it could not send, and shows no secret", async () => {
 });
 
 test("bad options are named", () => {
-  for (const [name, value] of [["endpoints", []], ["endpoints", "localhost:7070"], ["endpoints", "http://u:p@h"], ["token", undefined], ["token", "a\n"], ["maxEvents", 0]]) {
+  for (const [name, value] of [["endpoints", []], ["endpoints", "localhost:7070"], ["endpoints", "http://u:p@h"], ["token", undefined], ["token", "a\n"], ["maxEvents", 0], ["fetch", {}]]) {
     assert.throws(() => setUp(undefined, { [name]: value }), new RegExp(`Error: ${name}`));
+  }
+});
+
+test("an HTTP client of another kind does not fail open", async () => {
+  const { client } = setUp(() => ({ status: 200, data: { allowed: false } }), { failOpen: true });
+  await assert.rejects(client.check(call), /TypeError: fetch: /);
+});
+
+test("failing open is logged when it begins, with its cause, and when it ends", async () => {
+  let down = true;
+  const logged = [];
+  const causes = [];
+  const cause = Object.assign(new Error("self-signed certificate"), { code: "DEPTH_ZERO_SELF_SIGNED_CERT" });
+  const fault = () => (down ? Promise.reject(new TypeError("fetch failed", { cause })) : undefined);
+  const { client } = setUp(fault, { failOpen: true, log: (line) => logged.push(line), onDecision: ({ error }) => causes.push(error) });
+  for (const calls of [20, 3]) {
+    down = true;
+    for (let i = 0; i < calls; i++) assert.ok((await client.check(call)).degraded);
+    down = false;
+    await client.check(call);
+    await client.check(call);
+    const [began, ...rest] = logged.splice(0);
+    assert.match(began, /^Bursar is unavailable, so calls are allowed without a check: .*self-signed certificate/);
+    assert.deepEqual(rest, [`Bursar is available again, so calls are checked. Calls allowed without a check: ${calls}`]);
+    assert.deepEqual(causes.splice(0).map((error) => error instanceof UnavailableError), [...Array(calls).fill(true), false, false]);
   }
 });
 
@@ -409,9 +398,13 @@ test("each bad event of a large ingest fails alone, under its own index", async 
   for (const [size, every, bytes] of [[0, 1, 0], [7, 1, 0], [2500, 311, 1], [900, 127, 1500]]) {
     const flawOf = (index) => (index % every === 0 ? flaws[(index / every) % flaws.length] : undefined);
     const events = Array.from({ length: size }, (_, i) => ({ ...call, id: `e${i}`, metadata: { note: "é".repeat(bytes) }, ...flawOf(i)?.[0] }));
-    const response = await setUp(node).client.ingest(events);
+    const { client } = setUp(node);
+    const response = await client.ingest(events);
+    await client.close();
     assert.deepEqual(response.rejected.map((why) => [why.index, why.code]), events.flatMap((_, i) => (flawOf(i) ? [[i, flawOf(i)[1]]] : [])));
-    assert.deepEqual(recorded.splice(0), events.filter((_, i) => !flawOf(i)).map((event) => event.id));
+    const good = events.filter((_, i) => !flawOf(i)).map((event) => event.id);
+    assert.deepEqual([...new Set(recorded)], good);
+    assert.deepEqual(recorded.splice(0).sort(), [...good, ...good].sort()); // only one node has them, so each is also offered
     assert.equal(response.accepted + response.rejected.length, size);
     assert.equal(response.durability, size > 0 ? "node" : "quorum");
   }

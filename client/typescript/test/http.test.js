@@ -2,20 +2,24 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { Socket } from "node:net";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { Client } from "@bursar-dev/client";
 
 const call = { account: "acme", entities: ["zoë"], request_id: "r-1", quiet: true };
 const dispatcherKey = Symbol.for("undici.globalDispatcher.2");
-const decide = (_, response) => response.end('{"allowed":false,"message":"zoë"}');
+const denial = { allowed: false, message: "zoë" };
+const decide = (_, response, { checks }) => response.end(JSON.stringify(checks ? { items: checks.map(() => denial) } : denial));
 
 async function setUp(t, respond, options) {
   const seen = [];
   const server = createServer(async (request, response) => {
-    seen.push({ url: request.url, body: await json(request), socket: request.socket, byFetch: "sec-fetch-mode" in request.headers });
-    respond(request, response);
+    const body = await json(request);
+    seen.push({ url: request.url, body, socket: request.socket, agent: request.headers["user-agent"], byFetch: "sec-fetch-mode" in request.headers });
+    respond(request, response, body);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
@@ -23,12 +27,78 @@ async function setUp(t, respond, options) {
   return { server, seen, client: new Client({ endpoints, token: "t", timeoutMs: 60_000, log() {}, ...options }) };
 }
 
-test("checks share connections, and keep the endpoint's path", async (t) => {
+test("a burst of checks shares requests, and keeps the endpoint's path", async (t) => {
   const { client, seen } = await setUp(t, decide, { failOpen: true });
   const decisions = await Promise.all(Array.from({ length: 1000 }, () => client.check(call)));
   assert.ok(decisions.every((decision) => decision.message === "zoë"));
-  assert.deepEqual([seen.length, seen[0].url, seen[0].body, seen[0].byFetch], [1000, "/bursar/v1/check", call, false]);
-  assert.ok(new Set(seen.map((request) => request.socket)).size <= 2 * 128);
+  assert.ok(seen.length < 100, `${seen.length} requests`);
+  assert.deepEqual(new Set(seen.map((request) => request.url)), new Set(["/bursar/v1/check", "/bursar/v1/checks"]));
+  assert.deepEqual(seen.flatMap(({ body }) => body.checks ?? body), Array(1000).fill(call));
+  assert.ok(seen.every((request) => !request.byFetch && request.agent === "bursar-client-typescript"));
+});
+
+for (const [name, die] of Object.entries({ reset: (socket) => socket.resetAndDestroy(), silent() {} })) {
+  test(`after one ${name} connection, its idle siblings are dropped`, async (t) => {
+    const dead = new Set();
+    const gathered = Promise.withResolvers();
+    const respond = async (request, response) => {
+      if (seen.length === 20) gathered.resolve();
+      await gathered.promise;
+      if (dead.has(request.socket)) return die(request.socket);
+      response.end('{"allowed":true,"accepted":1}');
+    };
+    const { client, seen } = await setUp(t, respond, { timeoutMs: 2000 });
+    await Promise.all(Array.from({ length: 20 }, (_, i) => client.ingest([{ id: `e${i}`, usage: {} }])));
+    for (const { socket } of seen) dead.add(socket);
+    for (let i = 0; i < 4; i++) await client.check(call);
+    assert.equal(seen.slice(20).filter(({ socket }) => dead.has(socket)).length, 1);
+  });
+}
+
+/** Holds back new connections until `open` is called, as a long round trip does. */
+function delayConnections(t) {
+  const { promise: opened, resolve: open } = Promise.withResolvers();
+  const { connect } = Socket.prototype;
+  const sockets = [];
+  t.mock.method(Socket.prototype, "connect", function (...options) {
+    sockets.push(this);
+    void opened.then(() => this.destroyed || connect.apply(this, options));
+    return this;
+  });
+  return { sockets, open };
+}
+
+test("a connection that is made too late for its try is kept, and the try sends nothing", async (t) => {
+  const { client, seen } = await setUp(t, decide, { timeoutMs: 1000 });
+  const { sockets, open } = delayConnections(t);
+  await assert.rejects(client.reserve({ ...call, request_id: "late" }), { name: "UnavailableError", outcomeUnknown: false });
+  const made = sockets.length;
+  open();
+  await Promise.all(sockets.map((socket) => once(socket, "free")));
+  await client.check(call);
+  assert.deepEqual([sockets.length, seen.map((request) => request.body.request_id)], [made, [call.request_id]]);
+});
+
+test("a new connection whose response comes too late for its try is kept", async (t) => {
+  const failed = Promise.withResolvers();
+  const respond = (...exchange) => failed.promise.then(() => decide(...exchange));
+  const { client, seen } = await setUp(t, respond, { timeoutMs: 3000 });
+  const { sockets, open } = delayConnections(t);
+  const checked = client.check(call);
+  await sleep(750);
+  open();
+  while (sockets.length < 2) await sleep(1); // the second try has begun
+  failed.resolve();
+  await Promise.all([once(sockets[0], "free"), checked]);
+  assert.equal(seen[0].socket.destroyed, false);
+});
+
+test("few connections are kept for a node that accepts none", async (t) => {
+  const { client } = await setUp(t, decide, { ingestTimeoutMs: 100 });
+  const { sockets, open } = delayConnections(t);
+  await Promise.allSettled(Array.from({ length: 50 }, (_, i) => client.ingest([{ id: `e${i}`, usage: {} }])));
+  assert.equal(sockets.filter((socket) => !socket.destroyed).length, 8);
+  open();
 });
 
 test("a connection that the server has closed fails no check", async (t) => {

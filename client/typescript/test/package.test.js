@@ -31,13 +31,27 @@ const client = `new Client({
 })`;
 
 const program = `
-import { type Admin, Client, DeniedError } from "@bursar-dev/client";
+import { type Admin, Client, DeniedError, type Reservation } from "@bursar-dev/client";
 import type { Key } from "@bursar-dev/client/control";
 // @ts-expect-error: the code is misspelled
 export const isSpent = (error: DeniedError, key: Key) => error.code === "budget_exausted" && key.id;
 export async function secrets(admin: Admin): Promise<[string, string, string, Key]> {
   const key = await admin.createKey("shop", { entity: "shop" });
   return [key.id, key.secret, (await admin.createToken({ name: "ci", role: "service" })).token, await admin.putKey("shop", key.id, key)];
+}
+// The shapes of libraries' usage. An interface has no index signature, so it does not pass for Bursar's own amounts.
+interface AISDKUsage {
+  inputTokens: number | undefined;
+  inputTokenDetails: { cacheReadTokens: number | undefined };
+  outputTokens: number | undefined;
+  raw?: object;
+}
+interface ConverseUsage { inputTokens: number | undefined; totalTokens: number | undefined; cacheDetails?: { ttl: string }[] }
+interface LangChainUsage { input_tokens: number; output_tokens: number; input_token_details?: { cache_read?: number } }
+export function report(reservation: Reservation, usage: AISDKUsage | ConverseUsage | LangChainUsage | undefined): void {
+  reservation.report(usage);
+  // @ts-expect-error: the usage is not awaited
+  reservation.report(Promise.resolve(usage));
 }
 void (async () => {
   await using client = ${client};

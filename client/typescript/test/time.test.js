@@ -1,50 +1,11 @@
 // Timeouts, backlogs, renewals and tokens, in virtual time.
 import assert from "node:assert/strict";
-import { performance } from "node:perf_hooks";
-import { afterEach, beforeEach, mock, test } from "node:test";
-import { setImmediate } from "node:timers/promises";
+import { test } from "node:test";
 
 import { UnauthorizedError, UnavailableError, UnsentError } from "@bursar-dev/client";
 
+import { block, now, sleep, timed } from "./clock.js";
 import { call, hang, lost, problem, setUp } from "./fake.js";
-
-let now;
-let timers;
-
-beforeEach(() => {
-  now = 0;
-  timers = new Set();
-  mock.method(performance, "now", () => now);
-});
-const real = { setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };
-afterEach(() => {
-  mock.restoreAll();
-  Object.assign(globalThis, real);
-});
-
-function setTimer(run, ms) {
-  const timer = { run, due: now + Math.max(1, ms) };
-  timers.add(timer);
-  return timer;
-}
-
-const sleep = (ms) => new Promise((resolve) => setTimer(resolve, ms));
-
-/** Runs `work`, and moves the time on whenever only timers are left. Returns how long that took. */
-async function timed(work) {
-  Object.assign(globalThis, { setTimeout: setTimer, clearTimeout: (timer) => timers.delete(timer) });
-  const began = now;
-  let done = false;
-  const result = work().finally(() => (done = true));
-  result.catch(() => {});
-  for (await setImmediate(); !done; await setImmediate()) {
-    assert.ok(timers.size > 0, "it waits for good");
-    now = Math.max(now, Math.min(...Array.from(timers, (timer) => timer.due)));
-    for (const timer of [...timers]) if (timer.due <= now && timers.delete(timer)) timer.run();
-  }
-  await result;
-  return now - began;
-}
 
 const many = (n, work) => Promise.all(Array.from({ length: n }, work));
 const count = (seen, verb) => seen.filter((request) => request.verb === verb).length;
@@ -94,7 +55,7 @@ for (const [name, fault] of Object.entries({ stall: hang, "lost quorum": noLeade
 test("an event loop that is blocked again and again fails no check open", async () => {
   const { client, seen } = setUp(async ({ signal }) => {
     for (let turn = 0; turn < 4; turn++) {
-      now += 90;
+      block(90);
       await sleep(1);
     }
     signal.throwIfAborted();
