@@ -8,10 +8,11 @@ type DecisionReport struct {
 	Operation string
 	// Request may have the secret of an API key, in Key.
 	Request CheckRequest
-	// Decision is nil if the caller gets none. A refusal is a decision, also that of Reserve. Do not change it.
+	// Decision is nil after an error. A refusal is a decision, also that of Reserve. Do not change it.
 	Decision *CheckResponse
-	// Err is why no node has decided. Beside a Decision with Degraded set, it is the cause of failing open.
-	Err error
+	Err      error
+	// Cause is why the call has failed open. It is nil unless Decision is degraded.
+	Cause error
 	// Duration is how long the caller has waited, with all tries.
 	Duration time.Duration
 }
@@ -38,5 +39,9 @@ func (c *Client) report(req CheckRequest, d *CheckResponse, err error, took time
 	if req.ReserveTTLMS > 0 {
 		operation = "reserve"
 	}
-	c.opts.OnDecision(DecisionReport{Operation: operation, Request: req, Decision: d, Err: err, Duration: took})
+	report := DecisionReport{Operation: operation, Request: req, Decision: d, Err: err, Duration: took}
+	if d != nil {
+		report.Err, report.Cause = nil, err
+	}
+	c.opts.OnDecision(report)
 }

@@ -20,8 +20,8 @@ func TestEachDecisionIsReportedOnce(t *testing.T) {
 			o.MaxTries = 1
 			o.OnDecision = func(r client.DecisionReport) {
 				outcome := "error"
-				if hasCause := r.Err != nil; hasCause != (r.Decision == nil || r.Decision.Degraded) {
-					t.Errorf("the decision %+v comes with the error %v", r.Decision, r.Err)
+				if isDegraded := r.Decision != nil && r.Decision.Degraded; (r.Cause != nil) != isDegraded || (r.Err != nil) != (r.Decision == nil) {
+					t.Errorf("the decision %+v comes with the error %v and the cause %v", r.Decision, r.Err, r.Cause)
 				}
 				if r.Decision != nil {
 					outcome = string(r.Decision.Code)

@@ -14,10 +14,10 @@ var decisions, decisionSeconds expvar.Map
 // countDecision is the client's OnDecision.
 func countDecision(r client.DecisionReport) {
 	outcome := "error"
-	if r.Decision != nil {
+	if r.Err == nil {
 		outcome = string(r.Decision.Code) // "unavailable" if the call has failed open
 	}
-	if r.Decision != nil && r.Decision.WouldRefuse != nil { // in shadow mode
+	if r.Err == nil && r.Decision.WouldRefuse != nil { // in shadow mode
 		outcome = "would_refuse"
 	}
 	decisions.Add(outcome, 1)
