@@ -1,5 +1,7 @@
 """What the generated methods of Admin and AsyncAdmin call."""
 
+from __future__ import annotations
+
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime

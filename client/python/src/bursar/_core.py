@@ -1,5 +1,7 @@
 """Each operation of the data plane, as steps that a client performs."""
 
+from __future__ import annotations
+
 import atexit
 import json
 import logging

@@ -5,6 +5,8 @@ delivered at once goes to the recorder, so a settled hold is never released. If 
 before its caller does, what the caller reports beyond that is a second event.
 """
 
+from __future__ import annotations
+
 import json
 import math
 import secrets

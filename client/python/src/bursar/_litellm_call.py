@@ -120,7 +120,7 @@ def count(value: object) -> int:
     """value as a number of tokens or choices, or 0. Providers take 100.0 and "100" for 100, too."""
     try:
         return max(0, int(float(str(value))))
-    except ValueError, OverflowError:
+    except (ValueError, OverflowError):
         return 0
 
 

@@ -281,7 +281,7 @@ def reader(fits: Callable[[Any], bool]) -> Callable[[AnyResponse], Any]:
 def _object(response: AnyResponse) -> dict[str, Any]:
     try:
         value = json.loads(response.content.decode())
-    except ValueError, RecursionError:
+    except (ValueError, RecursionError):
         return {}
     return value if isinstance(value, dict) else {}
 

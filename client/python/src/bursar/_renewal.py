@@ -4,6 +4,8 @@ One timer serves all of them, and runs only while there are some. Each renewal i
 which wait for a dead node do not make the others late.
 """
 
+from __future__ import annotations
+
 import asyncio
 import threading
 import time

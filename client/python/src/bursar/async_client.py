@@ -1,5 +1,7 @@
 """The client for asyncio."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Generator, Sequence
 from typing import Any, Self, Unpack

@@ -1,5 +1,7 @@
 """The sync client."""
 
+from __future__ import annotations
+
 import sys
 import threading
 from collections.abc import Sequence
