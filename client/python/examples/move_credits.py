@@ -5,6 +5,8 @@
 It only reads the old cluster, and is safe to repeat. It prints each customer that differs, and then exits with 1.
 """
 
+from __future__ import annotations
+
 import os
 import sys
 from collections.abc import Iterator, Mapping

@@ -16,7 +16,12 @@ import httpx
 import pytest
 
 import bursar
+from bursar._lane import MAX_UNCROWDED
 from bursar._sockets import MAX_IDLE
+
+
+def refusal(check):
+    return {"allowed": False, "code": "budget_exhausted", "message": check.get("request_id")}
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -26,12 +31,16 @@ class Handler(BaseHTTPRequestHandler):
     wbufsize = -1
 
     def do_POST(self):
-        request_id = json.loads(self.rfile.read(int(self.headers["Content-Length"]))).get("request_id")
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.seen.append(self)
-        if request_id == "hang":
-            self.server.hanging.release()
-            self.server.ended.wait()
-        body = json.dumps({"allowed": False, "code": "budget_exhausted", "message": request_id}).encode()
+        if "checks" in request:  # a list never waits
+            response = {"items": [None if c.get("request_id") == "hang" else refusal(c) for c in request["checks"]]}
+        else:
+            if request.get("request_id") == "hang":
+                self.server.hanging.release()
+                self.server.ended.wait()
+            response = refusal(request)
+        body = json.dumps(response).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -170,7 +179,7 @@ def test_a_burst_takes_turns_and_each_caller_gets_its_own_decision(node, own_htt
 
     names = [str(i) for i in range(150 if own_http else 1000)]
     assert [decision.get("message") for decision in asyncio.run(main())] == names
-    assert own_http or len(set(node.seen)) <= MAX_IDLE
+    assert own_http or len(set(node.seen)) <= MAX_IDLE + MAX_UNCROWDED
 
 
 def test_requests_that_hang_hold_up_no_check_that_the_node_would_answer(node):
@@ -187,14 +196,14 @@ def test_requests_that_hang_hold_up_no_check_that_the_node_would_answer(node):
 def test_cancelled_callers_give_their_turns_back(node):
     async def main():
         client = bursar.AsyncClient(node.url, "t", timeout=600)
-        tasks = [asyncio.create_task(client.check()) for _ in range(3 * MAX_IDLE)]
+        tasks = [asyncio.create_task(client.ingest([{"id": "e"}])) for _ in range(3 * MAX_IDLE)]
         await asyncio.sleep(0)
         for batch in tasks[:MAX_IDLE], tasks[MAX_IDLE:]:  # the second has just been given the turns of the first
             for task in batch:
                 task.cancel()
             await asyncio.sleep(0)
         await asyncio.wait(tasks)
-        return [lane._free_turns for lane in client._connections.state().lanes.values()]
+        return [turns._free_turns for turns in client._connections.state().turns.values()]
 
     assert asyncio.run(main()) == [MAX_IDLE]
 
@@ -243,3 +252,57 @@ def test_a_process_that_can_open_no_file_does_not_blame_a_node_that_answers(node
     monkeypatch.setattr(socket, "create_connection", refuse)
     with pytest.raises(OSError, match="open files"):
         client.check()
+
+
+def wait_for_idle_connection(client, runner):
+    """Lets the client's late connection catch up."""
+    is_sync = isinstance(client, bursar.Client)
+
+    async def wait():
+        idle = client._connections._idle if is_sync else client._connections.state().idle
+        async with asyncio.timeout(60):
+            while not any(pool._connections for pool in idle.values()):  # noqa: ASYNC110
+                await asyncio.sleep(0.01)
+
+    runner.run(wait())
+
+
+@pytest.mark.parametrize("kind", [bursar.Client, bursar.AsyncClient])
+@pytest.mark.parametrize("late", ["handshake", "response"])
+def test_a_connection_that_is_too_late_for_its_try_is_kept(tls_node, monkeypatch, kind, late):
+    def check(**request):
+        decision = client.check(**request)
+        return runner.run(decision) if kind is bursar.AsyncClient else decision
+
+    def accept_late():
+        tls_node.ended.wait()
+        accepted.append(accept())
+        return accepted[-1]
+
+    accept, accepted = tls_node.get_request, []
+    if late == "handshake":
+        tls_node.get_request = accept_late
+    monkeypatch.setenv("SSL_CERT_FILE", tls_node.certificate)
+    client = kind(tls_node.url, "t", timeout=0.3, fail_open=True)
+    client._core.nodes._max_tries = 1
+    with asyncio.Runner() as runner:
+        assert check(request_id="hang")["degraded"]
+        tls_node.ended.set()
+        wait_for_idle_connection(client, runner)
+        client._core.timeout = 60
+        runner.run(asyncio.sleep(0.05))  # the session tickets of TLS arrive, and must not look like a closed socket
+        assert check(request_id="next")["message"] == "next"
+    assert len(accepted or set(tls_node.seen)) == 1
+
+
+def test_one_dead_connection_takes_its_idle_siblings_along(node):
+    async def main():
+        client = bursar.AsyncClient(node.url, "t", timeout=60)
+        await asyncio.gather(*(client.check() for _ in range(MAX_UNCROWDED)))
+        dead = list(node.seen)
+        for handler in dead:
+            handler.send_response = lambda _: 1 / 0
+        await client.check()
+        return [handler in dead for handler in node.seen[len(dead) :]]
+
+    assert asyncio.run(main()) == [True, False]

@@ -6,13 +6,15 @@ Make one Client or AsyncClient for the process, and close it before the process 
     admin.py, _control_plane.py  the two clients for the control plane
     _connections.py              the I/O that the modules below ask for
     _sockets.py, _http.py        the data plane's connections; its requests and responses as bytes
-    _lane.py                     the turns that a burst of tasks takes on those connections
+    _lane.py, _sharing.py        when concurrent callers share a request; that request, and each caller's outcome
+    _turns.py                    the turns that a burst of tasks takes on those connections
     _countdown.py                the time of a try, without the client's own delays
     _core.py                     each operation of the data plane
     _hold.py                     a reservation, from its check to its event
     _renewal.py                  the timers that keep a running call's reservation alive
     _ingest.py                   batches of events, and bad events among them
-    _usage.py                    the usage objects of the providers' SDKs
+    _offers.py                   second copies of the events that only one node has
+    _usage.py, _fixed_price.py   what is sent of a provider's usage; the caller's own metrics beside it
     _nodes.py                    the choice of a node, and retries
     _token.py                    the token, and its renewal
     _backlog.py                  the recorder's queue

@@ -2,17 +2,18 @@
 
 Invariant: an event that add has taken stays in the queue, with the same bytes, until Bursar has acknowledged or
 rejected it. Each event loop has a sender of its own, so two may send the same batch, which counts once.
+An event that a firewall blocks is set aside within the queue, so that later events pass it.
 """
 
 import json
 import secrets
 import threading
 import time
-from collections import deque
-from collections.abc import Iterable, Mapping
+from collections import OrderedDict
+from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from itertools import islice
-from typing import Any
+from typing import Any, NamedTuple
 
 from .errors import RecorderFullError
 from .wire import Event
@@ -56,55 +57,96 @@ def first_batch(events: Iterable[bytes]) -> list[bytes]:
     return batch
 
 
+class Entry(NamedTuple):
+    """A queued event. Numbers rise in the order of queuing."""
+
+    number: int
+    event: bytes
+    is_commit: bool  # the event ends a reservation
+    estimate: Callable[[], bytes] | None  # makes the event that is charged if Bursar rejects this one
+
+
 class Backlog:
-    """Safe for threads."""
+    """Safe for threads. A method ignores an entry that another sender has resolved or replaced."""
 
     def __init__(self, max_events: int, max_bytes: int) -> None:
         self._max_events, self._max_bytes = max_events, max_bytes
-        self._queue: deque[bytes] = deque()
-        self._commits: deque[int] = deque()  # the numbers of the queued events that end a reservation
+        self._entries: OrderedDict[int, Entry] = OrderedDict()
+        self._blocked: OrderedDict[int, None] = OrderedDict()  # their numbers, the next to be tried first
         self._bytes = 0
         self._lock = threading.Lock()
         self.added = 0
-        self.resolved = 0
 
-    def add(self, event: bytes, room: float, is_commit: bool) -> None:
+    def add(self, event: bytes, room: float, is_commit: bool, estimate: Callable[[], bytes] | None) -> None:
         if len(event) > MAX_BATCH_BYTES:
             raise ValueError(f"the event has {len(event)} bytes, and the limit is {MAX_BATCH_BYTES}")
         with self._lock:
-            if len(self._queue) >= room * self._max_events or self._bytes + len(event) > room * self._max_bytes:
+            if len(self._entries) >= room * self._max_events or self._bytes + len(event) > room * self._max_bytes:
                 raise RecorderFullError(json.loads(event))
-            if is_commit:
-                self._commits.append(self.added)
-            self._queue.append(event)
-            self._bytes += len(event)
             self.added += 1
+            self._entries[self.added] = Entry(self.added, event, is_commit, estimate)
+            self._bytes += len(event)
 
     def forked(self) -> None:
         """Another thread may have been in the middle of a change. Both processes send the events, which count once."""
         self._lock = threading.Lock()
-        self._bytes, self.added = sum(map(len, self._queue)), self.resolved + len(self._queue)
+        self._bytes = sum(len(entry.event) for entry in self._entries.values())
+        self._blocked.clear()
 
     def __len__(self) -> int:
-        return len(self._queue)
+        return len(self._entries)
 
     def commits(self) -> int:
-        return len(self._commits)
-
-    def head(self) -> tuple[int, list[bytes]]:
-        """Returns the number of the oldest event, and as many events from there as one request may carry."""
         with self._lock:
-            return self.resolved, first_batch(islice(self._queue, MAX_BATCH_EVENTS))
+            return sum(entry.is_commit for entry in self._entries.values())
 
-    def resolve(self, end: int) -> None:
-        """Drops the events before this number."""
+    def has_any_of_first(self, count: int) -> bool:
+        """Says whether any of the first count events that were ever added is still queued."""
         with self._lock:
-            while self.resolved < end:
-                self._bytes -= len(self._queue.popleft())
-                self.resolved += 1
-            while self._commits and self._commits[0] < end:
-                self._commits.popleft()
+            return next(iter(self._entries), count + 1) <= count
+
+    def head(self) -> list[Entry]:
+        """Returns the oldest entries that are not blocked, as many as one request may carry."""
+        with self._lock:
+            unblocked = (entry for entry in self._entries.values() if entry.number not in self._blocked)
+            entries = list(islice(unblocked, MAX_BATCH_EVENTS))
+        return entries[: len(first_batch(entry.event for entry in entries))]
+
+    def has(self, entry: Entry) -> bool:
+        return self._entries.get(entry.number) is entry
+
+    def resolve(self, entries: Iterable[Entry]) -> None:
+        with self._lock:
+            for entry in filter(self.has, entries):
+                del self._entries[entry.number]
+                self._blocked.pop(entry.number, None)
+                self._bytes -= len(entry.event)
+
+    def replace(self, entry: Entry, event: bytes) -> None:
+        """Puts an event in the entry's place, so that a flush which waits for the entry waits for the event too."""
+        with self._lock:
+            if self.has(entry):
+                self._entries[entry.number] = entry._replace(event=event, estimate=None)
+                self._bytes += len(event) - len(entry.event)
+
+    def block(self, entries: Iterable[Entry]) -> None:
+        with self._lock:
+            for entry in filter(self.has, entries):
+                self._blocked[entry.number] = None
+                self._blocked.move_to_end(entry.number)
+
+    def unblock_all(self) -> None:
+        with self._lock:
+            self._blocked.clear()
+
+    def is_all_blocked(self) -> bool:
+        return 0 < len(self._blocked) == len(self._entries)
+
+    def next_blocked(self) -> list[Entry]:
+        """Returns the blocked entry that has waited longest for a try, if there is one."""
+        with self._lock:
+            return [self._entries[number] for number in islice(self._blocked, 1)]
 
     def events(self) -> list[Event]:
         with self._lock:
-            return [json.loads(event) for event in self._queue]
+            return [json.loads(entry.event) for entry in self._entries.values()]

@@ -1,6 +1,9 @@
 """HTTP connections, which perform the steps of an operation.
 
 The data plane's requests go over _sockets. httpx has the control plane, proxies, and a caller's own client.
+
+Hazard: far from its nodes, a client may never connect and get a response within one try. So a new connection that
+is late for its try is finished in the background, and serves later tries.
 """
 
 import asyncio
@@ -11,6 +14,7 @@ from collections import defaultdict
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from time import monotonic, sleep
 from typing import Any
 
@@ -18,13 +22,22 @@ import httpx
 
 from ._countdown import SILENT_SHARE, Countdown, Ticker
 from ._http import Address, Response, request_bytes
-from ._lane import Lane
+from ._lane import LoopLane, ThreadLane
 from ._nodes import Outcome, Route, Send, Steps
-from ._renewal import LoopRenewals
-from ._sockets import AsyncSocket, Idle, Socket
+from ._renewal import LoopRenewals, start_daemon
+from ._sharing import ALONE
+from ._sockets import LATE_SECONDS, AsyncSocket, Idle, Socket
+from ._turns import Turns
 
 POOL = httpx.Limits(max_connections=None, max_keepalive_connections=64)
 NO_POOL = httpx.Limits(max_connections=None, max_keepalive_connections=0)
+
+
+def _require_httpx(http: object, kind: type) -> None:
+    """Another library's client would work until a node is down, and then raise errors that no retry expects."""
+    if http is not None and not isinstance(http, kind):
+        given = f"{type(http).__module__.partition('.')[0]}.{type(http).__name__}"
+        raise TypeError(f"http must be an httpx.{kind.__name__}, and its type is {given}")
 
 
 def _tls_context(http: object) -> ssl.SSLContext:
@@ -44,11 +57,13 @@ class Connections:
     """Safe for threads and forks. After close, each request has a connection of its own."""
 
     def __init__(self, http: httpx.Client | None) -> None:
+        _require_httpx(http, httpx.Client)
         self._owned = http is None
         self._tls = _tls_context(http)
         self._limits = POOL
         self._http = http or self._new_http()
         self._idle: defaultdict[Route, Idle[Socket]] = defaultdict(Idle)
+        self._lanes: dict[tuple[Route, str], ThreadLane] = {}  # by route and origin
         self._pid = os.getpid()
 
     def _new_http(self) -> httpx.Client:
@@ -57,6 +72,7 @@ class Connections:
     def _leave_parents_connections(self) -> None:
         if self._owned and self._pid != os.getpid():
             self._idle = defaultdict(Idle)
+            self._lanes = {}
             self._http = self._new_http()
             self._pid = os.getpid()
 
@@ -72,7 +88,7 @@ class Connections:
     def run[T](self, steps: Steps[T]) -> T:
         resume: Callable[[Any], Send | float] = steps.send
         outcome: Outcome | BaseException = None
-        with closing(steps):
+        try:
             while True:
                 try:
                     step = resume(outcome)
@@ -83,6 +99,8 @@ class Connections:
                     resume, outcome = steps.send, self._perform(step)
                 except BaseException as error:
                     resume, outcome = steps.throw, error
+        finally:
+            steps.close()
 
     def _perform(self, step: Send | float) -> Outcome:
         if not isinstance(step, Send):
@@ -90,7 +108,8 @@ class Connections:
             return None
         self._leave_parents_connections()
         if self._owned and step.route.address:
-            return self._send_directly(step, step.route.address)
+            outcome = self._lane(step.route, step.sharing.origin).perform(step) if step.sharing else ALONE
+            return self._send_directly(step) if outcome is ALONE else outcome
         while True:
             began = monotonic()
             outcome = self._send_by_httpx(step)
@@ -99,26 +118,60 @@ class Connections:
             if not is_own_backlog:
                 return outcome
 
-    def _send_directly(self, step: Send, address: Address) -> Outcome:
-        idle, countdown = self._idle[step.route], Countdown(step.timeout)
-        connection = response = None
+    def _lane(self, route: Route, origin: str) -> ThreadLane:
+        key = route, origin
+        return self._lanes.get(key) or self._lanes.setdefault(key, ThreadLane(self._send_directly))
+
+    def _send_directly(self, step: Send) -> Outcome:
+        address, idle, countdown = step.route.address, self._idle[step.route], Countdown(step.timeout)
+        assert address is not None
+        connection, response = idle.take(), None
+        is_new, is_connected = connection is None, connection is not None
         try:
-            connection = idle.take() or Socket.connect(address, self._tls, step.timeout, countdown)
+            if connection is None:
+                connection = Socket.connect(address, self._tls, step.timeout)
+                connection.shake_hands(countdown)
+                is_connected = True
             request = request_bytes(address, step.method, step.path, step.headers, step.body)
             response = connection.exchange(request, countdown)
             return response
         except (OSError, ValueError) as error:
-            idle.close()  # they have probably met the same fate
             if isinstance(error, TimeoutError):
                 countdown.spent = step.timeout
-            return error if connection else _not_connected(step, error)
+            is_late = is_new and isinstance(error, TimeoutError)
+            if not is_late:
+                idle.close()  # they have probably met the same fate
+            elif connection and self._keep_late(connection, idle):
+                connection = None
+            return error if is_connected else _not_connected(step, error)
         finally:
             countdown.is_over()
-            step.spent = countdown.spent
-            if connection and response and response.reusable and self._limits is POOL:
-                idle.put(connection)
-            elif connection:
-                connection.close()
+            step.spent += countdown.spent
+            if connection:
+                self._put_back(connection, idle, bool(response and response.reusable))
+
+    def _put_back(self, connection: Socket, idle: Idle[Socket], is_usable: bool) -> None:
+        if is_usable and self._limits is POOL:
+            idle.put(connection)
+        else:
+            connection.close()
+
+    def _keep_late(self, connection: Socket, idle: Idle[Socket]) -> bool:
+        """Returns whether a thread has taken the connection over."""
+
+        def catch_up() -> None:
+            is_usable = False
+            with suppress(OSError, ValueError):
+                is_usable = connection.catch_up(Countdown(LATE_SECONDS))
+            self._put_back(connection, idle, is_usable)
+            idle.room_for_late.release()
+
+        if not idle.room_for_late.acquire(blocking=False):
+            return False
+        has_started = start_daemon(catch_up, name="bursar-connection")
+        if not has_started:
+            idle.room_for_late.release()
+        return has_started
 
     def _send_by_httpx(self, step: Send) -> Outcome:
         http, url = self._http, step.route.url + step.path
@@ -137,10 +190,16 @@ class LoopState:
     """What a client has in one event loop. No other loop can use it."""
 
     http: httpx.AsyncClient | None = None
-    lanes: defaultdict[Route, Lane] = field(default_factory=lambda: defaultdict(Lane))
+    idle: defaultdict[Route, Idle[AsyncSocket]] = field(default_factory=lambda: defaultdict(Idle[AsyncSocket]))
+    lanes: dict[tuple[Route, str], LoopLane] = field(default_factory=dict)  # by route and origin
+    turns: defaultdict[Route, Turns] = field(default_factory=lambda: defaultdict(Turns))
+    # Lists have turns of their own, because single requests may wait long for a budget.
+    list_turns: defaultdict[Route, Turns] = field(default_factory=lambda: defaultdict(Turns))
+    late: set[asyncio.Future[AsyncSocket]] = field(default_factory=set)  # connections that no try waits for any more
     ticker: Ticker = field(default_factory=Ticker)
     tasks: set[asyncio.Task[Any]] = field(default_factory=set)
     sender: asyncio.Task[Any] | None = None
+    offerer: asyncio.Task[Any] | None = None
     renewals: LoopRenewals = field(default_factory=LoopRenewals)
     ending: bool = False
     finalizer: AsyncGenerator[None] | None = None
@@ -157,9 +216,30 @@ class LoopState:
             await asyncio.wait(self.tasks)
 
     async def stop_sender(self) -> None:
-        if self.sender:
-            self.sender.cancel()
-            await asyncio.wait([self.sender])
+        await _cancel([task for task in (self.sender, self.offerer) if task])
+
+
+async def _cancel(tasks: list[asyncio.Future[Any]]) -> None:
+    for task in tasks:
+        task.cancel()
+    if tasks:
+        await asyncio.wait(tasks)
+
+
+def _after_response(connection: AsyncSocket) -> asyncio.Future[AsyncSocket]:
+    """Gives the connection once its late response has come. Any other ending closes the connection."""
+    usable: asyncio.Future[AsyncSocket] = asyncio.get_running_loop().create_future()
+
+    def take(response: asyncio.Future[Response]) -> None:
+        is_usable = response.exception() is None and response.result().reusable
+        if is_usable and not usable.done():
+            usable.set_result(connection)
+        else:
+            usable.cancel()
+
+    connection.late_response().add_done_callback(take)
+    usable.add_done_callback(lambda _: connection.close() if usable.cancelled() else None)
+    return usable
 
 
 class AsyncConnections:
@@ -168,6 +248,7 @@ class AsyncConnections:
     def __init__(
         self, http: httpx.AsyncClient | None, on_loop_end: Callable[[], Awaitable[None]] | None = None
     ) -> None:
+        _require_httpx(http, httpx.AsyncClient)
         self._given, self._on_loop_end = http, on_loop_end
         self._tls = _tls_context(http)
         self._limits = POOL
@@ -201,8 +282,9 @@ class AsyncConnections:
                 await self._disconnect(state)
 
     async def _disconnect(self, state: LoopState) -> None:
-        for lane in state.lanes.values():
-            lane.idle.close()
+        await _cancel(list(state.late))
+        for idle in state.idle.values():
+            idle.close()
         await asyncio.sleep(0)  # a transport closes its socket in the next turn
         http, state.http = state.http, None
         if http:
@@ -225,7 +307,7 @@ class AsyncConnections:
     async def run[T](self, steps: Steps[T]) -> T:
         resume: Callable[[Any], Send | float] = steps.send
         outcome: Outcome | BaseException = None
-        with closing(steps):
+        try:
             while True:
                 try:
                     step = resume(outcome)
@@ -237,44 +319,109 @@ class AsyncConnections:
                     resume, outcome = steps.send, await work
                 except BaseException as error:
                     resume, outcome = steps.throw, error
+        finally:
+            steps.close()
 
     async def _perform(self, step: Send) -> Outcome:
         state = self.state()
-        lane = state.lanes[step.route]
-        has_turn = lane.take_turn() or await lane.wait_for_turn(step, state.ticker)
+        if step.sharing and step.route.address and not self._given:
+            lane = self._lane(state, step.route, step.sharing.origin)
+            if lane.begin_request():
+                try:
+                    return await self._send_directly(step, step.route.address, state)
+                finally:
+                    lane.end_request()
+            if (outcome := await lane.join(step)) is not ALONE:
+                return outcome
+        return await self._send_in_turn(step, state, state.turns[step.route])
+
+    def _lane(self, state: LoopState, route: Route, origin: str) -> LoopLane:
+        if (lane := state.lanes.get((route, origin))) is None:
+            lane = state.lanes[route, origin] = LoopLane(partial(self._start_list, state))
+        return lane
+
+    def _start_list(self, state: LoopState, step: Send) -> asyncio.Task[Outcome]:
+        return state.spawn(self._send_in_turn(step, state, state.list_turns[step.route]))
+
+    async def _send_in_turn(self, step: Send, state: LoopState, turns: Turns) -> Outcome:
+        has_turn = turns.take_turn() or await turns.wait_for_turn(step, state.ticker)
+        try:
+            if step.route.address and not self._given:
+                return await self._send_directly(step, step.route.address, state)
+            return await self._send_by_httpx_in_time(step, state)
+        finally:
+            if has_turn:
+                turns.end_turn()
+
+    async def _send_directly(self, step: Send, address: Address, state: LoopState) -> Outcome:
+        idle, countdown = state.idle[step.route], Countdown(step.timeout)
+        connection = idle.take()
+        response: Response | None = None
+        is_new, is_connected = connection is None, False
+        try:
+            connection = connection or await self._connect(address, state, idle, countdown)
+            is_connected = True
+            state.ticker.add(countdown, connection.time_out)
+            request = request_bytes(address, step.method, step.path, step.headers, step.body)
+            response = await connection.exchange(request)
+            return response
+        except (OSError, ValueError) as error:
+            is_late = is_new and isinstance(error, TimeoutError)
+            if not is_late:
+                idle.close()  # they have probably met the same fate
+            elif connection:
+                self._keep_late(_after_response(connection), state, idle)
+                connection = None
+            return error if is_connected else _not_connected(step, error)
+        finally:
+            state.ticker.remove(countdown)
+            countdown.is_over()
+            step.spent += countdown.spent
+            if connection:
+                self._put_back(connection, idle, bool(response and response.reusable))
+
+    async def _connect(
+        self, address: Address, state: LoopState, idle: Idle[AsyncSocket], countdown: Countdown
+    ) -> AsyncSocket:
+        connecting = asyncio.create_task(AsyncSocket.connect(address, self._tls))
+        try:
+            await state.ticker.within(countdown, asyncio.wait([connecting]))
+        except BaseException:
+            self._keep_late(connecting, state, idle)
+            raise
+        return connecting.result()
+
+    def _put_back(self, connection: AsyncSocket, idle: Idle[AsyncSocket], is_usable: bool) -> None:
+        if is_usable and self._limits is POOL:
+            idle.put(connection)
+        else:
+            connection.close()
+
+    def _keep_late(self, late: asyncio.Future[AsyncSocket], state: LoopState, idle: Idle[AsyncSocket]) -> None:
+        """Adds a connection to the idle ones if it comes at last, unless the route has many late ones."""
+        has_room = self._limits is POOL and idle.room_for_late.acquire(blocking=False)
+        timer = asyncio.get_running_loop().call_later(LATE_SECONDS if has_room else 0, late.cancel)
+
+        def end(_: object) -> None:
+            timer.cancel()
+            state.late.discard(late)
+            if has_room:
+                idle.room_for_late.release()
+            if not late.cancelled() and late.exception() is None:
+                self._put_back(late.result(), idle, is_usable=True)
+
+        state.late.add(late)
+        late.add_done_callback(end)
+
+    async def _send_by_httpx_in_time(self, step: Send, state: LoopState) -> Outcome:
         countdown = Countdown(step.timeout)
         try:
-            if self._given or not step.route.address:
-                return await state.ticker.within(countdown, self._send_by_httpx(step, state))
-            return await self._send_directly(step, step.route.address, lane.idle, state.ticker, countdown)
+            return await state.ticker.within(countdown, self._send_by_httpx(step, state))
         except TimeoutError as error:
             return error
         finally:
             countdown.is_over()
             step.spent += countdown.spent
-            if has_turn:
-                lane.end_turn()
-
-    async def _send_directly(
-        self, step: Send, address: Address, idle: Idle[AsyncSocket], ticker: Ticker, countdown: Countdown
-    ) -> Outcome:
-        connection = None
-        response: Response | None = None
-        try:
-            connection = idle.take() or await ticker.within(countdown, AsyncSocket.connect(address, self._tls))
-            ticker.add(countdown, connection.time_out)
-            request = request_bytes(address, step.method, step.path, step.headers, step.body)
-            response = await connection.exchange(request)
-            return response
-        except (OSError, ValueError) as error:
-            idle.close()  # they have probably met the same fate
-            return error if connection else _not_connected(step, error)
-        finally:
-            ticker.remove(countdown)
-            if connection and response and response.reusable and self._limits is POOL:
-                idle.put(connection)
-            elif connection:
-                connection.close()
 
     async def _send_by_httpx(self, step: Send, state: LoopState) -> Outcome:
         if (http := self._given or state.http) is None:

@@ -18,10 +18,11 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict
 
 from . import _ingest
-from ._backlog import Backlog, encode, new_event_id, now
-from ._nodes import Home, Nodes, Request, Steps, TimeLimit, backoff, reader
+from ._backlog import Backlog, Entry, encode, new_event_id, now
+from ._nodes import Home, Nodes, Request, Sharing, Steps, TimeLimit, backoff, reader
+from ._offers import Offers
 from ._token import ASK_EVERY_SECONDS, Token, TokenSource, require_function
-from .errors import DeniedError, ProblemError, UnavailableError, UnsentError
+from .errors import ESTIMATE_CHARGED, DeniedError, ProblemError, UnavailableError, UnsentError
 from .wire import CheckRequest, Decision, Event, IngestResponse, Rejection
 
 if TYPE_CHECKING:
@@ -43,6 +44,10 @@ UNPRICED_MODEL = (
     "model %r has no price, so the hard budget of %r does not count its calls: "
     "correct the name, or add a price with `bursar prices set`"
 )
+BLOCKED_EVENTS = (
+    "%d events got a 403 that is not from Bursar, as from a firewall. "
+    "They stay queued, and later events pass them. The first is %s"
+)
 NAME_WARNINGS = {
     "entity_unknown": (
         "a check names no existing entity (%r), so at most a default's limit applies: "
@@ -56,7 +61,10 @@ NAME_WARNINGS = {
 
 @dataclass(frozen=True, slots=True)
 class DecisionReport:
-    """What came of a check or a reserve: a decision, which may be a refusal or degraded, or else an error."""
+    """What came of a check or a reserve: a decision, which may be a refusal, or else an error.
+
+    A call that has failed open has both: its degraded decision, and the cause as its error.
+    """
 
     operation: Operation
     request: CheckRequest = field(repr=False)  # its key is a secret
@@ -102,6 +110,10 @@ def log_rejection(event: Event, why: Rejection) -> None:
     log.error("event %s was rejected: %s: %s (%s)", why["id"], why["code"], why["detail"], whose(event))
 
 
+def with_estimate(why: Rejection) -> Rejection:
+    return {**why, "detail": f"{why['detail']} {ESTIMATE_CHARGED}"}
+
+
 def is_decision(response: Mapping[str, Any]) -> bool:
     return isinstance(response.get("allowed"), bool)
 
@@ -115,13 +127,16 @@ class Owner(Protocol):
     def _wake(self) -> None:
         """Sees to it that a drain is running. It is called after something is queued."""
 
+    def _wake_offers(self) -> None:
+        """Sees to it that send_offers is running, apart from any drain."""
+
     def _run_at_exit(self, steps: Steps[None]) -> None: ...
 
     def _forked(self) -> None: ...
 
 
 class Core:
-    """Invariant: while a core has an open reservation or something queued, it is in _unfinished."""
+    """Invariant: while a core has an open reservation, an offer or something queued, it is in _unfinished."""
 
     def __init__(self, endpoints: str | Sequence[str], token: str | None, options: Options, owner: Owner) -> None:
         for name, value in options.items():
@@ -137,6 +152,7 @@ class Core:
         self.backlog = Backlog(options.get("max_events", 10_000), options.get("max_bytes", 16 << 20))
         self.timeout = options.get("timeout", 3.0)
         self.ingest_timeout = options.get("ingest_timeout", 10.0)
+        self.offers = Offers(self.nodes, self.timeout, self._offer_later)
         self.closed = False
         self._fail_open = options.get("fail_open", False)
         self._on_rejected = options.get("on_rejected", log_rejection)
@@ -151,14 +167,16 @@ class Core:
         self._gave_up_at: int | None = None  # the number of events added when an exit last gave up
         self._ending_holds = False
         self._is_token_refused = False  # for the last batch of the recorder
+        self._unchecked = 0  # calls that have failed open since the last decision of a node
         _cores.add(self)
 
     def check(self, request: CheckRequest) -> Steps[Decision]:
-        return self.observe("check", request, self._check(request), lambda decision: decision)
+        steps = self._check(request)
+        return self.observe("check", request, steps, lambda decision: decision) if self._on_decision else steps
 
     def _check(self, request: CheckRequest) -> Steps[Decision]:
         try:
-            return (yield from self.decide(request, self.limit_of(request)))
+            return (yield from self.decide(request, encode(request), self.limit_of(request)))
         except UnavailableError as error:
             return self.degrade(error)
 
@@ -171,10 +189,12 @@ class Core:
 
         def observed() -> Steps[T]:
             began = time.monotonic()
-            decision = failure = None
+            decision: Decision | None = None
+            failure: BaseException | None = None
             try:
                 result = yield from steps
                 decision = decision_of(result)
+                failure = decision._cause
                 return result
             except DeniedError as denied:
                 decision = denied.decision
@@ -200,12 +220,23 @@ class Core:
         return TimeLimit(self.timeout)
 
     def decide(
-        self, request: Mapping[str, Any], limit: TimeLimit, check_id: str = "", home: Home | None = None
+        self,
+        request: Mapping[str, Any],
+        body: bytes,
+        limit: TimeLimit,
+        check_id: str = "",
+        home: Home | None = None,
+        *,
+        is_retry: bool = False,
     ) -> Steps[Decision]:
+        """body is the encoded request."""
         headers = {CHECK_HEADER: check_id} if check_id else {}
         repeatable = "reserve_ttl_ms" not in request
-        post = Request("POST", "/v1/check", encode(request), headers, repeatable=repeatable, home=home)
-        decision: Decision = yield from self.nodes.send(post, _read_decision, limit)
+        sharing = None if is_retry else Sharing(body, check_id)
+        post = Request("POST", "/v1/check", body, headers, repeatable=repeatable, home=home, sharing=sharing)
+        decision = Decision((yield from self.nodes.send(post, _read_decision, limit)))
+        if self._unchecked:
+            self._end_failing_open()
         for warning in decision.get("warnings") or []:
             if warning["code"] == "model_unpriced":
                 self._log_unpriced(str(request.get("model")), warning["entity"])
@@ -254,43 +285,63 @@ class Core:
         return True
 
     def track(self, hold: Hold) -> None:
-        with self._lock:
-            self._holds.add(hold)
-            _unfinished.add(self)
-            holds = list(self._holds) if len(self._holds) >= self._sweep_at else []
-            self._sweep_at = max(self._sweep_at, 2 * len(holds))
+        """Every reservation comes here, so this relies on a set's atomic operations, and takes no lock."""
+        self._holds.add(hold)
+        _unfinished.add(self)
         _hook_worker_exit()
-        if holds:
-            for other in holds:
+        if len(self._holds) >= self._sweep_at:
+            self._sweep_at = 2 * len(self._holds)
+            for other in self._open_holds():
                 other.sweep()
             self._sweep_at = max(MIN_HOLDS_TO_SWEEP, 2 * len(self._holds))
 
     def untrack(self, hold: Hold) -> None:
-        with self._lock:
-            self._holds.discard(hold)
+        self._holds.discard(hold)
         self._note_work()
 
     def _open_holds(self) -> list[Hold]:
-        with self._lock:
-            return list(self._holds)
+        return list(self._holds.copy())
 
     def has_queued(self) -> bool:
         return not self.closed and bool(self.backlog or self._lost_checks)
 
+    def _has_work(self) -> bool:
+        return bool(self._holds) or self.has_queued() or self.offers.is_busy()
+
     def _note_work(self) -> None:
-        with self._lock:
-            if self._holds or self.has_queued():
-                _unfinished.add(self)
-            else:
-                _unfinished.discard(self)
+        if not self._has_work():
+            _unfinished.discard(self)
+        if self._has_work():  # another thread may have added some since the first look
+            _unfinished.add(self)
 
     def degrade(self, error: UnavailableError) -> Decision:
         if not self._fail_open or error.reason:
             raise error
-        return {"allowed": True, "code": "unavailable", "degraded": True}
+        with self._lock:
+            self._unchecked += 1
+            is_first = self._unchecked == 1
+        if is_first:
+            log.warning("Bursar is unavailable, so calls are allowed without a check: %s", error)
+        decision = Decision(allowed=True, code="unavailable", degraded=True)
+        decision._cause = error
+        return decision
+
+    def _end_failing_open(self) -> None:
+        with self._lock:
+            unchecked, self._unchecked = self._unchecked, 0
+        if unchecked:
+            log.warning("Bursar is available again, so calls are checked. Calls allowed without a check: %d", unchecked)
+
+    def _offer_later(self) -> None:
+        self._note_work()
+        self._owner._wake_offers()
+
+    def send_offers(self) -> Steps[None]:
+        yield from self.offers.send_all()
+        self._note_work()
 
     def ingest(self, events: Sequence[Event]) -> Steps[IngestResponse]:
-        response = yield from _ingest.ingest(self.nodes, events, self.ingest_timeout)
+        response = yield from _ingest.ingest(self.nodes, self.offers, events, self.ingest_timeout)
         for why in response["rejected"]:
             event = events[why["index"]]
             log_rejection(event if isinstance(event, Mapping) else {"usage": {}}, why)
@@ -302,10 +353,12 @@ class Core:
         self.enqueue(encode(event))
         return event["id"]
 
-    def enqueue(self, event: bytes, room: float = 1, *, is_commit: bool = False) -> None:
+    def enqueue(
+        self, event: bytes, room: float = 1, *, is_commit: bool = False, estimate: Callable[[], bytes] | None = None
+    ) -> None:
         if self.closed:
             raise UnsentError([json.loads(event)])
-        self.backlog.add(event, room, is_commit)
+        self.backlog.add(event, room, is_commit, estimate)
         self._note_work()
         if not self._ending_holds:  # their events go in one batch afterwards
             self._owner._wake()
@@ -322,7 +375,7 @@ class Core:
             if exiting():
                 deadline = min(deadline, time.monotonic() + (self.ingest_timeout if self._gave_up_at is None else 0))
             quiet = failures > 0 or self._gave_up_at == self.backlog.added
-            if (yield from self._send_batch(quiet=quiet)) and (yield from self._release_next_check()):
+            if (yield from self._send_next(quiet=quiet)):
                 failures, deadline, self._gave_up_at = 0, math.inf, None
             elif time.monotonic() >= deadline:
                 if self._gave_up_at != self.backlog.added:
@@ -330,32 +383,75 @@ class Core:
                 self._gave_up_at = self.backlog.added
                 return False
             else:
-                yield backoff(0.05, 5, failures)
+                yield from self._pause(backoff(0.05, 5, failures))
                 failures += 1
         return True
 
+    def _pause(self, seconds: float) -> Steps[None]:
+        """The pause between the tries of blocked events ends when another event is queued."""
+        if not self.backlog.is_all_blocked():
+            yield seconds
+            return
+        until = time.monotonic() + seconds
+        while self.backlog.is_all_blocked() and not self.closed and time.monotonic() < until:
+            yield LINGER_SECONDS
+
+    def _send_next(self, *, quiet: bool) -> Steps[bool]:
+        """Returns False if a pause must follow."""
+        if self.backlog.is_all_blocked() and not self._lost_checks:
+            return (yield from self._retry_blocked())
+        return (yield from self._send_batch(quiet=quiet)) and (yield from self._release_next_check())
+
     def _send_batch(self, *, quiet: bool) -> Steps[bool]:
-        first, batch = self.backlog.head()
+        batch = self.backlog.head()
+        blocked = yield from self._deliver(batch, quiet=quiet)
+        if blocked:
+            log.warning(BLOCKED_EVENTS, len(blocked), json.loads(blocked[0].event)["id"])
+        return blocked is not None
+
+    def _retry_blocked(self) -> Steps[bool]:
+        """Tries one blocked event. If it passes, the firewall may have changed, so all are tried again."""
+        has_passed = (yield from self._deliver(self.backlog.next_blocked(), quiet=True)) == []
+        if has_passed:
+            self.backlog.unblock_all()
+        return has_passed
+
+    def _deliver(self, batch: list[Entry], *, quiet: bool) -> Steps[list[Entry] | None]:
+        """Returns the entries that a firewall has blocked, or None if the batch has failed."""
         if not batch:
             self._is_token_refused = False
-            return True
+            return []
+        events = [entry.event for entry in batch]
+        limit = TimeLimit(self.ingest_timeout)
+        blocked_events: set[bytes] = set()
         try:
-            response = yield from _ingest.deliver(self.nodes, batch, TimeLimit(self.ingest_timeout))
+            response = yield from _ingest.deliver(self.nodes, self.offers, events, limit, blocked=blocked_events)
         except Exception as error:  # whatever it was, the events must stay and be retried
             self._is_token_refused = isinstance(error, ProblemError) and error.status in (401, 403)
             if not quiet and not self.closed:
                 log.warning("%d events could not be sent, and will be retried: %s", len(batch), error)
-            return False
+            return None
         self._is_token_refused = False
         for why in response["rejected"]:
-            try:
-                if first + why["index"] >= self.backlog.resolved:
-                    self._on_rejected(json.loads(batch[why["index"]]), why)
-            except Exception:
-                log.exception("on_rejected failed for event %s", why["id"])
-        self.backlog.resolve(first + len(batch))
+            self._reject(batch, why)
+        blocked = [entry for entry in batch if entry.event in blocked_events]
+        self.backlog.block(blocked)
+        self.backlog.resolve(entry for entry in batch if entry.event not in blocked_events)
         self._note_work()
-        return True
+        return blocked
+
+    def _reject(self, batch: list[Entry], why: Rejection) -> None:
+        """Tells on_rejected. A reservation's estimate takes the place of its rejected report."""
+        try:
+            entry = batch[why["index"]]
+            if not self.backlog.has(entry):
+                return
+            if entry.estimate and not _ingest.is_used_id(why):
+                self.backlog.replace(entry, entry.estimate())
+                why = with_estimate(why)
+            self._on_rejected(json.loads(entry.event), why)
+        except Exception:
+            log.exception("on_rejected failed for event %s", why["id"])
 
     def _log_unsent(self, occasion: str) -> None:
         for caller, count in Counter(map(whose, self.backlog.events())).items():
@@ -365,15 +461,18 @@ class Core:
 
     def flush(self, timeout: float, *, closing: bool = False) -> Steps[None]:
         target, deadline = self.backlog.added, time.monotonic() + timeout
-        while self.backlog.resolved < target:
+        while self.backlog.has_any_of_first(target):
             if self.closed or time.monotonic() >= deadline:
                 raise UnsentError(self.backlog.events())
             if closing and self._is_token_refused and not (yield from self._try_the_token_again(deadline)):
+                raise UnsentError(self.backlog.events())
+            if closing and self.backlog.is_all_blocked() and not (yield from self._retry_blocked()):
                 raise UnsentError(self.backlog.events())
             self._owner._wake()
             yield FLUSH_POLL_SECONDS if self._gave_up_at is None else 0.5  # at exit, each wake sends
         while self._lost_checks and time.monotonic() < deadline and (yield from self._release_next_check()):
             pass
+        yield from self.offers.finish(deadline - time.monotonic())
 
     def _try_the_token_again(self, deadline: float) -> Steps[bool]:
         """Returns False if nodes still refuse the token, after its source has been asked once more."""
@@ -406,6 +505,7 @@ class Core:
                 yield from self.flush(deadline - time.monotonic(), closing=True)
         finally:
             self.closed = True
+            self.offers.clear()
             self._note_work()
             self._log_unsent("the client is closed")
         if unsent := self.backlog.events():  # with those that came during the flush
@@ -414,7 +514,13 @@ class Core:
     def _finish(self) -> Steps[None]:
         """Ends the open reservations of a program that exits. Later exit handlers can still use the client."""
         yield from self._end_holds(time.monotonic() + self.ingest_timeout)
+        yield from self.drain_at_exit()
+
+    def drain_at_exit(self) -> Steps[None]:
+        """Sends what is queued, and then the offers, for a program or an event loop that ends."""
         yield from self.drain(exiting=lambda: True, linger=False)
+        yield from self.offers.finish(self.timeout)
+        self._note_work()
 
 
 def _log_lost_checks(count: int) -> None:
@@ -450,6 +556,7 @@ def _after_fork() -> None:
     for core in _cores:
         core._lock, core._holds, core._lost_checks = threading.Lock(), set(), deque()
         core.backlog.forked()
+        core.offers.forked()
         core._owner._forked()
 
 

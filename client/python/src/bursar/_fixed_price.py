@@ -4,9 +4,9 @@ That usage knows nothing of the caller's own metrics. If it replaced all that wa
 price would be free. client/testdata/fixed_price.json holds the three clients to the same results.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
-from ._usage import PROVIDER_NAMES, Fields
+from ._usage import PROVIDER_NAMES
 from .wire import Part, Usage
 
 # Estimates in a reservation, which a provider's usage replaces even if it leaves them out.
@@ -26,9 +26,10 @@ def own(usage: Usage, but: Collection[str] = ()) -> dict[str, int]:
     return {name: amount for name, amount in usage.items() if name not in MEASURED and name not in but}
 
 
-def stated_in(fields: Fields, metrics: Collection[str]) -> dict[str, int]:
+def stated_in(fields: Mapping[str, object], metrics: Collection[str]) -> dict[str, int]:
     """Returns the amounts that the caller has added to a provider's usage."""
-    return own({name: fields[name] for name in metrics if isinstance(fields.get(name), int)}, but=("seconds", "cost"))
+    names = [*own(dict.fromkeys(metrics, 0), but=("seconds", "cost")), "usd"]
+    return {name: amount for name in names if isinstance(amount := fields.get(name), int)}
 
 
 def may_be_anthropics(usage: Usage) -> bool:

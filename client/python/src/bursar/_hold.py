@@ -2,7 +2,8 @@
 
 Invariant: a hold ends once, by one event with one id and one body, or by a release. An event that cannot be
 delivered at once goes to the recorder, so a settled hold is never released. If the client ends a hold
-before its caller does, what the caller reports beyond that is a second event.
+before its caller does, what the caller reports beyond that is a second event. If Bursar rejects the
+report, an estimate with the same id charges the reserved amount.
 """
 
 from __future__ import annotations
@@ -16,18 +17,21 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from copy import deepcopy
+from dataclasses import dataclass
 from typing import Any, Unpack, cast
 from urllib.parse import quote
 
 from . import _fixed_price, _ingest, _usage
 from ._backlog import SETTLEMENT_ROOM, encode, new_event_id, now
-from ._core import Core, is_decision, log, log_rejection, whose
-from ._nodes import Home, Steps, TimeLimit
+from ._core import Core, is_decision, log, log_rejection, whose, with_estimate
+from ._nodes import Home, Sharing, Steps, TimeLimit
 from .errors import BursarError, DeniedError, ProblemError, RejectedError, UnavailableError
-from .wire import Caller, CheckRequest, Decision, EventDetails, Part, Pricing, ProviderUsage, Usage
+from .wire import Caller, CheckRequest, Decision, Event, EventDetails, Part, Pricing, ProviderUsage, Rejection, Usage
 
 CALLER = tuple(Caller.__annotations__)
 PRICING = tuple(Pricing.__annotations__)
+AMOUNTS = ("usage", "raw_usage", "parts")
+ORIGIN = slice(len("rsv_"), len("rsv_") + 4)  # of a reservation's id: the node that has made it
 MAX_TTL_SECONDS = 48 * 3600
 MAX_RENEWED_SECONDS = 3600  # a block that runs for longer is taken to hang
 RENEW_SHARE = 1 / 3  # of its ttl has passed when a reservation is renewed
@@ -37,6 +41,11 @@ FORGOTTEN_SECONDS = 3600  # after its expiry, a hold with a report is taken to h
 
 def _pick(source: Mapping[str, Any], names: tuple[str, ...]) -> dict[str, Any]:
     return {name: source[name] for name in names if source.get(name) is not None}
+
+
+def _copy(source: Mapping[str, Any], names: tuple[str, ...]) -> dict[str, Any]:
+    """Picks fields so that the caller's later changes do not reach them. Most are strings, which need no copy."""
+    return {name: value if isinstance(value, str) else deepcopy(value) for name, value in _pick(source, names).items()}
 
 
 def _void(core: Core, request: Mapping[str, Any], event_id: str, reservation: str = "") -> None:
@@ -64,11 +73,11 @@ def _reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bo
         body: dict[str, Any] = {**request, "reserve_ttl_ms": round(ttl * 1000)}
         if charge_on_expiry:
             body["on_expiry"] = {"event_id": event_id}
-        encode(body)  # a request that cannot be sent leaves nothing to release
+        encoded = encode(body)  # a request that cannot be sent leaves nothing to release
         yield from core.nodes.token.current(limit.left)
         in_doubt = True  # also if the check is interrupted
         try:
-            decision = yield from core.decide(body, limit, check_id, home)
+            decision = yield from core.decide(body, encoded, limit, check_id, home, is_retry=lost)
             in_doubt = False
         except ProblemError:
             in_doubt = False
@@ -95,14 +104,27 @@ def _reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bo
         return Hold(core, request, decision, event_id, ttl, charge_on_expiry, home)
 
 
-def _remainder(event: dict[str, Any], charged: Usage, charged_parts: int) -> bytes | None:
-    """Returns an event for what is not charged yet, or None if all is."""
-    usage = dict(Counter(event["usage"]) - Counter(charged))
-    parts = event.get("parts", [])[charged_parts:]
+def _remainder(event: dict[str, Any], charged: dict[str, Any]) -> bytes | None:
+    """Returns an event for what is not charged yet, or None if all is. Only a node can subtract a provider's usage."""
+    if "raw_usage" in event or "raw_usage" in charged:
+        if _pick(event, AMOUNTS) == charged:
+            return None
+        return encode({**event, "already_charged": charged} if charged else event)
+    usage = dict(Counter(event["usage"]) - Counter(charged.get("usage")))
+    parts = (event.get("parts") or [])[len(charged.get("parts", [])) :]
     if not usage and not parts:
         return None
     usage = _fixed_price.covered(usage or {"requests": 0}, event["usage"])
     return encode({**event, "usage": usage, "parts": parts or None})
+
+
+@dataclass
+class _Reading:
+    """A report: amounts in Bursar's names, beside the provider's usage if it has one."""
+
+    usage: dict[str, int]
+    details: EventDetails
+    raw_usage: _usage.RawUsage | None = None
 
 
 class Hold:
@@ -117,26 +139,25 @@ class Hold:
         home: Home,
     ) -> None:
         self.decision, self.event_id = decision, event_id
-        self.id = decision.get("reservation", "")
+        self.id: str = decision.get("reservation", "")
         self._core, self._ttl, self._charge_on_expiry = core, ttl, charge_on_expiry
         self._home = home
-        self._caller = deepcopy(_pick(request, CALLER))
-        self._pricing = deepcopy(_pick(request, PRICING))
+        self._caller = _copy(request, CALLER)
+        self._pricing = _copy(request, PRICING)
         self._granted = now()  # a call that outlasts a period is charged to the period that holds it
         self._reserved = Counter(request.get("usage") or {"requests": 1})
         self._expires = time.monotonic() + ttl
         self._renewed_until = time.monotonic() + MAX_RENEWED_SECONDS
         self._renew_after = 0.0  # infinite while a renewal is under way
-        self._provider_fields: _usage.Fields = {}
-        self._reading = _usage.Reading({})  # of the last report
+        self._raw_usage: _usage.RawUsage = {}  # of all reports
+        self._reading = _Reading({}, {})  # of the last report
         self._stated: dict[str, int] = {}  # by the caller, beside the usage
         self._step = 0
         self._lock = threading.Lock()  # for the fields below
-        self._event: bytes | None = None
-        self._reported: tuple[Usage, int] = ({}, 0)  # the usage of the last report, and the number of its parts
-        self._charged: tuple[Usage, int] | None = None  # the same, when the client ended the hold early
+        self._event: bytes | Rejection | None = None  # a Rejection if the last report cannot be sent
+        self._report: bytes | None = None  # the whole of the last report, as an event
+        self._charged: dict[str, Any] | None = None  # the report's amounts when the client ended the hold early
         self._early_events = 0
-        self._priced: dict[str, Any] = {}  # what decides the cost of the last report
         self._swept = self._detached = False
         self.ended = False  # by its caller
         self.id_read = False  # the program may have given the id to another process
@@ -146,66 +167,102 @@ class Hold:
     def report(self, usage: Usage | ProviderUsage | None, details: EventDetails, fixed: Usage | None) -> None:
         if self.ended:
             raise BursarError("the reservation has ended; record further usage as an event of its own")
+        report: bytes | Rejection
+        try:
+            if not self._take_in(_usage.unwrap(usage), details, fixed or {}):
+                return
+            report = _ingest.encode_event(self._whole_event(), 0)
+        except Exception as error:  # to raise here would end the block, and make the call free
+            report = {"index": 0, "id": self.event_id, "code": "invalid_request", "detail": str(error)}
+        with self._lock:
+            self._report = report if isinstance(report, bytes) else self._estimate()
+            if self._charged is None or not isinstance(report, bytes):
+                self._event = report
+            else:
+                event = json.loads(report) | {"id": f"{self.event_id}-{self._early_events}"}
+                event.pop("reservation", None)
+                self._event = _remainder(event, self._charged)
+            untracked, self._swept = self._swept, False
+        if untracked and not self._detached:
+            self._core.track(self)
+
+    def _take_in(self, usage: object, details: EventDetails, fixed: Usage) -> bool:
+        """Returns False if the report changes nothing."""
+        has_amounts = bool(self._reading.usage or self._stated) or self._reading.raw_usage is not None
         if usage is not None:
-            self._reading = self._read(usage, details, fixed or {})
-        elif not self._reported[0]:
-            self._reading = _usage.Reading(dict(self._reserved), {"basis": "held", **details})
+            self._reading = self._read(usage, details, fixed)
+        elif isinstance(self._event, dict):  # the caller is still to be told of the report that cannot be sent
+            return False
+        elif not has_amounts:
+            self._reading = _Reading(dict(self._reserved), {"basis": "held", **details})
         elif not fixed:
-            return
-        self._stated.update(fixed or {})
-        amounts, details = self._reading.usage | self._stated, self._reading.details
+            return False
+        self._stated.update(fixed)
+        return True
+
+    def _read(self, usage: object, details: EventDetails, fixed: Usage) -> _Reading:
+        derived = self.decision.get("derived", {})
+        if _usage.is_in_bursars_names(usage, self._reserved, self._raw_usage, self._stated):
+            reading = _Reading(dict(cast(Usage, usage)), details)
+            if not _fixed_price.may_be_anthropics(reading.usage):
+                self._stated = {}  # a report in Bursar's names is complete
+                return reading
+        else:
+            fields = _usage.fields_of(usage)
+            stated = _fixed_price.stated_in(fields, [*self._reserved, *derived])
+            self._stated.update(stated)
+            providers = {name: value for name, value in fields.items() if name not in stated}
+            self._raw_usage = _usage.merge(self._raw_usage, _usage.numbers_and_labels(providers))
+            reading = _Reading({}, details, self._raw_usage)
+        # A metric that follows cost is left to the node, unless the call has no cost to follow.
+        has_cost = details.get("model", self._pricing.get("model")) or "usd" in {*self._stated, *fixed}
+        reading.usage.update(_fixed_price.own(self._reserved, but=derived if has_cost else ()))
+        return reading
+
+    def _whole_event(self) -> dict[str, Any]:
+        details = self._reading.details
         if details.get("parts") and self._stated:
             details = {**details, "parts": _fixed_price.covered_parts(details["parts"], self._stated)}
         pricing = self._pricing
         if details.get("model", pricing.get("model")) != pricing.get("model"):
             pricing = _pick(pricing, ("service_tier",))  # the other conditions belong to the reserved model
-        event = {**self._caller, **pricing, "at": self._granted, **details, "id": self.event_id, "usage": amounts}
-        with self._lock:
-            if self._charged is None:
-                self._event = encode({**event, "reservation": self.id} if self.id else event)
-            else:
-                self._event = _remainder({**event, "id": f"{self.event_id}-{self._early_events}"}, *self._charged)
-            self._reported = amounts, len(details.get("parts", []))
-            self._priced = deepcopy(_pick(event, (*PRICING, "usage", "parts")))
-            untracked, self._swept = self._swept, False
-        if untracked and not self._detached:
-            self._core.track(self)
+        event = self._event_of(pricing, details, self._reading.usage | self._stated)
+        if self._reading.raw_usage is not None:
+            event["raw_usage"] = self._reading.raw_usage
+        return event
 
-    def _read(self, usage: Usage | ProviderUsage, details: EventDetails, fixed: Usage) -> _usage.Reading:
-        derived = self.decision.get("derived", {})
-        fields = _usage.fields_of(usage, self._reserved, self._provider_fields, self._stated)
-        if fields is None:
-            reading = _usage.Reading(dict(cast(Usage, usage)), details)
-            if not _fixed_price.may_be_anthropics(reading.usage):
-                self._stated = {}  # a report in Bursar's names is complete
-                return reading
-        else:
-            stated = _fixed_price.stated_in(fields, [*self._reserved, *derived])
-            self._stated.update(stated)
-            self._provider_fields = {path: value for path, value in fields.items() if path not in stated}
-            reading = _usage.read(self._provider_fields)
-            reading.details.update(details)
-        # A metric that follows cost is left to the node, unless the call has no cost to follow.
-        has_cost = details.get("model", self._pricing.get("model")) or "usd" in {*reading.usage, *self._stated, *fixed}
-        reading.usage.update(_fixed_price.own(self._reserved, but=derived if has_cost else ()))
-        return reading
+    def _estimate(self) -> bytes:
+        """Returns the event that stands in for a rejected report. It has nothing of that report."""
+        return encode(self._event_of(self._pricing, {"basis": "held"}, self._reserved))
+
+    def _event_of(self, pricing: Mapping[str, Any], details: EventDetails, usage: Usage) -> dict[str, Any]:
+        event = {**self._caller, **pricing, "at": self._granted, **details, "id": self.event_id, "usage": usage}
+        if self.id:
+            event["reservation"] = self.id
+        return event
 
     def settle(self, usage: Usage | ProviderUsage | None, details: EventDetails, fixed: Usage | None) -> Steps[None]:
         self.report(usage, details, fixed)
         return self.end()
 
     def cost(self) -> Steps[int | None]:
-        priced = self._priced
+        priced = _pick(json.loads(self._report or "{}"), (*PRICING, *AMOUNTS))
         if "usd" in priced.get("usage", {}):
             return int(priced["usage"]["usd"])
         if not priced.get("model") and not priced.get("parts"):
             return None
-        found = yield from self._core.nodes.post("/v1/quote", encode(priced), lambda r: "usd" in r, self._limit())
+        try:
+            found = yield from self._core.nodes.post("/v1/quote", encode(priced), lambda r: "usd" in r, self._limit())
+        except ProblemError as error:
+            is_unreadable = any(wrong["field"] == "raw_usage" for wrong in error.problem.get("errors") or [])
+            if is_unreadable:
+                return None
+            raise
         return int(found["usd"]) if found.get("priced") else None
 
     def complete(self) -> None:
         """A block has ended normally, so its call was made. Without a report, the reserved amount is charged."""
-        has_report = bool(self._priced)
+        has_report = self._report is not None
         if not (has_report or self.ended or self._detached):
             self.report(None, {}, None)
 
@@ -240,16 +297,22 @@ class Hold:
             if self.ended:
                 return False
             event, self._event = self._event, None
-            unused = event is None and self._charged is None
+            is_first = self._charged is None
+            unused = event is None and is_first
             handed_on = unused and bool(self.id) and self.id_read and not self.in_block and not self._charge_on_expiry
             kept = handed_on or (unused and self._charge_on_expiry)  # that call may be made elsewhere, or have been
-            if not kept:
-                self._charged = self._reported
+            is_unsendable_remainder = isinstance(event, dict) and not is_first
+            if not kept and not is_unsendable_remainder:
+                self._charged = _pick(json.loads(self._report or "{}"), AMOUNTS)
                 self._early_events += 1
             self._swept = True
-        if event is not None:
-            with suppress(BursarError):  # which is logged
-                self._queue(event, math.inf)
+        with suppress(BursarError):  # which is logged
+            if isinstance(event, bytes):
+                self._queue(event, math.inf, has_estimate=is_first)
+            elif event is not None:
+                log_rejection(self._caller_for_log(), with_estimate(event) if is_first else event)
+                if is_first:
+                    self._queue(self._estimate(), math.inf)
         self._core.untrack(self)
         if handed_on:
             log.warning("reservation %s is not released, because its id was read: close or detach it", self.id)
@@ -269,30 +332,54 @@ class Hold:
         self._detached = True
         self._core.untrack(self)
 
-    def _queue(self, event: bytes, room: float = SETTLEMENT_ROOM) -> None:
+    def _queue(self, event: bytes, room: float = SETTLEMENT_ROOM, *, has_estimate: bool = False) -> None:
         try:
-            self._core.enqueue(event, room, is_commit=True)
+            self._core.enqueue(event, room, is_commit=True, estimate=self._estimate if has_estimate else None)
         except BursarError as error:
             log.error("the usage of event %s is not recorded: %s (%s)", self.event_id, error, whose(json.loads(event)))
             raise
 
-    def _settle(self, event: bytes) -> Steps[None]:
-        if self.decision.get("degraded") and not self._core.closed:
-            self._queue(event)
-            return
+    def _caller_for_log(self) -> Event:
+        return cast(Event, self._caller)
+
+    def _settle(self, event: bytes | Rejection) -> Steps[None]:
+        """A remainder has no estimate, because its reservation has ended before."""
         limit = self._limit()
+        is_first = self._charged is None
+        why = (yield from self._send(event, limit, has_estimate=is_first)) if isinstance(event, bytes) else event
+        if why is None:
+            return
+        is_charged = False
         try:
-            response = yield from _ingest.deliver(self._core.nodes, [event], limit, self._home)
+            if is_first and not _ingest.is_used_id(why):
+                is_charged = (yield from self._send(self._estimate(), limit, is_retry=True)) is None
+        except ProblemError:  # as for a refused token; the recorder has the estimate
+            is_charged = True
+        finally:
+            log_rejection(self._caller_for_log(), with_estimate(why) if is_charged else why)
+        if is_first and not is_charged and not self._charge_on_expiry:  # otherwise the expiry charges the amount
+            yield from self._release(limit)
+        raise RejectedError(why, is_charged)
+
+    def _send(
+        self, event: bytes, limit: TimeLimit, *, has_estimate: bool = False, is_retry: bool = False
+    ) -> Steps[Rejection | None]:
+        """Returns None if a node or the recorder has taken the event."""
+        core = self._core
+        if self.decision.get("degraded") and not core.closed:
+            self._queue(event, has_estimate=has_estimate)
+            return None
+        sharing = None if is_retry else Sharing(event, origin=self.id[ORIGIN])
+        try:
+            response = yield from _ingest.deliver(
+                core.nodes, core.offers, [event], limit, home=self._home, sharing=sharing
+            )
         except BaseException as error:
-            self._queue(event)
+            self._queue(event, has_estimate=has_estimate)
             if isinstance(error, UnavailableError):
-                return
+                return None
             raise
-        if rejections := response["rejected"]:
-            log_rejection(json.loads(event), rejections[0])
-            if not self._charge_on_expiry and self._charged is None:  # otherwise the reserved amount stands in
-                yield from self._release(limit)
-            raise RejectedError(rejections[0])
+        return response["rejected"][0] if response["rejected"] else None
 
     def _release(self, limit: TimeLimit) -> Steps[bool]:
         """Returns False if no node responds."""
@@ -359,7 +446,7 @@ class Hold:
         self._note_expiry(ttl)
         self._reserved.update(add)
         if priced_as is not None:
-            self._pricing = {**_pick(self._pricing, ("model",)), **deepcopy(_pick(priced_as, PRICING))}
+            self._pricing = {**_pick(self._pricing, ("model",)), **_copy(priced_as, PRICING)}
 
     def _note_expiry(self, ttl: float | None) -> None:
         self._expires = max(self._expires, time.monotonic() + self._ttl_ms(ttl) / 1000)
@@ -404,8 +491,9 @@ class BaseReservation:
     ) -> None:
         """Notes the call's total usage so far, without I/O. The last report is charged when the reservation ends.
 
-        usage is in Bursar's names, or as the OpenAI, Anthropic or Google SDK returns it. None says that the provider
-        has responded without usage: unless another report has some, the reserved amount is charged.
+        usage is in Bursar's names, or as a provider's SDK or LangChain returns it. Only its numbers and known labels
+        are sent. None says that the provider has responded without usage: unless another report has some, the
+        reserved amount is charged. So it is if Bursar rejects the report, which raises RejectedError at the end.
 
         Beside a provider's usage, your own metrics keep their reserved amounts, unless they follow cost. fixed has
         amounts to charge as they are, also after a stream's later reports.

@@ -5,20 +5,21 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ._backlog import MAX_BATCH_BYTES, encode, first_batch
-from ._nodes import Home, Nodes, Steps, TimeLimit
+from ._nodes import Home, Nodes, Request, Sharing, Steps, TimeLimit, reader
+from ._offers import Offers
 from .errors import ProblemError
 from .wire import Event, IngestResponse, Rejection
 
 MAX_INGEST_EVENTS = 1_000  # the API's limit for one request
 
 
-def ingest(nodes: Nodes, events: Sequence[Event], timeout: float) -> Steps[IngestResponse]:
+def ingest(nodes: Nodes, offers: Offers, events: Sequence[Event], timeout: float) -> Steps[IngestResponse]:
     """Each request has its own timeout. The indexes of the rejections are those of events."""
     total = _response()
     bodies: list[bytes] = []
     indexes: list[int] = []
     for index, event in enumerate(events):
-        body = _encode(event, index)
+        body = encode_event(event, index)
         if isinstance(body, bytes):
             bodies.append(body)
             indexes.append(index)
@@ -26,14 +27,14 @@ def ingest(nodes: Nodes, events: Sequence[Event], timeout: float) -> Steps[Inges
             total["rejected"].append(body)
     first = 0
     while batch := first_batch(bodies[first : first + MAX_INGEST_EVENTS]):
-        response = yield from deliver(nodes, batch, TimeLimit(timeout))
+        response = yield from deliver(nodes, offers, batch, TimeLimit(timeout))
         _add(total, response, indexes[first : first + len(batch)])
         first += len(batch)
     total["rejected"].sort(key=lambda rejection: rejection["index"])
     return total
 
 
-def _encode(event: object, index: int) -> bytes | Rejection:
+def encode_event(event: object, index: int) -> bytes | Rejection:
     event_id = event.get("id") if isinstance(event, Mapping) else None
     if not (event_id and isinstance(event_id, str)):
         detail = "each event needs an id, so that a retry counts once; use new_event_id()"
@@ -50,29 +51,60 @@ def _too_large(event: bytes, index: int) -> Rejection:
     return {"index": index, "id": json.loads(event)["id"], "code": "too_large", "detail": detail}
 
 
-def deliver(nodes: Nodes, events: list[bytes], limit: TimeLimit, home: Home | None = None) -> Steps[IngestResponse]:
-    """Sends one batch. A request that is refused as a whole because of its events is halved."""
+def deliver(
+    nodes: Nodes,
+    offers: Offers,
+    events: list[bytes],
+    limit: TimeLimit,
+    *,
+    home: Home | None = None,
+    sharing: Sharing | None = None,
+    blocked: set[bytes] | None = None,
+) -> Steps[IngestResponse]:
+    """Sends one batch. A request that is refused as a whole because of its events is halved.
+
+    A single event that a firewall blocks is added to blocked. Without that set, it raises ProblemError.
+    """
 
     def fits(r: Mapping[str, Any]) -> bool:
         return bool(r.get("accepted", 0) + r.get("duplicates", 0) + len(r.get("rejected") or []) == len(events))
 
-    if len(events[0]) > MAX_BATCH_BYTES:  # a settlement, which comes alone
-        return _response(_too_large(events[0], 0))
+    request = Request("POST", "/v1/ingest", b'{"events":[%b]}' % b",".join(events), home=home, sharing=sharing)
     try:
-        body = b'{"events":[' + b",".join(events) + b"]}"
-        response: IngestResponse = yield from nodes.post("/v1/ingest", body, fits, limit, home)
-        response["rejected"] = response.get("rejected") or []
-        return response
+        response: IngestResponse = yield from nodes.send(request, reader(fits), limit)
     except ProblemError as error:
-        if not _blames_events(error):
+        is_blocked = _is_from_firewall(error)
+        if not is_blocked and not _blames_events(error):
             raise
-        if len(events) == 1:
+        if len(events) == 1 and not is_blocked:
             return _response({"index": 0, "id": json.loads(events[0])["id"], "code": error.code, "detail": str(error)})
+        if len(events) == 1:
+            if blocked is None:
+                raise
+            blocked.add(events[0])
+            return _response()
+    else:
+        response["rejected"] = response.get("rejected") or []
+        if response.get("durability") == "node":
+            rejected = {why["index"] for why in response["rejected"]}
+            offers.add(request.answered_by, [event for i, event in enumerate(events) if i not in rejected])
+        return response
     total, half = _response(), len(events) // 2
     for part in range(half), range(half, len(events)):
-        response = yield from deliver(nodes, events[part.start : part.stop], TimeLimit(limit.seconds))
+        batch = events[part.start : part.stop]
+        response = yield from deliver(nodes, offers, batch, TimeLimit(limit.seconds), blocked=blocked)
         _add(total, response, part)
     return total
+
+
+def _is_from_firewall(error: ProblemError) -> bool:
+    """A firewall refuses a body that is large, or that looks like an attack, with a 403 of its own."""
+    return error.status == 403 and "code" not in error.problem
+
+
+def is_used_id(why: Rejection) -> bool:
+    """Says whether an event was rejected because its id has been charged before."""
+    return why["code"] in ("id_conflict", "conflict")
 
 
 def _blames_events(error: ProblemError) -> bool:

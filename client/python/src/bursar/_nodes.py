@@ -45,6 +45,24 @@ class Home:
 
 
 @dataclass(slots=True)
+class Sharing:
+    """Lets the first try of a check or a settlement go in a list with those of other callers; see _sharing."""
+
+    item: bytes = field(repr=False)  # the check or the event
+    check_id: str = ""
+    origin: str = ""  # of a settlement's reservation; a list has only one, so that it is forwarded once at most
+    has_failed: bool = False  # in a list
+
+
+@dataclass(slots=True)
+class Item:
+    """One caller's part of the response to a list, in the form of a response to that caller alone."""
+
+    value: dict[str, Any]
+    status_code: int = 200
+
+
+@dataclass(slots=True)
 class Request:
     """A request to any node. Unless it is repeatable, it is retried only while no node can have acted on it."""
 
@@ -55,6 +73,10 @@ class Request:
     repeatable: bool = True
     stream: bool = False  # the body of a good response is left unread
     home: Home | None = None  # preferred, unless it is failing or overloaded
+    sharing: Sharing | None = None
+    avoid: str | None = None  # a URL that is tried only if there is no other
+    max_tries: int | None = None
+    answered_by: str = ""  # set to the URL that has given the good response
 
 
 class TimeLimit:
@@ -72,6 +94,7 @@ class Route:
     url: str
     address: Address | None  # None if httpx sends the requests
     answered_at: float = -math.inf  # with anything but a failure of the node
+    shares_from: float = 0.0  # a node that knows no lists of independent checks gets none until then
 
 
 @dataclass(slots=True)
@@ -86,10 +109,11 @@ class Send:
     timeout: float
     stream: bool
     spent: float = 0.0
+    sharing: Sharing | None = None
 
 
 AnyResponse = Response | httpx.Response
-Outcome = AnyResponse | Exception | None
+Outcome = AnyResponse | Item | Exception | None
 type Steps[T] = Generator[Send | float, Outcome, T]
 
 
@@ -122,6 +146,7 @@ class Nodes:
                 raise ValueError(f"endpoints: number {i} must be like http://host:port, without a user or a query")
         self.token = token
         self._nodes = [_Node(url.rstrip("/"), control_plane) for url in urls]
+        self._by_url = {node.url: node for node in self._nodes}
         self._max_tries = min(max(3, len(urls)), 5)
         self._control_plane = control_plane
         self._retries = RETRY_BURST
@@ -143,8 +168,8 @@ class Nodes:
         tried: list[_Node] = []
         lost, last = False, "every node is overloaded" if limit.left > 0 else "no time is left"
         reason: str | None = None
-        while len(tried) < self._max_tries and (request.repeatable or not lost):
-            node, pause = self._pick(tried, ingest, home)
+        while len(tried) < (request.max_tries or self._max_tries) and (request.repeatable or not lost):
+            node, pause = self._pick(request, tried, ingest, home)
             if node is None or limit.left <= pause:
                 break
             if pause > 0:
@@ -152,11 +177,11 @@ class Nodes:
                 yield pause
             tried.append(node)
             token = self.token.value or (yield from _await_token(self.token.current(limit.left), request, limit))
-            got = yield from _try(node, request, token, limit, share)
+            got = yield from _try(node, request, token, limit, share, request.sharing if len(tried) == 1 else None)
             if not isinstance(got, Exception) and got.status_code == 401:
                 renewed = yield from _await_token(self.token.renew(token, limit.left), request, limit)
                 if renewed != token:
-                    got = yield from _try(node, request, renewed, limit, share)
+                    got = yield from _try(node, request, renewed, limit, share, None)
             if isinstance(got, Exception):
                 lost |= not isinstance(got, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout)
                 last = f"{node.url}: {got!r}"
@@ -169,9 +194,11 @@ class Nodes:
                 else:
                     node.failed = False
                     home.url = home.url or node.url
+                    request.answered_by = node.url
                     return value
             else:
-                problem = _problem(got)
+                assert not isinstance(got, Item)
+                problem = problem_of(got)
                 last = f"{node.url}: {problem}"
                 locked_out = self._control_plane and _retry_after(got) > MAX_CONTROL_PAUSE_SECONDS
                 if got.status_code == 429 and not locked_out:
@@ -194,24 +221,28 @@ class Nodes:
             return "missing" in problem.problem
         return problem.status in (408, 503)
 
-    def _pick(self, tried: list[_Node], ingest: bool, home: Home) -> tuple[_Node | None, float]:
+    def _pick(self, request: Request, tried: list[_Node], ingest: bool, home: Home) -> tuple[_Node | None, float]:
         """Returns the node for the next try and the pause before it, or None if retries have run out."""
         now = time.monotonic()
-        if not tried and home.url is None and self._retries == RETRY_BURST:  # the usual case needs no ranking
-            node = self._nodes[int(random.random() * len(self._nodes))]
-            if not node.failed and node.busy_until[ingest] <= now:
+        if not tried and self._retries == RETRY_BURST:  # the usual case needs no ranking
+            node = self._by_url[home.url] if home.url else self._nodes[int(random.random() * len(self._nodes))]
+            if not node.failed and node.busy_until[ingest] <= now and node.url != request.avoid:
                 return node, 0
 
-        def rank(n: _Node) -> tuple[float, int, bool, bool, float]:
+        def rank(n: _Node) -> tuple[bool, float, int, bool, bool, float]:
             avoided = n.failed and n.avoid_until > now
             is_preferred = n.url == home.url and not n.failed
-            return max(n.busy_until[ingest], now), tried.count(n), avoided, not is_preferred, random.random()
+            free_at = max(n.busy_until[ingest], now)
+            return n.url == request.avoid, free_at, tried.count(n), avoided, not is_preferred, random.random()
+
+        # A list is one request, so its failure must not use up the retries of all its callers.
+        follows_list = len(tried) == 1 and request.sharing is not None and request.sharing.has_failed
 
         with self._lock:
             node = min(self._nodes, key=rank)
             if not tried:
                 self._retries = min(self._retries + RETRIES_PER_CALL, RETRY_BURST)
-            elif node.failed or node in tried:  # failing over to a healthy node is always allowed
+            elif (node.failed or node in tried) and not follows_list:  # failing over to a healthy node is free too
                 if self._retries < 1:
                     return None, 0
                 self._retries -= 1
@@ -230,28 +261,43 @@ def _await_token(steps: Steps[str], request: Request, limit: TimeLimit) -> Steps
     return token
 
 
-def _try(node: _Node, request: Request, token: str, limit: TimeLimit, share: float) -> Steps[AnyResponse | Exception]:
-    nonce = f"{next(_nonces):x}"
+def new_nonce() -> str:
+    return f"{next(_nonces):x}"
+
+
+def checked(send: Send, got: AnyResponse | Exception) -> AnyResponse | Exception:
+    """Returns an error in place of a response to another request, and notes that the route has answered."""
+    if isinstance(got, Exception):
+        return got
+    nonce = send.headers[REQUEST_HEADER]
+    if got.headers.get(REQUEST_HEADER, nonce) != nonce:
+        return ValueError("the response is to another request")
+    if got.status_code < 500:
+        send.route.answered_at = time.monotonic()
+    return got
+
+
+def _try(
+    node: _Node, request: Request, token: str, limit: TimeLimit, share: float, sharing: Sharing | None
+) -> Steps[AnyResponse | Item | Exception]:
     headers = {
         "Authorization": f"Bearer {token}",
         "Content-Type": "application/json",
         "User-Agent": "bursar-client-python",
-        REQUEST_HEADER: nonce,
+        REQUEST_HEADER: new_nonce(),
         **request.headers,
     }
     route = node.checks if request.path == "/v1/check" else node.others
     seconds = max(min(limit.left, limit.seconds * share), MIN_TRY_SECONDS)
-    send = Send(route, request.method, request.path, headers, request.body, seconds, request.stream)
+    if route.shares_from and time.monotonic() < route.shares_from:
+        sharing = None
+    send = Send(route, request.method, request.path, headers, request.body, seconds, request.stream, 0.0, sharing)
     got = yield send
     assert got is not None
     limit.left -= send.spent
-    if isinstance(got, Exception):
+    if isinstance(got, Item) or (sharing and sharing.has_failed):  # the list's response has been checked
         return got
-    if got.headers.get(REQUEST_HEADER, nonce) != nonce:
-        return ValueError("the response is to another request")
-    if got.status_code < 500:
-        route.answered_at = time.monotonic()
-    return got
+    return checked(send, got)
 
 
 _all: weakref.WeakSet[Nodes] = weakref.WeakSet()
@@ -267,18 +313,19 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_after_fork)
 
 
-def reader(fits: Callable[[Any], bool]) -> Callable[[AnyResponse], Any]:
+def reader(fits: Callable[[Any], bool]) -> Callable[[AnyResponse | Item], Any]:
     """Reads a JSON object. fits tells the expected one from whatever a proxy or a wrong endpoint sends."""
 
-    def read(response: AnyResponse) -> Any:
-        if not fits(value := _object(response)):
+    def read(response: AnyResponse | Item) -> Any:
+        value = response.value if isinstance(response, Item) else object_of(response)
+        if not fits(value):
             raise ValueError
         return value
 
     return read
 
 
-def _object(response: AnyResponse) -> dict[str, Any]:
+def object_of(response: AnyResponse) -> dict[str, Any]:
     try:
         value = json.loads(response.content.decode())
     except (ValueError, RecursionError):
@@ -286,9 +333,9 @@ def _object(response: AnyResponse) -> dict[str, Any]:
     return value if isinstance(value, dict) else {}
 
 
-def _problem(response: AnyResponse) -> ProblemError:
+def problem_of(response: AnyResponse) -> ProblemError:
     is_problem = str(response.headers.get("content-type")).startswith("application/problem+json")
-    fields = _object(response) if is_problem else {}
+    fields = object_of(response) if is_problem else {}
     return BY_CODE.get(str(fields.get("code")), ProblemError)(response.status_code, fields)
 
 

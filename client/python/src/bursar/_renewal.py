@@ -31,26 +31,33 @@ class ThreadRenewals:
         self._is_watching = False
 
     def add(self, hold: Hold) -> None:
-        with self._lock:
-            self._holds.add(hold)
-            self._is_watching = self._is_watching or _start(self._watch)
+        """Every block comes here, so the lock is taken only to start the thread."""
+        self._holds.add(hold)
+        if not self._is_watching:
+            with self._lock:
+                self._is_watching = self._is_watching or start_daemon(self._watch)
 
     def _watch(self) -> None:
-        while True:
+        while self._keeps_watching():
             time.sleep(LOOK_EVERY_SECONDS)
-            with self._lock:
-                self._holds = {hold for hold in self._holds if hold.is_kept_alive()}
-                if not self._holds:
-                    self._is_watching = False
-                    return
-                due = [hold for hold in self._holds if hold.is_due()]
-            for hold in due:
-                _start(self._run, hold.renew())
+            for hold in self._holds.copy():
+                if not hold.is_kept_alive():
+                    self._holds.discard(hold)
+                elif hold.is_due():
+                    start_daemon(self._run, hold.renew())
+
+    def _keeps_watching(self) -> bool:
+        if self._holds:
+            return True
+        with self._lock:
+            self._is_watching = False  # first, so that a hold added right now either is seen below or starts a thread
+            self._is_watching = bool(self._holds)
+            return self._is_watching
 
 
-def _start(work: Callable[..., None], *arguments: object) -> bool:
+def start_daemon(work: Callable[..., None], *arguments: object, name: str = "bursar-renewal") -> bool:
     with suppress(RuntimeError):  # the program is exiting, or may have no more threads
-        threading.Thread(target=work, args=arguments, name="bursar-renewal", daemon=True).start()
+        threading.Thread(target=work, args=arguments, name=name, daemon=True).start()
         return True
     return False
 

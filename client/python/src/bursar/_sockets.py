@@ -8,6 +8,7 @@ import asyncio
 import select
 import socket
 import ssl
+import threading
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
@@ -19,6 +20,8 @@ from ._http import Address, Parser, Response
 
 MAX_IDLE = 100  # for each route
 IDLE_SECONDS = 30  # load balancers close a connection after a minute, and some firewalls then drop it silently
+MAX_LATE = 4  # connections of a route that are still awaited after their tries have ended
+LATE_SECONDS = 10  # for each of those
 READ_BYTES = 16 << 10
 NEXT_ADDRESS_SECONDS = 0.25  # RFC 8305
 
@@ -36,31 +39,55 @@ class Socket:
 
     def __init__(self, connection: socket.socket) -> None:
         self._socket = connection
+        self._needs_handshake = False
+        self._parser: Parser | None = None  # while a response is awaited
 
     @classmethod
-    def connect(cls, address: Address, tls: ssl.SSLContext, seconds: float, countdown: Countdown) -> Self:
+    def connect(cls, address: Address, tls: ssl.SSLContext, seconds: float) -> Self:
+        """The handshake of TLS is left to shake_hands."""
         self = cls(socket.create_connection((address.host, address.port), seconds))
         try:
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if address.tls:
                 secure = tls.wrap_socket(self._socket, server_hostname=address.host, do_handshake_on_connect=False)
                 self._socket = secure
-                self._wait(countdown, secure.do_handshake)
+                self._needs_handshake = True
         except BaseException:
             self.close()
             raise
         return self
 
+    def shake_hands(self, countdown: Countdown) -> None:
+        if self._needs_handshake:
+            self._wait(countdown, cast(ssl.SSLSocket, self._socket).do_handshake)
+            self._needs_handshake = False
+
     def exchange(self, request: bytes, countdown: Countdown) -> Response:
         unsent = memoryview(request)
-        with suppress(ConnectionError, ssl.SSLEOFError):  # a server may respond and close before it has read the body
+        try:
             while unsent:
                 unsent = unsent[self._wait(countdown, self._socket.send, unsent) :]
-        parser, response = Parser(), None
-        while response is None:
-            response = parser.feed(self._wait(countdown, self._socket.recv, READ_BYTES))
+        except (ConnectionError, ssl.SSLEOFError):
+            pass  # a server may respond and close before it has read the body
+        parser = Parser()
+        self._parser = None if unsent else parser
+        response = self._receive(parser, countdown)
         response.reusable &= not unsent
         return response
+
+    def _receive(self, parser: Parser, countdown: Countdown) -> Response:
+        response = None
+        while response is None:
+            response = parser.feed(self._wait(countdown, self._socket.recv, READ_BYTES))
+        self._parser = None
+        return response
+
+    def catch_up(self, countdown: Countdown) -> bool:
+        """Ends the handshake or the response that a try has given up on. Returns whether the connection is usable."""
+        if self._needs_handshake:
+            self.shake_hands(countdown)
+            return True
+        return self._parser is not None and self._receive(self._parser, countdown).reusable
 
     def _wait[T](self, countdown: Countdown, operation: Callable[..., T], *arguments: Any) -> T:
         while not countdown.is_over():
@@ -73,7 +100,16 @@ class Socket:
         raise TimeoutError
 
     def is_stale(self) -> bool:
-        return _is_readable(self._socket.fileno())
+        if not _is_readable(self._socket.fileno()):
+            return False
+        self._socket.settimeout(0)
+        try:
+            self._socket.recv(1)
+        except ssl.SSLWantReadError:  # it was only the session tickets that follow a handshake
+            return False
+        except OSError:
+            pass
+        return True
 
     def close(self) -> None:
         self._socket.close()
@@ -110,6 +146,13 @@ class AsyncSocket(asyncio.BufferedProtocol):
         self._parser = Parser()
         self._response = self._loop.create_future()
         self._transport.write(request)
+        return self._response
+
+    def late_response(self) -> asyncio.Future[Response]:
+        """Awaits the response anew after time_out."""
+        self._response = self._loop.create_future()
+        if self._transport.is_closing():
+            self.connection_lost(None)
         return self._response
 
     def get_buffer(self, _: int) -> memoryview:
@@ -154,6 +197,7 @@ class Idle[S: (Socket, AsyncSocket)]:
 
     def __init__(self) -> None:
         self._connections: deque[tuple[S, float]] = deque()
+        self.room_for_late = threading.Semaphore(MAX_LATE)
 
     def take(self) -> S | None:
         while True:
@@ -168,9 +212,11 @@ class Idle[S: (Socket, AsyncSocket)]:
     def put(self, connection: S) -> None:
         now = monotonic()
         self._connections.append((connection, now))
-        with suppress(IndexError):
+        try:
             if len(self._connections) > MAX_IDLE or now - self._connections[0][1] >= IDLE_SECONDS:
                 self._connections.popleft()[0].close()
+        except IndexError:
+            pass  # other threads have taken all
 
     def close(self) -> None:
         with suppress(IndexError):

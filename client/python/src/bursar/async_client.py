@@ -34,7 +34,7 @@ class AsyncClient:
         self._run = self._connections.run
 
     async def check(self, **request: Unpack[CheckRequest]) -> Decision:
-        """Asks whether a call fits, and holds nothing. A denial is a decision, not an exception."""
+        """Asks whether a call fits, and holds nothing. A refusal is a false decision, not an exception."""
         return await self._run(self._core.check(request))
 
     def reserve(
@@ -96,8 +96,16 @@ class AsyncClient:
         if not state.ending and (state.sender is None or state.sender.done()):
             state.sender = asyncio.create_task(self._run(self._core.drain(exiting=lambda: False)))
 
+    def _wake_offers(self) -> None:
+        try:
+            state = self._connections.state()
+        except RuntimeError:  # no loop runs: the program is exiting, and finishes the offers
+            return
+        if not state.ending and (state.offerer is None or state.offerer.done()):
+            state.offerer = asyncio.create_task(self._run(self._core.send_offers()))
+
     async def _drain_at_loop_end(self) -> None:
-        await self._run(self._core.drain(exiting=lambda: True, linger=False))
+        await self._run(self._core.drain_at_exit())
 
     def _keep_alive(self, hold: _hold.Hold) -> None:
         state = self._connections.state()

@@ -14,7 +14,7 @@ from . import _hold
 from ._connections import Connections
 from ._core import Core, Options, Stats, log
 from ._nodes import Steps
-from ._renewal import ThreadRenewals
+from ._renewal import ThreadRenewals, start_daemon
 from .errors import UnsentError
 from .wire import CheckRequest, Decision, Event, EventDetails, IngestResponse, Part, ProviderUsage, Usage
 
@@ -50,10 +50,11 @@ class Client:
         self._renewals = ThreadRenewals(self._run)
         self._sender: threading.Thread | None = None
         self._sender_lock = threading.Lock()
+        self._is_offering = False
         self._behind = False  # a pool worker has waited in vain, and does not wait again until all is sent
 
     def check(self, **request: Unpack[CheckRequest]) -> Decision:
-        """Asks whether a call fits, and holds nothing. A denial is a decision, not an exception."""
+        """Asks whether a call fits, and holds nothing. A refusal is a false decision, not an exception."""
         return self._run(self._core.check(request))
 
     def reserve(
@@ -108,6 +109,7 @@ class Client:
 
     def _forked(self) -> None:
         self._sender, self._sender_lock = None, threading.Lock()
+        self._is_offering = False
         self._renewals = ThreadRenewals(self._run)
 
     def _run_at_exit(self, steps: Steps[None]) -> None:
@@ -122,7 +124,20 @@ class Client:
                     self._sender = threading.Thread(target=self._send_backlog, name="bursar-recorder", daemon=False)
                     self._sender.start()
                 return
-        self._run(self._core.drain(exiting=lambda: True, linger=False))
+        self._run(self._core.drain_at_exit())
+
+    def _wake_offers(self) -> None:
+        """The thread is a daemon: an exit finishes the offers by itself, within the timeout."""
+        with self._sender_lock:
+            self._is_offering = self._is_offering or start_daemon(self._send_offers, name="bursar-offers")
+
+    def _send_offers(self) -> None:
+        while True:
+            self._run(self._core.send_offers())
+            with self._sender_lock:  # so that an offer queued right now either is seen here or starts a thread
+                if not self._core.offers.has_queued():
+                    self._is_offering = False
+                    return
 
     def _send_backlog(self) -> None:
         while True:

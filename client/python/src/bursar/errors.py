@@ -5,6 +5,8 @@ from typing import Any, cast
 from .control import ErrorCode
 from .wire import Decision, Event, Rejection
 
+ESTIMATE_CHARGED = "The reserved amount was charged as an estimate."
+
 
 class BursarError(Exception):
     """The base of the exceptions below."""
@@ -52,12 +54,14 @@ class DeniedError(BursarError):
 
 
 class RejectedError(BursarError):
-    """The event that settles a reservation is invalid, and was not recorded."""
+    """The report that settles a reservation is invalid. charged says whether the reserved amount stands in for it."""
 
-    def __init__(self, rejection: Rejection) -> None:
+    def __init__(self, rejection: Rejection, charged: bool = False) -> None:
         self.rejection = rejection
         self.code = rejection["code"]
-        super().__init__(f"event {rejection['id']} was rejected: {self.code}: {rejection['detail']}")
+        self.charged = charged
+        message = f"event {rejection['id']} was rejected: {self.code}: {rejection['detail']}"
+        super().__init__(f"{message} {ESTIMATE_CHARGED}" if charged else message)
 
 
 class RecorderFullError(BursarError):

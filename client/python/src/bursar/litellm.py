@@ -28,7 +28,7 @@ from . import _litellm_call as call
 from ._core import log
 from ._litellm_call import TAG, Fields
 from .async_client import AsyncClient, AsyncReservation
-from .errors import BursarError, DeniedError, ProblemError
+from .errors import BursarError, DeniedError, ProblemError, RejectedError
 from .wire import Caller, CheckRequest, Event, EventDetails, Usage
 
 TTL_SECONDS = 60
@@ -229,6 +229,8 @@ async def _end(r: _Request, usage: Usage | None, basis: Literal["told", "counted
     details: EventDetails = {"basis": basis, "model": r.model} if r.model else {"basis": basis}
     try:
         await (r.reservation.settle(usage, **details) if usage else r.reservation.close())
+    except RejectedError:
+        pass  # the client has logged the rejection, and whether the reserved amount was charged
     except BursarError as error:
         log.error("event %s was not settled: %s", r.reservation.event_id, error)
 

@@ -1,19 +1,14 @@
 """The data plane's JSON. Amounts are integers in the capability's smallest unit: $1.50 is 1_500_000_000."""
 
 from collections.abc import Mapping
-from typing import Any, Literal, NotRequired, Protocol, Required, TypedDict
+from typing import Any, Literal, NotRequired, Required, TypedDict
 
-from .control import CheckResponse, ErrorCode, RejectionCode
+from .control import ErrorCode, RejectionCode
 
 Usage = Mapping[str, int]
 
-
-class _Model(Protocol):
-    def model_dump(self) -> dict[str, Any]: ...
-
-
-ProviderUsage = _Model | Mapping[str, Any]
-"""The usage of a response from the OpenAI, Anthropic or Google SDK, as an object or as JSON."""
+ProviderUsage = object
+"""The usage of a response from a provider's SDK or from LangChain, as an object or as JSON, or the whole response."""
 
 
 class Pricing(TypedDict, total=False):
@@ -64,10 +59,20 @@ class CheckRequest(Caller, Pricing, total=False):
     alternatives: list[Part]
 
 
-class Decision(CheckResponse):
-    """The result of a check. It is degraded if no node responded and fail_open allowed the call."""
+class Decision(dict[str, Any]):
+    """The result of a check, with the keys of control.CheckResponse. A refusal is false.
 
-    degraded: NotRequired[bool]
+    It also has the key degraded if no node responded and fail_open allowed the call.
+    """
+
+    _cause: Exception | None = None  # why the call has failed open
+
+    @property
+    def allowed(self) -> bool:
+        return self.get("allowed") is True
+
+    def __bool__(self) -> bool:
+        return self.allowed
 
 
 class EventDetails(Caller, Pricing, total=False):
@@ -83,11 +88,21 @@ class EventDetails(Caller, Pricing, total=False):
     provider_usage: Mapping[str, float]
 
 
+class Charge(TypedDict, total=False):
+    """The amounts of an earlier event of the same call."""
+
+    usage: Usage
+    raw_usage: Mapping[str, Any]
+    parts: list[Part]
+
+
 class Event(EventDetails, total=False):
     """What a call used. An account counts each id once."""
 
     id: str
     usage: Required[Usage]
+    raw_usage: Mapping[str, Any]
+    already_charged: Charge
     reservation: str
 
 
