@@ -136,6 +136,65 @@ func (m *Machine) Backfill(ctx context.Context, c ApplyDefaults, commit func(Bod
 	return nil
 }
 
+// TidyAndBackfill is TidyBelow for a proposer. It holds back the entities within customers whose new budgets need their
+// earlier usage, and counts for all of them at once. Otherwise each command would read the customer's lines again.
+// commit must give a History to the commands that lack one.
+func (m *Machine) TidyAndBackfill(
+	ctx context.Context, account string, tops []string, now int64, commit func(Body) error,
+) error {
+	var heldBack []schema.Spender
+	err := m.TidyBelow(account, tops, now, func(b Body) error {
+		c, isApply := b.(ApplyDefaults)
+		if !isApply {
+			return commit(b)
+		}
+		var counting []schema.Spender
+		counting, c.Spenders = m.splitByCustomerCount(account, c.Spenders)
+		heldBack = append(heldBack, counting...)
+		if len(c.Spenders) == 0 {
+			return ctx.Err()
+		}
+		return commit(c)
+	})
+	if err != nil || len(heldBack) == 0 {
+		return err
+	}
+
+	// If the count fails, the entities get their budgets below all the same. The leader counts again, and logs the error.
+	_ = m.Backfill(ctx, ApplyDefaults{Account: account, Spenders: heldBack}, commit)
+	for some := range slices.Chunk(heldBack, MaxSpenders) {
+		var behind []schema.Spender
+		m.View(func(v *View) {
+			behind = slices.DeleteFunc(some, func(sp schema.Spender) bool { return !v.Behind(account, sp) })
+		})
+		if len(behind) == 0 {
+			continue
+		}
+		if err := commit(ApplyDefaults{Account: account, Spenders: behind}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// splitByCustomerCount separates the entities that need their earlier usage within a customer from the other spenders.
+func (m *Machine) splitByCustomerCount(account string, spenders []schema.Spender) (counting, others []schema.Spender) {
+	isCounting := map[schema.Spender]bool{}
+	for _, sum := range m.backfillsDue(account, spenders, schema.BackfillDue) {
+		if sum.Within != "" && sum.Subject == "" {
+			isCounting[sum.Spender()] = true
+		}
+	}
+	for _, sp := range spenders {
+		if isCounting[sp] {
+			counting = append(counting, sp)
+		} else {
+			others = append(others, sp)
+		}
+	}
+	return counting, others
+}
+
 // addNewLines adds the lines that have come during a long count, so that no entry has to read them.
 func (m *Machine) addNewLines(
 	ctx context.Context, account string, h *schema.SealedLines, sums ledger.SpenderSums,

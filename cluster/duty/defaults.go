@@ -55,7 +55,7 @@ func (d Defaults) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 			if isKnown && tidy < index {
 				d.Machine.View(func(v *fsm.View) { tops = v.LeftBehind(account, tidy) })
 			}
-			err := d.Machine.TidyBelow(account, tops, d.Wall(time.Now()), func(b fsm.Body) error {
+			err := d.Machine.TidyAndBackfill(ctx, account, tops, d.Wall(time.Now()), func(b fsm.Body) error {
 				whole, err := d.Machine.WithHistory(ctx, b)
 				if err != nil {
 					return err

@@ -84,6 +84,7 @@
 //	spellings.go          names that lines store with capital letters
 //	usage_query.go        the query and the rows of a usage report
 //	usage_count.go        the past usage with which a new budget starts
+//	usage_count_pass.go   one pass over a customer's lines for the new budgets of all its entities
 //	unattributed.go       usage of events that name no known entity
 //	doubts.go             usage whose cost is uncertain or lacks a price
 //	stand_in.go           groups of lines that wait for a real price

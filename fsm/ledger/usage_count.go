@@ -18,8 +18,8 @@ import (
 // and that clock may differ from the log's clock by as much again.
 const BackfillSlack = 2 * int64(schema.MaxFuture/time.Millisecond)
 
-// maxIndexedValues is the most members or tag values whose lines are looked up separately in the index. For more
-// values, one pass over all of the entity's lines is faster.
+// maxIndexedValues is the most members, tag values or entities of one customer whose lines are looked up separately in
+// the index. For more of them, one pass over all of the entity's or the customer's lines is faster.
 const maxIndexedValues = 16
 
 // errLongCount means that a BackfillCount would have to read more lines than its bound allows.
@@ -66,6 +66,7 @@ func (c *BackfillCount) Run(reader *Reader, names *Names, isAmong CallTest) (fou
 	c.counter.isAmong = isAmong
 	c.counter.Reader = reader
 	c.counter.names = names
+	passes := map[string]customerPass{}
 	for g, members := range c.groups {
 		r := &groupReading{usageCounter: &c.counter, sumGroup: g, sums: members}
 		r.template = members[schema.Spender{Entity: g.entity, Subject: g.subjectName + ":"}]
@@ -74,7 +75,19 @@ func (c *BackfillCount) Run(reader *Reader, names *Names, isAmong CallTest) (fou
 		if err != nil {
 			return found, err
 		}
-		r.finish()
+		if len(r.unread) == 0 {
+			r.finish()
+			continue
+		}
+		if passes[g.within] == nil {
+			passes[g.within] = customerPass{}
+		}
+		passes[g.within][g.entity] = append(passes[g.within][g.entity], r)
+	}
+	for customer, pass := range passes {
+		if err := pass.run(reader, customer); err != nil {
+			return found, err
+		}
 	}
 	return found, nil
 }
@@ -123,6 +136,8 @@ type groupReading struct {
 	found []*schema.BackfillSum
 	// lostUntil is the latest time of a needed line that was dropped or written off, or 0 if no such line is missing.
 	lostUntil int64
+	// unread lists the time ranges whose lines are left for a customerPass.
+	unread []schema.Interval
 }
 
 func (r *groupReading) finish() {
@@ -234,7 +249,8 @@ func (r *groupReading) eachSum(
 }
 
 // readLines adds the ledger lines of a time range to the new budgets' past usage. It first checks the stored sums of
-// the surrounding hours, and looks only for the members or tag values that have usage there.
+// the surrounding hours, and looks only for the members or tag values that have usage there. It leaves the lines of an
+// entity within a customer for a customerPass.
 func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
 	if of.Start >= of.End {
 		return nil
@@ -253,7 +269,16 @@ func (r *groupReading) readLines(stored SumRange, of schema.Interval) error {
 	if lost := r.mark.LostUntil(); lost >= of.Start {
 		r.lostUntil = max(r.lostUntil, min(lost, of.End-1))
 	}
-	for _, f := range r.filtersFor(slices.Collect(maps.Keys(hasLines)), of) {
+	if r.within != "" && r.subjectName == "" {
+		r.unread = append(r.unread, of)
+		return nil
+	}
+	return r.lookUpLines(slices.Collect(maps.Keys(hasLines)), of)
+}
+
+// lookUpLines adds the lines that some members or tags have in a time range. The subject "" is the entity itself.
+func (r *groupReading) lookUpLines(subjects []string, of schema.Interval) error {
+	for _, f := range r.filtersFor(subjects, of) {
 		if err := r.Each(&f, 0, AllLines, func(l *schema.Line) error { return r.addLine(l.Event) }); err != nil {
 			return err
 		}

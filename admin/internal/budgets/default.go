@@ -203,7 +203,7 @@ const tidyWait = 3 * time.Second
 func (h *Handlers) TidyDefaults(ctx context.Context, account string, tops ...string) {
 	ctx, cancel := context.WithTimeout(ctx, tidyWait)
 	defer cancel()
-	_ = h.Machine().TidyBelow(account, tops, api.Now(), func(b fsm.Body) error { return h.Propose(ctx, b) })
+	_ = h.Machine().TidyAndBackfill(ctx, account, tops, api.Now(), func(b fsm.Body) error { return h.Propose(ctx, b) })
 }
 
 // BackfillDefaults makes those budgets of some entities that begin with their period's usage, so that lists show them.
