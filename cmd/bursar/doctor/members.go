@@ -56,6 +56,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 		} else {
 			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
 		}
+		checkLeases(r.Check("nodes", m.ID), m, replaces(nodes))
 		if m.Status == "live" && !answers {
 			unseen = append(unseen, m.ID)
 		}
@@ -122,6 +123,20 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	case len(m.InDoubt) > 0:
 		c.OK("The removed node had reserved part of some budgets. Those amounts cannot be spent until each budget resets.")
 	}
+}
+
+// checkLeases says that calls fail while a dead node holds leases. replaces: the cluster frees those leases by itself.
+func checkLeases(c Check, m client.ClusterNode, replaces bool) {
+	if m.Status != "dead" || len(m.InDoubt) == 0 {
+		return
+	}
+	const failing = "The node holds part of some budgets. Calls that need that part fail with status 503, and `bursar refusals` lists them as lease_unreachable."
+	if replaces {
+		c.Fail(failing, "Start the node again, or wait: Bursar frees its leases 75 seconds after it was declared dead, and then these calls no longer fail.")
+		return
+	}
+	c.Fail(failing, fmt.Sprintf("Start the node again, or run `%s`. Spend that only this node knows of can then exceed a limit. %s, and Bursar frees such leases by itself.",
+		input.Command("cluster forfeit %s --free", m.ID), setReplaceAfter))
 }
 
 // checkLosses names the seconds for which the ledger may lack calls. A verification cannot see what never arrived.

@@ -35,6 +35,33 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 	}
 }
 
+func TestCallsAreSaidToFailOnlyWhileADeadNodeHoldsLeases(t *testing.T) {
+	some := map[string]int64{"usd": 5}
+	for _, c := range []struct {
+		status       string
+		leases       map[string]int64
+		replaceAfter string
+		fix          string // empty: no call fails
+	}{
+		{"dead", some, "60", "frees its leases 75 seconds after"},
+		{"dead", some, "0", "`bursar cluster forfeit n3 --free`"},
+		{"dead", nil, "60", ""},
+		{"dead", nil, "0", ""},
+		{"live", some, "60", ""},
+	} {
+		var r Report
+		var got strings.Builder
+		asked := readNode(t.Context(), fakeNode(t, "bursar_replace_after_seconds "+c.replaceAfter, 0))
+		checkMembers(&r, client.Cluster{Members: []client.ClusterNode{{ID: "n3", Status: c.status, Voter: true, InDoubt: c.leases}}}, []*nodeState{asked})
+		r.Print(&got)
+		saysCallsFail := strings.Contains(got.String(), "fail with status 503")
+		advisesForfeit := strings.Contains(got.String(), "forfeit")
+		if saysCallsFail != (c.fix != "") || advisesForfeit != strings.Contains(c.fix, "forfeit") || !strings.Contains(got.String(), c.fix) {
+			t.Errorf("%+v: got\n%s", c, &got)
+		}
+	}
+}
+
 func TestForfeitedCreditsAreFoundUntilTheyAreReturned(t *testing.T) {
 	var grants []client.CreditGrant
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
