@@ -44,6 +44,10 @@ const CodeNoProvider Code = "no_provider"
 // CodeProviderFailed is the code under which Admin.Refusals lists a call that has failed at its provider.
 const CodeProviderFailed Code = "provider_failed"
 
+// CodeLeaseUnreachable is the code under which Admin.Refusals lists a call that got a 503, because the rest of its
+// budget is leased to a node that is down.
+const CodeLeaseUnreachable Code = "lease_unreachable"
+
 // CheckRequest is the body of POST /v1/check: may this call be made?
 // It names Account and Entities, or the end user's Key.
 type CheckRequest struct {

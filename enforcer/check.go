@@ -66,6 +66,7 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 	defer putScratch(sc)
 	c.deferred = nil
 	if err := e.answerCall(ctx, c, d, sc, at); err != nil {
+		e.listIfLeaseUnreachable(c, sc, err)
 		return err
 	}
 	e.keepDeferred(c, sc)

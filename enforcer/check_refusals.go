@@ -3,6 +3,7 @@ package enforcer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,8 @@ const (
 	retriesWithin    = 15 * time.Second // a gateway tries a refused call again within this time, or never
 )
 
-// Refusal is a check that was refused, or that an observed limit or policy would have refused.
+// Refusal is a check that was refused, or that an observed limit or policy would have refused. A check that got
+// ReasonLeaseUnreachable is a Refusal too, with that reason as its Code.
 type Refusal struct {
 	At        int64             `msgpack:"t"` // Unix milliseconds, of the node's clock
 	Code      Code              `msgpack:"c"`
@@ -144,6 +146,14 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 	account := string(c.Account)
 	e.alertIfUnpriced(account, x)
 	e.keepRefusal(account, stored)
+}
+
+// listIfLeaseUnreachable keeps a check that was not decided because a node that is down holds the rest of a budget.
+// Unlike a timeout, that lasts, and to the caller it is a refusal.
+func (e *Enforcer) listIfLeaseUnreachable(c *Call, sc *scratch, err error) {
+	if errors.Is(err, ReasonLeaseUnreachable) && !c.asked {
+		e.keepRefusal(string(c.Account), e.refusal(c, sc, Code(ReasonLeaseUnreachable)))
+	}
 }
 
 // denied returns a row as that of the budget which has no room for an amount.

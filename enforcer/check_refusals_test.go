@@ -193,3 +193,23 @@ func TestAQuietCheckLeavesNoTrace(t *testing.T) {
 		}
 	})
 }
+
+func TestACallThatADeadNodesLeaseLeavesUndecidedIsListed(t *testing.T) {
+	onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
+		s.node(2).down()
+		s.node(1).reserveFor(90, long)
+		s.wantDoubt(10)
+
+		e := s.node(1).now()
+		question := callFor([]string{"alice"}, 0, reqs(10))
+		question.Quiet = true
+		if err := e.Check(t.Context(), question, new(Decision)); err != errInDoubt {
+			t.Fatalf("a check that only asks gets %v, want %v", err, errInDoubt)
+		}
+		reply, err := e.findRefusals(t.Context(), &RefusalsRequest{Account: simAccount, Entity: "alice", Code: "lease_unreachable", Limit: 9})
+		mustDo(t, err)
+		if listed := reply.Refusals; len(listed) != 1 || listed[0].Requested[0].Amount != 10 {
+			t.Errorf("%+v are listed, want only the reservation of 10", listed)
+		}
+	})
+}

@@ -103,6 +103,9 @@ func describeRefusal(resp *http.Response, why error) (client.Code, string) {
 	if d := decisionOf(why); d.Code != "" {
 		return d.Code, d.Detail
 	}
+	if p, ok := errors.AsType[*client.Problem](why); ok && p.Reason == string(client.CodeLeaseUnreachable) {
+		return client.CodeLeaseUnreachable, "" // the cluster works, so it can take the report
+	}
 	code := client.Code(cmp.Or(resp.Header.Get(client.HeaderCode), "invalid_request"))
 	switch e := why.(type) {
 	case *noProviderError:

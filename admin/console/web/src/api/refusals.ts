@@ -66,6 +66,7 @@ export const codes: Record<string, string> = {
   member_blocked: "Member not allowed", entity_blocked: "Named team not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
   tier_blocked: "Service tier not allowed",
   entity_unknown: "Unknown team or customer",
+  lease_unreachable: "A node is down",
   model_unpriced: "Model has no price", no_provider: "No provider for the model", provider_blocked: "Provider not allowed", provider_failed: "Provider failed", too_many_subjects: "Too many tags",
   guardrail_blocked: "Blocked by a guardrail", guardrail_unavailable: "Guardrail unavailable", guardrail_unsupported: "Cannot be scanned", invalid_request: "Invalid request",
 };
@@ -82,6 +83,7 @@ export function useReason(all: Refusal[]) {
     const d = r.denied_by;
     const left = d ? BigInt(d.limit) - BigInt(d.used) - BigInt(d.reserved) : 0n;
     if (r.provider) return `${r.provider}: ${r.detail}`;
+    if (r.code === "lease_unreachable") return "The rest of the budget is leased to a node that is down";
     if (d?.credit_remaining != null) return `${name(holderOf(d))} has too few credits: ${show(d.capability, left > 0n ? left : 0n)} left`;
     if (d) return `${name(holderOf(d))} has ${show(d.capability, left > 0n ? left : 0n)} left of ${d.unallocated ? "its unallocated " : ""}${limitText(d)}`;
     if (r.policy && isKeyRules(r.policy)) return "The key’s own rules";
