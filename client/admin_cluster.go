@@ -238,7 +238,7 @@ type Capacity struct {
 type CapacityLimit struct {
 	Limit   string `json:"limit" doc:"such as default_subjects or keys"`
 	Account string `json:"account,omitempty" doc:"omitted for a limit of the cluster"`
-	ID      string `json:"id,omitempty" doc:"of the default, the channel or the statement that has the limit"`
+	ID      string `json:"id,omitempty" doc:"of the entity, the default, the channel or the statement that has the limit"`
 	Used    int    `json:"used"`
 	Max     int    `json:"max"`
 	Summary string `json:"summary"`

@@ -68,7 +68,22 @@ func explainRefusal(why *CheckResponse) string {
 	case d == nil:
 		return cmp.Or(reasons[why.Code], "Bursar refuses this call: "+string(why.Code)+".")
 	}
-	return explainBudget(why)
+	return explainBudget(why) + d.unknownNameAdvice()
+}
+
+// unknownNameAdvice says what to do if the budget is that of a name without an entity, and is otherwise empty. It names
+// the budget's entity, because another customer may have an entity with that ID.
+func (d *Denial) unknownNameAdvice() string {
+	const remedy = " Create the entity, or correct the ID."
+	tag, name, _ := strings.Cut(d.Subject, ":")
+	place := cmp.Or(d.Name, d.Entity)
+	switch {
+	case tag != "unknown_entity" && tag != "unknown_customer":
+		return ""
+	case name == "*":
+		return " The call names an ID, and no entity has this ID in " + place + ". Unknown names share this budget if they are too many, or are not valid." + remedy
+	}
+	return fmt.Sprintf(" The call names %q, and no entity has this ID in %s.", name, place) + remedy
 }
 
 // reasons are refusals without numbers, in a sentence for the one who called.
@@ -86,6 +101,8 @@ var reasons = map[Code]string{
 	CodeIPBlocked:      "This API key may not be used from this address.",
 	CodeMemberBlocked:  "This API key may not be used for this member.",
 	CodeRateLimited:    "Rate or concurrency limit exceeded.",
+
+	CodeLeaseUnreachable: "This call could not be decided, because the rest of its budget is leased to a Bursar node that is down. Such calls fail until the node returns or its leases are freed.",
 }
 
 // budgetPeriods are cadences as they stand before the word "budget".

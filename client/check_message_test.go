@@ -42,6 +42,15 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 		"Daily budget exceeded for key laptop: $19.999999999 of $20.00 used. It resets at 00:00 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
 			d.Used = d.Limit - 1
 		},
+		`Budget exceeded for unknown customer job: $19.94 of $20.00 used. The call names "job", and no entity has this ID in Acme. Create the entity, or correct the ID.`: func(_ *CheckResponse, d *Denial) {
+			d.Subject, d.Name, d.Cadence.Every, d.ResetsAt, d.Requested = "unknown_customer:job", "Acme", "never", nil, 1
+		},
+		"Budget exceeded for unknown entity *: $19.94 of $20.00 used. The call names an ID, and no entity has this ID in Globex. Unknown names share this budget if they are too many, or are not valid. Create the entity, or correct the ID.": func(_ *CheckResponse, d *Denial) {
+			d.Subject, d.Name, d.Cadence.Every, d.ResetsAt, d.Requested = "unknown_entity:*", "Globex", "never", nil, 1
+		},
+		"This call could not be decided, because the rest of its budget is leased to a Bursar node that is down. Such calls fail until the node returns or its leases are freed.": func(why *CheckResponse, _ *Denial) {
+			*why = CheckResponse{Code: CodeLeaseUnreachable}
+		},
 		"A spending limit of this service has been reached.": func(why *CheckResponse, _ *Denial) {
 			why.AboveCustomer, why.RequestURL = true, "https://b.test/"
 		},

@@ -371,3 +371,16 @@ func TestADefaultSeesTheCreditsOfAFollowerThatHasMovedAway(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownNamesHaveABoundWithoutADefaultOfTheirOwn(t *testing.T) {
+	r := newRig(t)
+	r.must(eachUser("users", "acme", 100))
+	job := schema.Spender{Entity: "acme", Subject: schema.SubjectUnknownEntity + ":job"}
+	r.must(ApplyDefaults{Account: "acme", Spenders: []schema.Spender{job}, Called: true})
+	want := UnknownNames{PoolKey: job.Pool(), Count: 1, Max: schema.DefaultMaxValues}
+	r.m.View(func(v *View) {
+		if got := v.UnknownNames("acme"); len(got) != 1 || got[0] != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}

@@ -78,3 +78,30 @@ func (v *View) DefaultTypes(account, entity string) (types []string) {
 	}
 	return types
 }
+
+// UnknownNames says how many unknown names have budgets at an entity, and how many may.
+type UnknownNames struct {
+	schema.PoolKey
+	Count, Max int
+}
+
+// UnknownNames returns an account's pools of unknown names that a default still covers, ascending by entity.
+func (v *View) UnknownNames(account string) (all []UnknownNames) {
+	tn := v.s.liveAccount(account)
+	if tn == nil {
+		return nil
+	}
+	for k, values := range tn.pools {
+		if !schema.IsUnknownSubject(k.Name) {
+			continue
+		}
+		if most, _ := v.s.bounds(tn, k); most > 0 {
+			// The value that further names share is admitted beyond the bound.
+			all = append(all, UnknownNames{PoolKey: k, Count: min(len(values), most), Max: most})
+		}
+	}
+	slices.SortFunc(all, func(a, b UnknownNames) int {
+		return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}

@@ -16,7 +16,7 @@ const warnPercent = 80
 type Use struct {
 	Limit   string `json:"limit"`
 	Account string `json:"account,omitempty"` // empty: it is the cluster's
-	ID      string `json:"id,omitempty"`      // of the default, the channel or the statement
+	ID      string `json:"id,omitempty"`      // of the entity, the default, the channel or the statement
 	Used    int    `json:"used"`
 	Max     int    `json:"max"`
 	Summary string `json:"summary"`

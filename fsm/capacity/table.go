@@ -22,7 +22,15 @@ type limit struct {
 const (
 	deleteUnused   = "delete those that are not in use"
 	anotherAccount = "give new customers another account"
+	createEntities = "create the entities that calls name, or send such names as tags, and let the unknown names expire; " +
+		"names beyond the limit share one budget"
 )
+
+// unknownNames has the row for each subject of unknown names.
+var unknownNames = map[string]limit{
+	schema.SubjectUnknownEntity:   {"unknown_entities", "unknown names with a budget", 0, createEntities},
+	schema.SubjectUnknownCustomer: {"unknown_customers", "unknown customers with a budget", 0, createEntities},
+}
 
 var (
 	subjects = limit{
@@ -91,7 +99,7 @@ func (n *finder) ofAccount(v *fsm.View) {
 			n.addOf("entity", d.Under, defaults, len(beside))
 		}
 		n.addOf("default", d.ID, teamLimits, len(d.TeamLimits))
-		if d.Subject != "" {
+		if d.Subject != "" && !schema.IsUnknownSubject(d.Subject) {
 			own := subjects
 			own.max = d.Max
 			fullest := 0 // each customer has the maximum for itself
@@ -100,6 +108,12 @@ func (n *finder) ofAccount(v *fsm.View) {
 			}
 			n.addOf("default", d.ID, own, fullest)
 		}
+	}
+
+	for _, names := range v.UnknownNames(n.account) {
+		own := unknownNames[names.Name]
+		own.max = names.Max
+		n.addOf("entity", names.Entity, own, names.Count)
 	}
 
 	keyCount, policyCount := access.Of(v).Counts(n.account)

@@ -214,6 +214,9 @@ func TestAnUnknownNameGetsTheLimitThatItWouldHave(t *testing.T) {
 		if d := s.askFor(301, "x", "nobody"); !slices.Equal(warnedOf(d, "entity_unknown"), []string{"nobody"}) || !strings.Contains(d.Message, "unknown entity nobody") {
 			t.Errorf("a refusal has the warnings %+v and the message %q", d.Warnings, d.Message)
 		}
+		if d := s.askFor(301, "x", "nobody"); !strings.Contains(d.Message, `"nobody", and no entity has this ID`) {
+			t.Errorf("a refusal does not say what is missing: %q", d.Message)
+		}
 		trial := s.do("POST "+sellerPath+"/check", object{"entities": []string{"x", "tried"}, "usage": object{"requests": 301}})
 		if decoded[client.CheckResponse](trial).Allowed {
 			t.Errorf("a trial: %s", trial.body)
@@ -265,6 +268,31 @@ func TestUnknownNamesBeyondTheBoundShareOneBudget(t *testing.T) {
 		s.use(5, "x", "y-ada", "y-ben")
 		s.wantLeft(290, "x", "second")
 		s.wantLeft(265, "x", "fifth", "sixth")
+	})
+}
+
+func TestTheBoundOfUnknownNamesIsAnnouncedBeforeItIsReached(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newSeller(t, midMarch)
+		s.customer("x")
+		s.put("/defaults/seats", eachSeat("", 300))
+		s.put("/defaults/bound", object{"subject": "unknown_entity", "under": "x", "max": 5, "budgets": eachSeat("", 9000)["budgets"]})
+		low, full := []string{"capacity.low"}, []string{"capacity.full", "capacity.low"}
+		for i, want := range [][]string{nil, nil, nil, low, full, full} {
+			s.use(10, "x", fmt.Sprint("job-", i))
+			time.Sleep(20 * time.Second)
+			var told []string
+			for _, a := range decoded[client.List[client.Alert]](s.do("GET "+sellerPath+"/alerts?event=capacity.*", nil)).Items {
+				told = append(told, a.Event)
+			}
+			if !slices.Equal(told, want) {
+				t.Fatalf("%d of 5 unknown names raise the alerts %v, want %v", i+1, told, want)
+			}
+		}
+		if near := decoded[client.Capacity](s.do("GET /v1/cluster/capacity", nil)).Limits; len(near) != 1 || near[0].Limit != "unknown_entities" || near[0].ID != "x" {
+			t.Errorf("the limits that are near: %+v", near)
+		}
 	})
 }
 

@@ -11,6 +11,7 @@ var bugs = slices.Concat(
 	carrierBugs,
 	vendorErrorBugs,
 	bookingBugs,
+	cliffBugs,
 	conversationBugs,
 	insightBugs,
 	admissionBugs,
