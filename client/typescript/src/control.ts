@@ -2642,7 +2642,7 @@ export type RejectingNode = {
   "since": string | null;
 };
 
-export type RejectionCode = "account_unknown" | "capability_unknown" | "id_conflict" | "invalid_account" | "invalid_amount" | "invalid_basis" | "invalid_billing" | "invalid_entities" | "invalid_id" | "invalid_member" | "invalid_metadata" | "invalid_model" | "invalid_parts" | "invalid_reservation" | "invalid_service_tier" | "invalid_subjects" | "invalid_time" | "invalid_usage" | "key_unknown";
+export type RejectionCode = "account_unknown" | "capability_unknown" | "id_conflict" | "invalid_account" | "invalid_amount" | "invalid_basis" | "invalid_billing" | "invalid_entities" | "invalid_id" | "invalid_member" | "invalid_metadata" | "invalid_model" | "invalid_parts" | "invalid_reservation" | "invalid_service_tier" | "invalid_subjects" | "invalid_time" | "invalid_usage" | "key_unknown" | "usage_unknown";
 
 export type Repriced = {
   "dry_run": boolean;

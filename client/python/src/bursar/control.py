@@ -3119,7 +3119,7 @@ RejectedEvents = TypedDict("RejectedEvents", {
     "nodes": list[RejectingNode],
 })
 
-RejectionCode = Literal["account_unknown", "capability_unknown", "id_conflict", "invalid_account", "invalid_amount", "invalid_basis", "invalid_billing", "invalid_entities", "invalid_id", "invalid_member", "invalid_metadata", "invalid_model", "invalid_parts", "invalid_reservation", "invalid_service_tier", "invalid_subjects", "invalid_time", "invalid_usage", "key_unknown"]
+RejectionCode = Literal["account_unknown", "capability_unknown", "id_conflict", "invalid_account", "invalid_amount", "invalid_basis", "invalid_billing", "invalid_entities", "invalid_id", "invalid_member", "invalid_metadata", "invalid_model", "invalid_parts", "invalid_reservation", "invalid_service_tier", "invalid_subjects", "invalid_time", "invalid_usage", "key_unknown", "usage_unknown"]
 
 RepricedEvent = TypedDict("RepricedEvent", {
     "event_id": str,
