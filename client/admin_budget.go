@@ -149,7 +149,7 @@ type Overspend struct {
 
 // OverspendCause has the calls that have cost more than was reserved for one reason.
 type OverspendCause struct {
-	Cause   string `json:"cause" enum:"input,output,tools,price,unreserved,other" doc:"input, output, tools, price: what a gateway's call had reserved too little for. unreserved: usage without a reservation. other: the limit was lowered, another call's overrun had taken the money, or your own code settled more than it reserved"`
+	Cause   string `json:"cause" enum:"input,output,tools,price,unreserved,silent_node,other" doc:"input, output, tools, price: what a gateway's call had reserved too little for. unreserved: usage without a reservation. silent_node: only one node knew of the calls when its leases were freed. other: the limit was lowered, another call's overrun had taken the money, or your own code settled more than it reserved"`
 	Calls   int64  `json:"calls"`
 	Overrun int64  `json:"overrun" doc:"beyond the reservations of a gateway's calls; measured for budgets of usd and tokens"`
 	Passed  int64  `json:"passed" doc:"charged beyond the limit"`

@@ -26,6 +26,9 @@ type boot struct {
 	joined  time.Time // zero: before this term
 	applied uint64    // as the node said last
 	run     string    // the node's process; empty: unknown
+
+	// isFenced is true while an entry that frees the node's leases is on its way. The node gets no answer meanwhile.
+	isFenced bool
 }
 
 func newBoots(since time.Time) *boots {
@@ -55,12 +58,32 @@ func (l *leadership) accepts(num lease.NodeNum, from peer.Caller) bool {
 	return x.run == from.Run
 }
 
-// touch notes that a node was heard.
-func (s *boots) touch(num lease.NodeNum, applied uint64, now time.Time) {
+// touch notes that a node was heard. It notes nothing and returns false if the node is fenced.
+func (s *boots) touch(num lease.NodeNum, applied uint64, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.get(num)
+	if x.isFenced {
+		return false
+	}
 	x.heard, x.applied = now, max(x.applied, applied)
+	return true
+}
+
+// fence fences a node unless it was heard after a time, and reports whether it did.
+func (s *boots) fence(num lease.NodeNum, silentSince time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.get(num)
+	x.isFenced = !x.heard.After(silentSince)
+	return x.isFenced
+}
+
+// unfence lets a node be heard again.
+func (s *boots) unfence(num lease.NodeNum) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.get(num).isFenced = false
 }
 
 // expect notes that a new node is about to get a number. Its silence counts from now.

@@ -55,7 +55,8 @@
 //	membership_bootstrap.go   forming a cluster, once         transfer.go  handing leadership over
 //	membership_join.go, membership_promote.go, membership_remove.go
 //	membership_unreached.go   why other nodes do not answer
-//	membership_replace.go     a new node in a dead one's place; freeing that one's leases
+//	membership_replace.go     a new node in a dead one's place
+//	membership_silence.go     freeing the leases of a node that stays silent
 //	membership_process.go     which process a node is; copies of its disk
 //	membership_reused_name.go    a new node with the name of a removed one
 //	membership_history_guard.go  votes and removals that wait for copies

@@ -129,6 +129,7 @@ func (l *leadership) run() {
 		}
 	}
 	l.n.wg.Go(l.watchDoubt)
+	l.n.wg.Go(l.watchSilences)
 	l.n.wg.Go(l.watchSealing)
 	l.n.wg.Go(l.watchRollCalls)
 	l.n.wg.Go(l.watchRecalls)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
@@ -30,7 +31,7 @@ func readNodes(m *fsm.Machine) *nodeTable {
 }
 
 func (t *nodeTable) equal(o *nodeTable) bool {
-	return t.configured == o.configured && t.settings == o.settings && slices.Equal(t.nodes, o.nodes)
+	return t.configured == o.configured && t.settings == o.settings && reflect.DeepEqual(t.nodes, o.nodes)
 }
 
 // named returns the node with a name, or nil if there is none or it was removed.

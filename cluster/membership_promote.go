@@ -28,7 +28,6 @@ func (l *leadership) watchMembership() {
 			l.tend(s)
 		}
 		l.replaceLost()
-		l.freeLeases(l.ctx)
 	}
 }
 

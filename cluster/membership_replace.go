@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/syncmap"
@@ -158,21 +157,4 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 		}
 	}
 	return "", ""
-}
-
-// freeLeases frees what removed nodes have leased, once the time for that has come.
-func (l *leadership) freeLeases(ctx context.Context) {
-	if !l.replaces() || !l.n.serves() {
-		return
-	}
-	t, now := l.n.nodes.Load(), l.n.cfg.Wall(time.Now())
-	for i := range t.nodes {
-		m := &t.nodes[i]
-		if now < t.settings.FreesAt(m) {
-			continue
-		}
-		if err := l.proposeDuty(ctx, fsm.FreeLeases{Node: m.Num}); err == nil { // otherwise the next tick repeats it
-			l.n.log.Info("a removed node's leases are released", "peer", m.Name)
-		}
-	}
 }

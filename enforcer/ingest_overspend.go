@@ -14,12 +14,16 @@ import (
 // Why an event has passed a limit, besides the causes that a gateway names.
 const (
 	OverspentUnreserved = "unreserved"
+	OverspentSilentNode = "silent_node"
 	OverspentOtherwise  = "other" // a lowered limit, another call's overrun, or a caller that does not say
 )
 
 // OverspendCause returns why an event may have passed a limit. A gateway says so in the metadata; see client.Overrun.
-func OverspendCause(e *schema.Event) string {
+// wasSilent says that the leases of the event's node were freed before the log had the event.
+func OverspendCause(e *schema.Event, wasSilent bool) string {
 	switch cause, _, _ := strings.Cut(e.Metadata["bursar.overrun"], " "); {
+	case wasSilent && e.Reservation != "":
+		return OverspentSilentNode
 	case cause == "input", cause == "output", cause == "tools", cause == "price":
 		return cause
 	case e.Reservation == "":
@@ -72,14 +76,14 @@ func beyondLimits(c *fsm.Changes) (beyond map[*lease.Charge]int64) {
 	return beyond
 }
 
-func (o *overspend) add(e *schema.Event, charges []lease.Charge, beyond map[*lease.Charge]int64) {
+func (o *overspend) add(cause string, charges []lease.Charge, beyond map[*lease.Charge]int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.recent == nil {
 		o.recent = map[overspentBudget]int64{}
 	}
 	for i := range charges {
-		key, amount := overspentBudget{charges[i].Budget.Assignment, OverspendCause(e)}, beyond[&charges[i]]
+		key, amount := overspentBudget{charges[i].Budget.Assignment, cause}, beyond[&charges[i]]
 		if _, known := o.recent[key]; amount > 0 && (known || len(o.recent) < maxOverspentBudgets) {
 			o.recent[key] = min(o.recent[key]+amount, schema.MaxAmount)
 		}

@@ -24,6 +24,9 @@ type batch struct {
 	owed []*lease.Budget
 	// ignored takes the changes of budgets without a slot. Nothing reads it.
 	ignored room.Change
+	// takesLeases is true if the entries free this node's leases. Its slots may then hold more than they have, for
+	// events that the log lacks. The same entries may also declare the node live again.
+	takesLeases bool
 }
 
 // slotChange is what a batch does to one slot.
@@ -54,6 +57,7 @@ func (b *batch) of(s *slot) *room.Change {
 // done, and the one place where a reservation's room is freed. Everything that a batch does to one slot
 // happens in one step.
 func (e *Enforcer) Applied(c *fsm.Changes) {
+	before := e.roster.Load()
 	if c.Full || c.Global || c.Nodes {
 		e.readNodes()
 	}
@@ -62,6 +66,7 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	e.noteGathered(c)
 	b := &e.batch
 	b.e = e
+	b.takesLeases = before != nil && !slices.Equal(before.self.Silences, e.roster.Load().self.Silences)
 	b.collect(c)
 	b.follow(c.Witness)
 	if c.Full || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
@@ -269,7 +274,8 @@ func (b *batch) event(ev *fsm.EventApplied, beyond map[*lease.Charge]int64) {
 			used = e.limitsUsed(own.ev)
 		}
 		if beyond != nil {
-			e.overspend.add(own.ev, ev.Charges, beyond)
+			wasSilent := e.roster.Load().self.WasSilentAbout(own.ev, schema.Forever)
+			e.overspend.add(OverspendCause(own.ev, wasSilent), ev.Charges, beyond)
 		}
 		for i := range own.pending {
 			b.of(own.pending[i].s).Settle(&own.pending[i].Pending)
@@ -359,6 +365,9 @@ func (b *batch) follow(w fsm.Witness) {
 		s.mu.Lock()
 		if !s.gone {
 			s.Follow(w, change, &r.Roster, r.self.Drained || r.self.Leaving)
+			if b.takesLeases {
+				s.Excuse()
+			}
 			// Spends leave the kind of a budget as it is, so a calm slot has nobody to wake and nothing to send.
 			isUneventful := change.Spent != nil && s.isCalm(r) && s.Sound()
 			if !isUneventful {
@@ -464,6 +473,9 @@ func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 				b.Leases = nil
 			}
 			s.Follow(c.Witness, &room.Change{Budget: &b}, &r.Roster, r.self.Drained || r.self.Leaving)
+			if e.batch.takesLeases {
+				s.Excuse()
+			}
 			if c.Full {
 				// A snapshot does not say which of this node's charges and releases it includes. Those count twice
 				// here until they are sent again and seen applied.

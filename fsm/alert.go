@@ -20,7 +20,7 @@ var AlertEvents = []string{
 	schema.EventCreditLow, schema.EventCreditExpired, schema.EventPriceMissing, schema.EventPriceChanged,
 	schema.EventWeeklySummary, schema.EventCacheFailing,
 	schema.EventCertificateExpiring, schema.EventTokenExpiring, schema.EventCapacityLow, schema.EventCapacityFull,
-	schema.EventNodeLost, schema.EventPeriodClosed,
+	schema.EventNodeLost, schema.EventNodeSilent, schema.EventNodeReturned, schema.EventPeriodClosed,
 	schema.EventKeyExpiring, schema.EventAllocationsShort,
 }
 

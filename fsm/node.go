@@ -108,8 +108,8 @@ func (t *txn) applyBootNode(c BootNode) *schema.Error {
 	return nil
 }
 
-// applyDeadNode marks a node that the leader no longer hears. Its leases and rows stay:
-// nobody takes a lease away.
+// applyDeadNode marks a node that the leader no longer hears. Its rows stay, and so do its leases until
+// FreeLeases.
 func (t *txn) applyDeadNode(c DeadNode) *schema.Error {
 	n, err := t.liveNode(c.Node)
 	if err != nil || n.Dead {
@@ -125,7 +125,7 @@ func (t *txn) applyDeadNode(c DeadNode) *schema.Error {
 	return nil
 }
 
-// applyRecoverNode ends DeadNode. The node comes back with its leases.
+// applyRecoverNode ends DeadNode. The node comes back with its leases, unless they were freed.
 func (t *txn) applyRecoverNode(c RecoverNode) *schema.Error {
 	n, err := t.liveNode(c.Node)
 	if err != nil {
@@ -139,6 +139,7 @@ func (t *txn) applyRecoverNode(c RecoverNode) *schema.Error {
 	}
 	n = t.change(n)
 	n.Dead, n.DeadAt, n.HeardAt = false, 0, 0
+	t.endSilence(n)
 	t.putNode(n)
 	t.unack(n.Num)
 	return nil

@@ -11,8 +11,8 @@ import (
 const (
 	// LongCall is from what age a gateway's call is a row, and so is charged even if its machine is lost (rule N16).
 	LongCall = 20 * time.Second
-	// lossNotice is how long after its removal a lost node is reported. It covers a weekend.
-	lossNotice = 3 * 24 * time.Hour
+	// NodeNotice is for how long a lost or silent node is reported. It covers a weekend.
+	NodeNotice = 3 * 24 * time.Hour
 )
 
 // Loss describes a node that was removed without having handed its events over. The ledger may lack the calls that began at
@@ -32,10 +32,9 @@ func (l Loss) Gap() string {
 
 // Losses returns the losses that are recent at a time, ascending by the node's number.
 func (v *View) Losses(now time.Time) (losses []Loss) {
-	second := func(ms int64) time.Time { return time.UnixMilli(ms).UTC().Truncate(time.Second) }
 	for _, n := range v.s.nodes {
 		isLost := n.RemovedAt != 0 && n.Boot > 0 && !n.Drained
-		if !isLost || now.Sub(time.UnixMilli(n.RemovedAt)) > lossNotice {
+		if !isLost || now.Sub(time.UnixMilli(n.RemovedAt)) > NodeNotice {
 			continue
 		}
 		deadAt := cmp.Or(n.DeadAt, n.RemovedAt)
@@ -43,10 +42,12 @@ func (v *View) Losses(now time.Time) (losses []Loss) {
 		losses = append(losses, Loss{
 			Num:       n.Num,
 			Node:      n.Name,
-			From:      second(heardAt).Add(-LongCall),
-			To:        second(deadAt + v.s.maxStaleness()), // it may only have been cut off, and have decided until then
-			RemovedAt: second(n.RemovedAt),
+			From:      wholeSecond(heardAt).Add(-LongCall),
+			To:        wholeSecond(deadAt + v.s.maxStaleness()), // it may only have been cut off, and have decided until then
+			RemovedAt: wholeSecond(n.RemovedAt),
 		})
 	}
 	return losses
 }
+
+func wholeSecond(ms int64) time.Time { return time.UnixMilli(ms).UTC().Truncate(time.Second) }

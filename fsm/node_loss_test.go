@@ -19,7 +19,7 @@ func TestOnlyANodeThatWentWithoutADrainIsALoss(t *testing.T) {
 	r.reopen()
 	r.m.View(func(v *View) {
 		const want = "the ledger may lack the calls that it served in the 31 s after 2026-11-22T09:59:40Z"
-		last := time.UnixMilli(r.now).Add(lossNotice)
+		last := time.UnixMilli(r.now).Add(NodeNotice)
 		if got := v.Losses(last); len(got) != 1 || got[0].Node != "n3" || got[0].Gap() != want {
 			t.Errorf("losses %+v, want n3: %s", got, want)
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/lease"
-	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -54,38 +53,4 @@ func (s *state) vacatedFor(name string) lease.NodeNum {
 		break
 	}
 	return 0
-}
-
-// FreeLeases frees a removed node's leases. It is due once more when replay.FreeingSkipsBudgetsThatReset ends.
-//
-// The hazard: the node may only be cut off, and still grant from them. It stops granting and extending within the staleness
-// bound (rule N17), and its last reservation expires MaxLocalTTL later. From then on, all that can be spent twice is what its
-// calls have used and the ledger lacks.
-type FreeLeases struct {
-	Node lease.NodeNum `msgpack:"n"`
-}
-
-func (FreeLeases) kind() kind { return kindFreeLeases }
-
-func (t *txn) applyFreeLeases(c FreeLeases) *schema.Error {
-	n := t.s.node(c.Node)
-	if n == nil || t.s.settings.IsFreed(n) {
-		return nil
-	}
-	if t.s.now < t.s.settings.FreesAt(n) {
-		return schema.Conflict("The node %q may still have calls in progress, so its reserved budget cannot be released yet. Retry later.", n.Name)
-	}
-	n = t.change(n)
-	n.Freed, n.FreedAll = true, !t.old(replay.FreeingSkipsBudgetsThatReset)
-	t.putNode(n)
-	removed := []lease.NodeNum{n.Num}
-	if n.FreedAll {
-		t.materializeBirths(removed, t.s.now) // its last birth is a minute ago, so no later period has one
-	}
-	isCovered := func(b *cachedBudget) bool { return n.FreedAll || b.end == schema.Forever }
-	if given := t.giveUp(removed, isCovered, noBudget); given.budgets > 0 {
-		t.audit(schema.ActionNodeFreeLeases, "", n.Name, nil,
-			schema.ForfeitDocument{ID: n.Name, Budgets: given.budgets, Freed: given.freed})
-	}
-	return nil
 }

@@ -303,6 +303,10 @@ func operationsWording(a *client.Alert, n Names) wording {
 		var loss fsm.Loss
 		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
 		return say("The node "+loss.Node+" was lost", ", and %s. If the node's disk still exists, start the node one more time to add the missing calls to the ledger.", loss.Gap())
+	case schema.EventNodeSilent:
+		return say("The node "+details.Node+" is not responding", ". Its share of each budget was released, so that calls can spend it. Calls that only this node knows may exceed a limit by up to that share. Start the node again, or replace it. For instructions, run: bursar doctor")
+	case schema.EventNodeReturned:
+		return say("The node "+details.Node+" is back", ". It adds the calls that only it knew to the ledger. To see whether they exceeded a limit, run: bursar budget overspend ACCOUNT BUDGET")
 	case schema.EventBackupFailed:
 		if !details.LastReportAt.IsZero() {
 			return say("The cluster's backups have stopped", ". The backup job has reported nothing for over a day. Check that `bursar backups run` is running and that its token is valid.")

@@ -11,7 +11,7 @@
 //	children.go    removes child keys that have ended
 //	defaults.go    keeps idle spenders in line with their default budgets
 //	leases.go      gives slices to nodes that have started or joined
-//	losses.go      announces lost nodes
+//	losses.go      announces lost and silent nodes, and their return
 //	raises.go      ends raises, renews credits and closes periods when their time has come
 //	members.go     suspends members whose end date has come
 //	retention.go   drops old ledger lines

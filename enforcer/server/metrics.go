@@ -41,7 +41,7 @@ var (
 	descExpired    = describe("reservations_expired_total", "Reservations that expired.")
 	descLapsed     = describe("reservations_lapsed_total", "Reservations that expired unsettled, and whose reserved amounts were recorded (on_expiry).")
 	descGrown      = describe("reservations_grown_total", "Times that a reservation's amount was increased.")
-	descOverspent  = describe("overspent_total", "What events recorded here were charged beyond hard limits, summed over budgets, in the capability's smallest unit, by cause: input, output, tools, price, unreserved or other.", "capability", "cause")
+	descOverspent  = describe("overspent_total", "What events recorded here were charged beyond hard limits, summed over budgets, in the capability's smallest unit, by cause: input, output, tools, price, unreserved, silent_node or other.", "capability", "cause")
 	descUncertain  = describe("ingest_uncertain_total", "Events recorded here whose cost may be wrong: something in their usage or their price is not understood.")
 	descEstimated  = describe("ingest_estimated_total", "Events recorded here that are uncertain only because their usage is an estimate, as of an abandoned stream. They are not in ingest_uncertain_total.")
 	descUnpriced   = describe("ingest_unpriced_total", "Events recorded here whose model, or some of whose usage, has no price.")

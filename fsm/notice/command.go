@@ -122,7 +122,7 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *schema.Error) {
 	case schema.EventWeeklySummary:
 		at += summaryQuiet.Milliseconds()
 	case schema.EventCertificateExpiring, schema.EventTokenExpiring, schema.EventCapacityLow, schema.EventCapacityFull, schema.EventNodeLost,
-		schema.EventPeriodClosed:
+		schema.EventNodeSilent, schema.EventNodeReturned, schema.EventPeriodClosed:
 		at += (expiryReminder - ReportEvery).Milliseconds()
 	case schema.EventCacheFailing:
 		_, midnight := schema.BucketDay.Period(v.Zone(a.Account), at)

@@ -16,8 +16,13 @@ func ClusterEvents() []string {
 		schema.EventProvider, schema.EventPriceMissing, schema.EventPriceChanged, schema.EventBackupFailed,
 		schema.EventReconciliationDiffers, schema.EventReconciliationFailed, schema.EventCertificateExpiring,
 		schema.EventTokenExpiring,
-		schema.EventCapacityLow, schema.EventCapacityFull, schema.EventNodeLost,
+		schema.EventCapacityLow, schema.EventCapacityFull, schema.EventNodeLost, schema.EventNodeSilent, schema.EventNodeReturned,
 	}
+}
+
+// KnownClusterEvents returns the ClusterEvents that a channel may name. isOld reports whether the cluster follows an old rule.
+func KnownClusterEvents(isOld func(replay.Rule) bool) []string {
+	return slices.DeleteFunc(ClusterEvents(), func(event string) bool { return isOld(unknownUnder(event)) })
 }
 
 // clusterChannel mails the ClusterEvents that no other channel does.
@@ -56,7 +61,7 @@ func MissingChannel(v fsm.ModuleView) fsm.Body {
 		return nil
 	}
 	channels := Of(v).Channels(account)
-	missing := slices.DeleteFunc(ClusterEvents(), func(event string) bool {
+	missing := slices.DeleteFunc(KnownClusterEvents(v.Old), func(event string) bool {
 		alert := &schema.Alert{Event: event, Account: account, Entity: account}
 		return slices.ContainsFunc(channels, func(c *Channel) bool { return c.Concerned && c.wants(v, alert) })
 	})

@@ -24,6 +24,8 @@ func unknownUnder(pattern string) replay.Rule {
 		return replay.NoPriceAlerts
 	case group == "summary", group == "cache":
 		return replay.NoSummaries
+	case pattern == schema.EventNodeSilent, pattern == schema.EventNodeReturned:
+		return replay.OnlyRemovalsFreeLeases
 	case pattern == schema.EventKeyExpiring, group == "certificate", group == "token", group == "capacity", group == "node":
 		return replay.OperatorsGetNoAlerts
 	}

@@ -369,4 +369,7 @@ const (
 	RequiredFactorsCanBeRemoved Rule = 14
 	// KeyTrustsNeedNoClaim: A trust with a key needs a claim only at a public issuer, or for the audience of an SSO client.
 	KeyTrustsNeedNoClaim Rule = 14
+	// OnlyRemovalsFreeLeases: A dead node keeps its leases until it is removed, and the wait to free them begins then.
+	// The alerts node.silent and node.returned are unknown.
+	OnlyRemovalsFreeLeases Rule = 14
 )

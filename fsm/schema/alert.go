@@ -73,7 +73,9 @@ const (
 	EventCapacityLow  = "capacity.low"
 	EventCapacityFull = "capacity.full"
 
-	EventNodeLost = "node.lost"
+	EventNodeLost     = "node.lost"
+	EventNodeSilent   = "node.silent"
+	EventNodeReturned = "node.returned"
 
 	EventPeriodClosed = "credit.period_closed"
 )

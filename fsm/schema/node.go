@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -86,17 +88,27 @@ type Settings struct {
 	TimeResets string `msgpack:"tr,omitempty"`
 }
 
-// FreesAt returns the earliest time at which a removed node's leases may be freed: when its last reservation must have
-// expired. It returns Forever if the node is not removed, is already freed, or belonged to the backed-up cluster.
-func (s *Settings) FreesAt(n *Node) int64 {
-	if n.RemovedAt == 0 || s.IsFreed(n) || n.Num < s.FirstNode {
-		return Forever
-	}
-	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlackMS
+// FreeingWaitMS returns for how many milliseconds a node must have been silent before its leases may be freed. The node
+// grants nothing after the staleness bound, and its last reservation expires MaxLocalTTL later.
+func (s *Settings) FreeingWaitMS() int64 {
+	return s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + ClockSlackMS
 }
 
-// IsFreed reports whether a removed node's leases have been freed. Under old cluster versions, which never free leases
-// on budgets that reset, it reports only on the node's other leases.
+// FreesAt returns the earliest time at which a dead or removed node's leases may be freed. It returns Forever if the
+// node is neither, is already freed, or belonged to the backed-up cluster.
+func (s *Settings) FreesAt(n *Node) int64 {
+	goneAt := n.RemovedAt
+	if n.DeadAt != 0 && !s.ClusterVersion().Old(replay.OnlyRemovalsFreeLeases) {
+		goneAt = n.DeadAt
+	}
+	if goneAt == 0 || s.IsFreed(n) || n.Num < s.FirstNode {
+		return Forever
+	}
+	return goneAt + s.FreeingWaitMS()
+}
+
+// IsFreed reports whether a dead or removed node's leases have been freed. Under old cluster versions, which never free
+// leases on budgets that reset, it reports only on the node's other leases.
 func (s *Settings) IsFreed(n *Node) bool {
 	if s.ClusterVersion().Old(replay.FreeingSkipsBudgetsThatReset) {
 		return n.Freed
@@ -136,10 +148,10 @@ type Node struct {
 	Replaces lease.NodeNum `msgpack:"replaces,omitempty"`
 	// Vacated is true if the node was removed to make way for a new node of the same name.
 	Vacated bool `msgpack:"vacated,omitempty"`
-	// Freed is true once a FreeLeases command has freed leases of this removed node.
+	// Freed is true once a FreeLeases command has freed leases of this dead or removed node, until the node returns.
 	Freed bool `msgpack:"freed,omitempty"`
 
-	// FreedAll is true if all the removed node's leases are freed. It differs from Freed because old releases did not
+	// FreedAll is true if all the node's leases are freed. It differs from Freed because old releases did not
 	// free the leases on budgets that reset.
 	FreedAll bool `msgpack:"freed_all,omitempty"`
 	// HeardAt is a time at which a dead node was still in contact with a leader, or 0 if no such time is known.
@@ -148,6 +160,29 @@ type Node struct {
 	// PermitsInRows is true if the node's latest graceful stop wrote to the replicated state which permits its running
 	// calls held. A permit is one call's share of a concurrency limit.
 	PermitsInRows bool `msgpack:"permits_in_rows,omitempty"`
+
+	// Silences lists the latest times that the node's leases were freed, oldest first. Copies of a Node share the slice.
+	Silences []Silence `msgpack:"silences,omitempty"`
+}
+
+// Silence is an absence of a node that lasted until its leases were freed. Times are in Unix milliseconds.
+type Silence struct {
+	// DeadAt is when the node was declared dead, or else removed.
+	DeadAt int64 `msgpack:"d"`
+	// FreedAt is when the node's leases were freed.
+	FreedAt int64 `msgpack:"f"`
+	// ReturnedAt is when the node was live again, or 0 if it has not returned.
+	ReturnedAt int64 `msgpack:"r,omitempty"`
+}
+
+// WasSilentAbout reports whether the node's leases were freed while only the node knew of a call. The node has accepted
+// the call's event, and the log has settled the event at settledAt.
+func (n *Node) WasSilentAbout(event *Event, settledAt int64) bool {
+	// An event on expiry is made only when its node runs again, but it has the time of its call.
+	calledAt := min(event.At, event.ReceivedAt)
+	return slices.ContainsFunc(n.Silences, func(silence Silence) bool {
+		return calledAt < cmp.Or(silence.ReturnedAt, Forever) && silence.FreedAt <= settledAt
+	})
 }
 
 // BornWith reports whether the node automatically has a lease in a budget period that begins at start. The answer

@@ -3,7 +3,7 @@ package spec
 // callerSteps are what a caller and its clock do, with what a node does at once in reply.
 func (x *steps) callerSteps(i int) {
 	k, p := &x.from.call[i], x.calls[i]
-	up := !x.origin(i).down
+	up := !x.refusesRequests(x.origin(i))
 	if k.stage != idle && k.clock < last {
 		t := &x.may("the time of call %d reaches %d", i, int(k.clock+1)).call[i]
 		t.clock++
@@ -68,7 +68,7 @@ func (x *steps) request(i int, r request, locally, logged string) {
 		t := &x.may(locally, i).call[i]
 		t.stage, t.told, t.claim = working, want, k.claim
 		t.known, t.local, t.until = true, k.local+more, want.until
-		if x.machine && (r != extend || x.keeps(watermarkCoversExtensions)) {
+		if (x.machine || x.silence) && (r != extend || x.keeps(watermarkCoversExtensions)) {
 			t.mark = want.until
 		}
 	}

@@ -8,6 +8,7 @@
 //	state_test.go       the state, and the reductions that merge equivalent states
 //	log_test.go         what an entry does to the replicated state
 //	node_test.go        what a node does: grant, refuse, move, give back, apply, crash, boot
+//	silence_test.go     a node that is cut off, loses its leases, and returns
 //	caller_test.go      what callers and clocks do
 //	invariants_test.go  what must hold
 //	search_test.go      the breadth-first search, and its traces

@@ -37,7 +37,7 @@ func (c *config) overspent(s *state) bool {
 		for n := range s.node {
 			sum += max(0, c.avail(s, n, l))
 		}
-		if sum > limit {
+		if sum > limit+s.unknown[l] {
 			return true
 		}
 	}

@@ -36,7 +36,7 @@ func (x *steps) leaseEntries(n int) {
 	for l := range levels {
 		free := c.free(x.from, l)
 		switch {
-		case nd.down || free < 1 && c.keeps(grantFromFree):
+		case nd.down || nd.stale || free < 1 && c.keeps(grantFromFree):
 		case !x.from.tight[l]:
 			t := &x.may("the log grants node %d one more of level %d", n, l).node[n]
 			t.lease[l]++

@@ -16,7 +16,7 @@ func (c *config) unheld(s *state, n, l int) int8 {
 
 // avail returns what a node could grant.
 func (c *config) avail(s *state, n, l int) int8 {
-	if nd := &s.node[n]; nd.down || nd.frozen && c.keeps(frozenGrantsNothing) {
+	if nd := &s.node[n]; c.refusesRequests(nd) || nd.frozen && c.keeps(frozenGrantsNothing) {
 		return 0
 	}
 	return c.unheld(s, n, l) - s.node[n].excess[l]

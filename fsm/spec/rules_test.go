@@ -68,6 +68,14 @@ const (
 	frozenKeepsTerms          rule = "a frozen node changes no local reservation"
 )
 
+// The rules of a silence.
+const (
+	staleGrantsNothing  rule = "a stale node grants nothing"
+	freeingWaits        rule = "leases are freed only after their reservations have expired"
+	freeingFencesNode   rule = "the leader does not answer a node whose leases it is freeing"
+	deposedLeaderIsMute rule = "a deposed leader answers no node"
+)
+
 func TestEveryOmissionIsCaught(t *testing.T) {
 	var (
 		apart    = []plan{simple, simple.elsewhere()}
@@ -80,6 +88,7 @@ func TestEveryOmissionIsCaught(t *testing.T) {
 		pair     = config{limit: amounts{2}, calls: apart, refusals: true}
 		crashing = config{limit: amounts{2}, calls: []plan{growing}, crashes: 1}
 		lossy    = config{limit: amounts{2}, calls: []plan{lasting}, crashes: 1, machine: true}
+		cutOff   = config{limit: amounts{2}, calls: []plan{simple}, silence: true}
 	)
 	for _, tc := range []struct {
 		omit rule
@@ -135,6 +144,11 @@ func TestEveryOmissionIsCaught(t *testing.T) {
 		{frozenMovesNothing, lossy, overspend},
 		{thawCatchesUp, lossy, overspend},
 		{frozenKeepsTerms, lossy, overspend},
+
+		{staleGrantsNothing, cutOff, overspend},
+		{freeingWaits, cutOff, overspend},
+		{freeingFencesNode, cutOff, overspend},
+		{deposedLeaderIsMute, cutOff, overspend},
 	} {
 		t.Run(string(tc.omit), func(t *testing.T) {
 			tc.in.omit, tc.in.maxStates = tc.omit, 500_000

@@ -54,6 +54,7 @@ func (x *steps) expand(from *state) []step {
 	for n := range nodes {
 		x.nodeSteps(n)
 		x.leaseEntries(n)
+		x.silenceSteps(n)
 	}
 	for i := range x.calls {
 		x.callerSteps(i)

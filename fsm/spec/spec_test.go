@@ -47,6 +47,7 @@ func TestNoOrderOfEventsBreaksAnInvariant(t *testing.T) {
 		{"refusals", always, 23_545, config{limit: amounts{2}, calls: []plan{growing, growing.elsewhere()}, refusals: true}},
 		{"levels", always, 39_911, config{limit: amounts{2, 1}, calls: []plan{nested, nested.elsewhere()}, refusals: true}},
 		{"batches", always, 36_598, config{limit: amounts{2}, calls: []plan{simple, simple.elsewhere()}, standIn: true, batches: true}},
+		{"silence", always, 44_592, config{limit: amounts{2}, calls: []plan{growing}, standIn: true, silence: true}},
 
 		{"together", unlessShort, 1_768_626, config{limit: amounts{2, 1}, calls: []plan{growing, nested.elsewhere()}, refusals: true, crashes: 1, machine: true}},
 		{"stand-ins", unlessShort, 147_239, config{limit: amounts{3}, calls: []plan{growing, growing.elsewhere()}, standIn: true}},
@@ -57,6 +58,8 @@ func TestNoOrderOfEventsBreaksAnInvariant(t *testing.T) {
 		{"two crashes", unlessShort, 295_527, config{limit: amounts{3}, calls: []plan{lasting}, standIn: true, crashes: 2, machine: true}},
 		{"batches and a crash", unlessShort, 53_946, config{limit: amounts{3}, calls: []plan{growing}, standIn: true, batches: true, crashes: 1, machine: true}},
 		{"unreduced", unlessShort, 137_854, config{limit: amounts{2}, calls: []plan{growing}, standIn: true, refusals: true, crashes: 1, machine: true, plain: true}},
+		{"silence and an extension", unlessShort, 111_260, config{limit: amounts{2}, calls: []plan{lasting}, standIn: true, silence: true}},
+		{"silence and a rival", unlessShort, 324_190, config{limit: amounts{2}, calls: []plan{simple, simple.elsewhere()}, standIn: true, silence: true}},
 
 		{"together with stand-ins", onRequest, 6_511_988, config{limit: amounts{2, 1}, calls: []plan{growing, nested.elsewhere()}, standIn: true, refusals: true, crashes: 1, machine: true}},
 		{"two growths and a crash", onRequest, 1_259_311, config{limit: amounts{3}, calls: []plan{growing, growing.elsewhere()}, standIn: true, crashes: 1, machine: true}},

@@ -23,6 +23,7 @@ type config struct {
 	batches  bool // a replica may apply a part of what it lacks
 	crashes  int8 // of either node
 	machine  bool // a crash may be that of the machine
+	silence  bool // one node may be cut off, lose its leases, and return
 
 	maxStates int // the search fails beyond so many; 0: defaultMaxStates
 
@@ -57,6 +58,9 @@ type common struct {
 	tight   [levels]bool // replicated
 	late    amounts      // the part of used that was applied after its reservation had expired
 	crashes int8
+
+	silenced bool    // a node has been cut off
+	unknown  amounts // what only that node knew to be spent of its leases when they were freed
 }
 
 // node is one node.
@@ -73,6 +77,9 @@ type node struct {
 	down   bool
 	forgot bool // its machine has crashed since its last boot
 	frozen bool // its machine has crashed, and the watermark has not passed
+
+	stale   bool // no leader has answered it within the staleness bound
+	freeing bool // the leader has proposed to free its leases
 }
 
 // replica is what a node derives from its copy of the replicated state.

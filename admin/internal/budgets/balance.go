@@ -158,7 +158,7 @@ func (h *Handlers) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, e
 //	available = max(0, limit − used − reserved − in_doubt)
 //
 // Leases of live nodes do not reduce available, because a node gives up what another one needs.
-// Those of nodes in doubt do, because nobody takes a lease away.
+// Those of nodes in doubt do, because no call can spend them until they are freed.
 func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules) client.Balance {
 	x := &r.assignment
 	at := api.Now()

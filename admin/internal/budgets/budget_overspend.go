@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -43,6 +44,7 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 		sum.Passed = max(0, row.budget.Used-row.budget.Limit)
 	}
 	sum.unexplained = sum.Passed
+	h.Machine().View(func(v *fsm.View) { sum.nodes = slices.Clone(v.Nodes()) })
 	filter, key := ledger.Filter{Entity: x.Entity, From: row.start}, lease.BudgetKey{Assignment: x.Num, Start: row.start}
 	for page, after := 0, uint64(0); page < overspendPages && !sum.Complete && ctx.Err() == nil; page++ {
 		var lines []schema.Line
@@ -68,6 +70,16 @@ func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 type overspendSum struct {
 	client.Overspend
 	unexplained int64 // of Passed
+
+	// nodes has every node that the cluster has had.
+	nodes []*schema.Node
+}
+
+// wasSilent reports whether a line's node had lost its leases before the line was written.
+func (s *overspendSum) wasSilent(l *schema.Line) bool {
+	return slices.ContainsFunc(s.nodes, func(n *schema.Node) bool {
+		return n.Num == l.Event.Node && n.WasSilentAbout(&l.Event, l.Settled)
+	})
 }
 
 // add takes in the lines of a budget, newest first. Those that came last have passed its limit.
@@ -85,7 +97,7 @@ func (s *overspendSum) add(l *schema.Line, budget lease.BudgetKey) {
 	if passed == 0 && !exceeded {
 		return
 	}
-	cause := s.of(enforcer.OverspendCause(&l.Event))
+	cause := s.of(enforcer.OverspendCause(&l.Event, passed > 0 && s.wasSilent(l)))
 	cause.Calls, cause.Passed, s.unexplained = cause.Calls+l.EventDelta(), cause.Passed+passed, s.unexplained-passed
 	switch {
 	case !exceeded:

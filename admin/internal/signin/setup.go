@@ -51,9 +51,9 @@ const firstProject = members.FirstProject
 
 // mailMembers returns the command for a new account's first channel. It warns those concerned of budgets, spikes and expiries, and
 // tells approvers of requests.
-func mailMembers(account string) fsm.Body {
+func mailMembers(account string, version schema.Version) fsm.Body {
 	events := []string{schema.EventThreshold, schema.EventExhausted, schema.EventSpike, "request.*", schema.EventCacheFailing}
-	events = append(events, notice.ClusterEvents()...)
+	events = append(events, notice.KnownClusterEvents(version.Old)...)
 	events = append(events, schema.EventKeyExpiring, schema.EventSoftExceeded) // the latter is also a customer's overage
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
@@ -139,7 +139,7 @@ func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwne
 		}
 		steps = append(steps, put)
 		if v.Account(x.Account) == nil && h.Outside().Mail.Delivers() {
-			steps = append(steps, mailMembers(x.Account))
+			steps = append(steps, mailMembers(x.Account, h.Machine().Version()))
 		}
 		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t schema.EntityType) bool { return v.EntityType(t.ID) != nil })
 		if len(missing) > 0 {

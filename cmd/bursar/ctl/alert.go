@@ -47,6 +47,12 @@ func (r alertRow) says() string {
 	if x := new(fsm.Loss); r.Event == schema.EventNodeLost && json.Unmarshal(r.Details, x) == nil {
 		return x.Node + ": " + x.Gap()
 	}
+	if x := new(fsm.SilentNode); r.Event == schema.EventNodeSilent && json.Unmarshal(r.Details, x) == nil {
+		return x.Node + ": down since " + x.DeadAt.Format(time.RFC3339) + ", so its leases were released"
+	}
+	if x := new(fsm.SilentNode); r.Event == schema.EventNodeReturned && json.Unmarshal(r.Details, x) == nil {
+		return x.Node + ": back since " + x.ReturnedAt.Format(time.RFC3339)
+	}
 	if x := new(notice.Expiry); strings.HasSuffix(r.Event, ".expiring") && json.Unmarshal(r.Details, x) == nil {
 		return strings.TrimSpace(x.Node+" "+x.Name) + ": valid until " + x.ExpiresAt.Format(time.RFC3339)
 	}

@@ -258,8 +258,8 @@ func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *cli.Conn, m clie
 // Help is shown below the flags' summary.
 func (*clusterForfeitCmd) Help() string {
 	return `Each node holds leases: parts of budgets that it may spend without asking the others. When a node is lost, nobody knows
-how much of its leases it spent. They are "in doubt", and stay unavailable until their budgets reset or the node is
-replaced (--replace-after). This command settles them sooner, and first shows the amounts:
+how much of its leases it spent. They are "in doubt", and stay unavailable until their budgets reset, or for 75 seconds
+with --replace-after. This command settles them sooner, and first shows the amounts:
 
   --charge  count them as used ({"charge": true} in the API), on budgets that have had calls. No ledger line
             explains that usage. Prepaid credits are released, because only ledger lines spend them.

@@ -61,7 +61,8 @@ nodes:
   replicas: 3
   # Lowering replicas is refused without this. Run `bursar cluster remove` for the last nodes first.
   allowScaleDown: false
-  # A pod with an empty volume takes the place of a node that has been dead this long. 0: that needs a command.
+  # A pod with an empty volume takes the place of a node that has been dead this long. Any value above 0 also releases
+  # a dead node's share of each budget after 75 s. With 0, both need a command, and calls that need that share get a 503.
   replaceAfterSeconds: 60
   # required: one pod per machine. preferred: pods may share one. Zones are always preferred.
   spread: required

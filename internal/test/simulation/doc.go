@@ -28,6 +28,7 @@
 //	facts.go      what administrators have changed         stats.go    totals
 //	sealing.go    lines that are sealed at once, and an archive that fails
 //	replace.go    a node that goes for good, and is replaced without help
+//	silence.go    a node that returns at about the time when its leases are freed
 //	neighbours.go  copied disks, new addresses, slow links  guest.go     their judges; planned stops
 //	healed.go     idle customers, on whom no fault may leave a mark
 //	history.go    what happened, for whoever reads a failure

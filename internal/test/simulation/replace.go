@@ -56,7 +56,7 @@ func (c *Scenario) departs(d *dice) {
 }
 
 func (w *World) replaceAfter() time.Duration {
-	if w.c.Departure == "" {
+	if w.c.Departure == "" && w.c.Silence == "" {
 		return 0
 	}
 	return replaceAfter

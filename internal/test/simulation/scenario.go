@@ -39,6 +39,7 @@ type Scenario struct {
 	Archive                         bool
 	RoundTrip                       time.Duration // between any two nodes, on top of all other delays
 	Departure                       departure     // empty: none; see replace.go
+	Silence                         silence       // empty: none; see silence.go
 	Neighbours                      []neighbour   // see neighbours.go
 
 	SnapshotThreshold, TrailingLogs                           uint64
@@ -153,6 +154,9 @@ func draw(seed uint64) Scenario {
 	if seed >= replaceFrom {
 		c.departs(newDice(seed, streamDepartures))
 	}
+	if silenceFrom <= seed && seed < silenceTo {
+		c.fallsSilent(seed)
+	}
 	if seed >= neighboursFrom {
 		c.meets(newDice(seed, streamNeighbours))
 	}
@@ -186,8 +190,8 @@ func (c *Scenario) more(d *dice) {
 }
 
 func (c Scenario) String() string {
-	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%, sealing after %v, archive %v, round trip %v, departure %q, neighbours %q",
-		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry, c.SealAfter, c.Archive, c.RoundTrip, c.Departure, c.Neighbours)
+	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%, sealing after %v, archive %v, round trip %v, departure %q, silence %q, neighbours %q",
+		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry, c.SealAfter, c.Archive, c.RoundTrip, c.Departure, c.Silence, c.Neighbours)
 }
 
 func assignment(entity string, limit int64, every schema.Every, e schema.Enforcement) fsm.AssignmentPut {

@@ -79,7 +79,7 @@ func from(first uint64, n int) (all []uint64) {
 //	go test ./internal/test/simulation -run TestSeeds -seeds 1 -first-seed 94     one of them, again
 //	go test ./internal/test/simulation -run TestSeeds -seeds 100000 -first-seed 3000000000000000 -timeout 0    for hours
 //
-// Only seeds from neighboursFrom on have every kind of scenario.
+// Only seeds from neighboursFrom on have every kind of scenario, except for silences, which begin at silenceFrom.
 func TestSeeds(t *testing.T) {
 	all := fixed()
 	if *seeds > 0 {
@@ -101,6 +101,16 @@ func TestEveryKindOfNeighbourStopsNoNode(t *testing.T) {
 		}
 	}
 	for _, f := range runSeeds(t, all) {
+		t.Error(f)
+	}
+}
+
+// TestASilentNodeReturnsAroundTheEndOfItsLeases runs the first seed of each kind of silence.
+func TestASilentNodeReturnsAroundTheEndOfItsLeases(t *testing.T) {
+	if !suite.Full() {
+		t.Skip("needs BURSAR_FULL=1")
+	}
+	for _, f := range runSeeds(t, from(silenceFrom, len(silences))) {
 		t.Error(f)
 	}
 }

@@ -132,6 +132,9 @@ func (w *World) run() {
 	if w.c.Departure != "" {
 		w.acts.Go(w.depart)
 	}
+	if w.c.Silence != "" {
+		w.acts.Go(w.fallSilent)
+	}
 	if len(w.c.Neighbours) > 0 {
 		w.acts.Go(w.meetNeighbours)
 	}

@@ -52,6 +52,7 @@ var bugs = slices.Concat(
 	applicationBugs,
 	goClientBugs,
 	healingBugs,
+	silenceBugs,
 	restartBugs,
 	reportBugs,
 	featureBugs,

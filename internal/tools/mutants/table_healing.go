@@ -65,7 +65,7 @@ var healingBugs = []bug{
 	{
 		name:   "healing, free: also budgets that reset, before cluster version 9",
 		breaks: "old entries are applied otherwise than their release did",
-		file:   "fsm/node_remove.go",
+		file:   "fsm/node_silence.go",
 		old:    "|| b.end == schema.Forever",
 		new:    "|| b.end <= schema.Forever",
 		test:   "TestLeasesOfBudgetsThatResetAreFreedFromVersion9On",

@@ -45,8 +45,8 @@ var restartBugs = []bug{
 	{
 		name:   "restarts, free: not the births that no entry has stored",
 		breaks: "a tenth of an unused budget stays in doubt",
-		file:   "fsm/node_remove.go",
-		old:    "t.materializeBirths(removed, t.s.now)",
+		file:   "fsm/node_silence.go",
+		old:    "t.materializeBirths(silent, t.s.now)",
 		new:    "t.materializeBirths(nil, t.s.now)",
 		test:   "TestAfterRestartsAndReplacementsEveryBudgetHasItsSlices",
 	},

@@ -10,6 +10,8 @@ var alertEvents = map[string]string{
 	"spend.spike":                "A member, a shared key, a customer or the account [spends far more than usual](../alerts.md#spikes).",
 	"certificate.expiring":       "A node's [certificate](../runbook.md#bursarcertificateexpiring) expires within 30 days, or has expired. Once a week, in the operators' account.",
 	"node.lost":                  "A node was removed or replaced without having stopped in order. The ledger [may lack its calls](../runbook.md#bursarnodelost) between `from` and `to`. Once, in the operators' account.",
+	"node.silent":                "A node has been [down](../runbook.md#bursarnodedown) for 75 s without having stopped in order, so its leases were released. Only with `--replace-after`. Once for each outage, in the operators' account.",
+	"node.returned":              "A node is back after `node.silent`. Its late events [may exceed a limit](../guarantees.md#when-a-node-stays-silent). In the operators' account.",
 	"capacity.low":               "One of Bursar's own limits is 80% reached, such as the values of a default's tag. Once a week, in its account, or else in the operators'.",
 	"capacity.full":              "One of Bursar's own limits is reached, so what would exceed it is refused. Once a week.",
 	"token.expiring":             "An access token that was made for longer expires within 30 days. Once a week, in its account, or else in the operators'.",

@@ -15,6 +15,8 @@ export const events: Record<string, string> = {
   "cache.failing": "Prompt cache failing",
   "certificate.expiring": "Certificate expiring",
   "node.lost": "Node lost",
+  "node.silent": "Node not responding",
+  "node.returned": "Node back",
   "token.expiring": "Access token expiring",
   "key.expiring": "API key expiring",
   "capacity.*": "All of Bursar’s capacity limits",
@@ -105,6 +107,14 @@ export function says(a: Alert, zone: string): string {
     const { node, from, to } = a.details as Schemas["LostNode"];
     return `has lost ${node}: the ledger may lack its calls from ${from} to ${to}`;
   }
+  if (a.event === "node.silent") {
+    const { node } = a.details as { node: string };
+    return `gets no response from ${node}, and has released that node’s share of each budget`;
+  }
+  if (a.event === "node.returned") {
+    const { node } = a.details as { node: string };
+    return `has ${node} back`;
+  }
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
   const average = a.target === a.entity ? "for an average customer" : "for an average member or key";
@@ -114,7 +124,7 @@ export function says(a: Alert, zone: string): string {
 
 export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount; new?: boolean }) : undefined);
 
-const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full", "node.lost"];
+const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full", "node.lost", "node.silent"];
 
 export function toneOf({ event }: Alert) {
   if (failures.includes(event) || event.startsWith("reconciliation.")) return "full";

@@ -20,7 +20,7 @@ import { quote, Same } from "../parts/Same";
 type Member = Schemas["ClusterNode"];
 const colours: Record<string, string> = { live: "teal", dead: "red", drained: "orange", removed: "gray" };
 const why: Record<string, string> = {
-  live: "", dead: "is not responding. The share of each budget that it had reserved cannot be spent until you restart it. If its disk is lost, start an empty node instead. With replace-after set, the new node replaces the lost one automatically; otherwise, remove the lost node first.",
+  live: "", dead: "is not responding. The share of each budget that it had reserved cannot be spent until you restart it, or for 75 seconds if replace-after is set. If its disk is lost, start an empty node instead. With replace-after set, the new node replaces the lost one automatically; otherwise, remove the lost node first.",
   drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster. The share of each budget that it had reserved can be spent again when the budget resets, or when the replace-after setting releases it.",
 };
 

@@ -13,6 +13,7 @@ const CAUSES: Record<Schemas["OverspendCause"]["cause"], string> = {
   tools: "Hosted tools",
   price: "A higher price than expected",
   unreserved: "Usage without a reservation",
+  silent_node: "Calls that a silent node reported late",
   other: "A lowered limit, or another call",
 };
 
