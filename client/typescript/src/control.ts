@@ -2107,7 +2107,7 @@ export type Overspend = {
 
 export type OverspendCause = {
   "calls": Integer;
-  "cause": "input" | "output" | "tools" | "price" | "unreserved" | "other";
+  "cause": "input" | "output" | "tools" | "price" | "unreserved" | "silent_node" | "other";
   "overrun": Integer;
   "passed": Integer;
 };

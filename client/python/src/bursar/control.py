@@ -2894,7 +2894,7 @@ OneTimeCode = TypedDict("OneTimeCode", {
 
 OverspendCause = TypedDict("OverspendCause", {
     "calls": int,
-    "cause": Literal["input", "output", "tools", "price", "unreserved", "other"],
+    "cause": Literal["input", "output", "tools", "price", "unreserved", "silent_node", "other"],
     "overrun": int,
     "passed": int,
 })
