@@ -157,3 +157,11 @@ def test_offers_that_hang_hold_up_no_event_and_fill_no_queue(monkeypatch: pytest
         client.record(CALL)
         assert client._core.offers._bytes <= 500
         go_on.set()
+
+
+def test_a_refused_growth_is_false() -> None:
+    refusal = httpx.Response(200, json={"allowed": False, "code": "budget_exhausted"})
+    cluster = Cluster(lambda seen: refusal if seen.verb == "extend" else None)
+    with cluster.client().reserve(**CALL) as reservation, pytest.raises(bursar.DeniedError) as caught:
+        reservation.grow({"tokens": 1})
+    assert bool(caught.value.decision) is caught.value.decision.allowed is False

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict
 
 from . import _ingest
 from ._backlog import Backlog, Entry, encode, new_event_id, now
+from ._decision import cause_of, degraded_decision, new_decision
 from ._nodes import Home, Nodes, Request, Sharing, Steps, TimeLimit, backoff, reader
 from ._offers import Offers
 from ._token import ASK_EVERY_SECONDS, Token, TokenSource, require_function
@@ -194,7 +195,7 @@ class Core:
             try:
                 result = yield from steps
                 decision = decision_of(result)
-                failure = decision._cause
+                failure = cause_of(decision)
                 return result
             except DeniedError as denied:
                 decision = denied.decision
@@ -234,7 +235,7 @@ class Core:
         repeatable = "reserve_ttl_ms" not in request
         sharing = None if is_retry else Sharing(body, check_id)
         post = Request("POST", "/v1/check", body, headers, repeatable=repeatable, home=home, sharing=sharing)
-        decision = Decision((yield from self.nodes.send(post, _read_decision, limit)))
+        decision = new_decision((yield from self.nodes.send(post, _read_decision, limit)))
         if self._unchecked:
             self._end_failing_open()
         for warning in decision.get("warnings") or []:
@@ -322,9 +323,7 @@ class Core:
             is_first = self._unchecked == 1
         if is_first:
             log.warning("Bursar is unavailable, so calls are allowed without a check: %s", error)
-        decision = Decision(allowed=True, code="unavailable", degraded=True)
-        decision._cause = error
-        return decision
+        return degraded_decision(error)
 
     def _end_failing_open(self) -> None:
         with self._lock:

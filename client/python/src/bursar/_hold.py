@@ -24,6 +24,7 @@ from urllib.parse import quote
 from . import _fixed_price, _ingest, _usage
 from ._backlog import SETTLEMENT_ROOM, encode, new_event_id, now
 from ._core import Core, is_decision, log, log_rejection, whose, with_estimate
+from ._decision import new_decision
 from ._nodes import Home, Sharing, Steps, TimeLimit
 from .errors import BursarError, DeniedError, ProblemError, RejectedError, UnavailableError
 from .wire import Caller, CheckRequest, Decision, Event, EventDetails, Part, Pricing, ProviderUsage, Rejection, Usage
@@ -442,7 +443,7 @@ class Hold:
             body = {"ttl_ms": self._ttl_ms(ttl), "step": self._step, "add": add or None, "as": priced_as}
             decision = yield from self._post("extend", encode(_pick(body, tuple(body))), is_decision, self._limit())
             if not decision["allowed"]:
-                raise DeniedError(decision)
+                raise DeniedError(new_decision(decision))
         self._note_expiry(ttl)
         self._reserved.update(add)
         if priced_as is not None:

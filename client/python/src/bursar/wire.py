@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Literal, NotRequired, Required, TypedDict
 
-from .control import ErrorCode, RejectionCode
+from .control import CheckResponse, ErrorCode, RejectionCode
 
 Usage = Mapping[str, int]
 
@@ -59,20 +59,13 @@ class CheckRequest(Caller, Pricing, total=False):
     alternatives: list[Part]
 
 
-class Decision(dict[str, Any]):
-    """The result of a check, with the keys of control.CheckResponse. A refusal is false.
+class Decision(CheckResponse):
+    """The result of a check. It is degraded if no node responded and fail_open allowed the call.
 
-    It also has the key degraded if no node responded and fail_open allowed the call.
+    A refusal that a client returns is false. It also has the attribute allowed, which a TypedDict cannot declare.
     """
 
-    _cause: Exception | None = None  # why the call has failed open
-
-    @property
-    def allowed(self) -> bool:
-        return self.get("allowed") is True
-
-    def __bool__(self) -> bool:
-        return self.allowed
+    degraded: NotRequired[bool]
 
 
 class EventDetails(Caller, Pricing, total=False):
