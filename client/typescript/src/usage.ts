@@ -17,6 +17,9 @@ const labelPattern = /^[A-Za-z0-9_.:/@-]{1,128}$/;
 const labelKeys = ["type", "model", "modality", "ttl", "speed", "servicetier", "traffictype", "inferencegeo"];
 const usageKeys = ["usage", "usagemetadata"];
 
+// The AI SDK's results have these as getters, which Object.keys leaves out. Their `usage` may be only the last step's.
+const resultKeys = ["totalUsage", "usage"];
+
 const fold = (key: string): string => key.toLowerCase().replaceAll("_", "");
 const isAmount = (value: unknown): boolean => ["number", "bigint", "undefined"].includes(typeof value);
 
@@ -27,11 +30,13 @@ export function isObject(value: unknown): value is RawUsage {
 
 /** Returns the usage of a whole response or chunk, which may be undefined. Any other report is returned as it is. */
 export function usageIn(report: unknown): unknown {
-  if (!isObject(report)) return report;
+  // Not isObject, because LangChain's messages have a tag of their own.
+  if (typeof report !== "object" || report === null) return report;
+  const keys = [...resultKeys.filter((key) => key in report), ...Object.keys(report).filter((key) => usageKeys.includes(fold(key)))];
   // A number under such a key is the amount of a metric with that name.
-  const keys = Object.keys(report).filter((key) => typeof report[key] !== "number" && usageKeys.includes(fold(key)));
-  if (keys.length === 0) return report;
-  return keys.map((key) => report[key]).find((usage) => usage !== null && usage !== undefined);
+  const found = keys.map((key) => (report as RawUsage)[key]).filter((value) => typeof value !== "number");
+  if (found.length === 0) return report;
+  return found.find((usage) => usage !== null && usage !== undefined);
 }
 
 /**

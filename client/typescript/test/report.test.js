@@ -171,3 +171,21 @@ test("an estimate that no node confirms is queued", async () => {
   await client.close();
   assert.deepEqual(events().at(-1).usage, call.usage);
 });
+
+test("the usage of a framework's whole result is found, and covers all of its steps", async () => {
+  const lastStep = { inputTokens: 3, outputTokens: 1 };
+  const total = { inputTokens: 8, outputTokens: 2 };
+  class Result {
+    steps = [{ usage: lastStep }];
+    get usage() {
+      return lastStep;
+    }
+    get totalUsage() {
+      return total;
+    }
+  }
+  const message = { [Symbol.toStringTag]: "AIMessage", content: "text", usage_metadata: total };
+  for (const whole of [new Result(), { usage: lastStep, totalUsage: total }, message]) {
+    assert.deepEqual((await eventOf(whole)).raw_usage, total);
+  }
+});
