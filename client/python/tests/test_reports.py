@@ -216,3 +216,13 @@ def test_no_estimate_follows_an_event_without_an_open_reservation() -> None:
     with pytest.raises(bursar.RejectedError, match=r"No\.$"):
         released.settle({"typo": 1})
     assert ledger.lines == []
+
+
+def test_langchains_chunks_are_charged_like_their_running_sum() -> None:
+    def usage(input_tokens: int, output_tokens: int, reasoning: int) -> dict[str, Any]:
+        amounts = {"input_tokens": input_tokens, "output_tokens": output_tokens}
+        return {**amounts, "total_tokens": sum(amounts.values()), "output_token_details": {"reasoning": reasoning}}
+
+    chunks = usage(20, 5, 2), usage(0, 7, 1), usage(0, 3, 0)
+    sums = usage(20, 5, 2), usage(20, 12, 3), usage(20, 15, 3)
+    assert sent(*chunks)["raw_usage"] == sent(*sums)["raw_usage"] == sums[-1]

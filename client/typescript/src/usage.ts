@@ -77,13 +77,20 @@ function copyOf(key: string, value: unknown, level: number): unknown {
 }
 
 /** Returns the usage of a stream after a later report. A zero replaces nothing, because later events send it for "unchanged". */
-export function merged(earlier: RawUsage, later: RawUsage): RawUsage {
+export function merged(earlier: RawUsage, later: RawUsage, adds = isIncrement(earlier, later)): RawUsage {
   const usage = { ...earlier };
   for (const [key, value] of Object.entries(later)) {
     const before = Object.hasOwn(earlier, key) ? earlier[key] : undefined;
     const isZero = value === 0 || value === 0n;
-    if (isObject(before) && isObject(value)) usage[key] = merged(before, value);
+    if (isObject(before) && isObject(value)) usage[key] = merged(before, value, adds);
+    else if (adds && typeof before === "number" && typeof value === "number") usage[key] = before + value;
     else if (before === undefined || !isZero) usage[key] = value;
   }
   return usage;
+}
+
+/** A chunk of LangChain has only its own share. A running total would still count the earlier input. */
+function isIncrement(earlier: RawUsage, later: RawUsage): boolean {
+  const hasOnlyOutput = later.input_tokens === 0 && later.total_tokens === (later.output_tokens ?? 0);
+  return hasOnlyOutput && Boolean(earlier.input_tokens);
 }

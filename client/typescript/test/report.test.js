@@ -189,3 +189,15 @@ test("the usage of a framework's whole result is found, and covers all of its st
     assert.deepEqual((await eventOf(whole)).raw_usage, total);
   }
 });
+
+test("LangChain's chunks are charged like their running sum", async () => {
+  const usage = (input_tokens, output_tokens, reasoning) => ({
+    input_tokens,
+    output_tokens,
+    total_tokens: input_tokens + output_tokens,
+    output_token_details: { reasoning },
+  });
+  const chunks = [usage(20, 5, 2), usage(0, 7, 1), usage(0, 3, 0)];
+  const sums = [usage(20, 5, 2), usage(20, 12, 3), usage(20, 15, 3)];
+  for (const reports of [chunks, sums]) assert.deepEqual((await eventOf(...reports)).raw_usage, sums.at(-1));
+});

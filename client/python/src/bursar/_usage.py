@@ -111,10 +111,22 @@ def _sendable(key: str, value: object, depth: int) -> object:
 
 def merge(earlier: RawUsage, later: RawUsage) -> RawUsage:
     """Returns the total of a stream. Some libraries put a zero in place of an amount that an event leaves out."""
+    return _merge(earlier, later, adds=_is_increment(earlier, later))
+
+
+def _is_increment(earlier: RawUsage, later: RawUsage) -> bool:
+    """A chunk of LangChain has only its own share. A running total would still count the earlier input."""
+    has_only_output = later.get("input_tokens") == 0 and later.get("total_tokens") == later.get("output_tokens", 0)
+    return has_only_output and bool(earlier.get("input_tokens"))
+
+
+def _merge(earlier: RawUsage, later: RawUsage, *, adds: bool) -> RawUsage:
     merged = dict(earlier)
     for key, value in later.items():
         if isinstance(value, dict) and isinstance(merged.get(key), dict):
-            merged[key] = merge(merged[key], value)
+            merged[key] = _merge(merged[key], value, adds=adds)
+        elif adds and isinstance(value, int) and isinstance(merged.get(key), int):
+            merged[key] += value
         elif value != 0 or key not in merged:
             merged[key] = value
     return merged
