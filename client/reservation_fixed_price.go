@@ -67,4 +67,17 @@ func (f *fixedPrice) addTo(e *Event, model string) {
 		}
 	}
 	maps.Copy(e.Usage, f.stated)
+	for _, part := range e.Parts {
+		f.cover(part.Usage)
+	}
+}
+
+// cover keeps the cost of a part from being added to a stated price.
+func (f *fixedPrice) cover(part Usage) {
+	for name := range f.stated {
+		_, isInPart := part[name]
+		if part != nil && isOwnMetric(name) && !isInPart {
+			part[name] = 0
+		}
+	}
 }

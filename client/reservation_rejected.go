@@ -44,7 +44,7 @@ func (r *Reservation) estimateFor(why Rejection) *Event {
 	if r.estimate != nil {
 		return r.estimate
 	}
-	e := &Event{ID: r.event.ID, At: r.event.At, Usage: usage, Basis: BasisHeld}
+	e := &Event{ID: r.event.ID, At: r.event.At, Usage: usage, Parts: r.request.Parts, Basis: BasisHeld}
 	if why.Code == rejectedID {
 		e.ID = NewEventID()
 	}

@@ -134,3 +134,44 @@ func TestAReportThatCannotBeEncodedIsChargedWhatWasReserved(t *testing.T) {
 		nodes[0].cluster.checkBooks(t, []string{"e"})
 	})
 }
+
+func TestAnEstimateHasTheReservedParts(t *testing.T) {
+	for name, tc := range map[string]struct {
+		commit func(context.Context, *client.Reservation) error
+		want   client.Usage
+	}{
+		"a rejected report": {
+			commit: func(ctx context.Context, r *client.Reservation) error { return r.Commit(ctx, client.Usage{"typo": 1}) },
+			want:   client.Usage{"tokens": 7},
+		},
+		"no usage, and a fixed price": {
+			commit: func(ctx context.Context, r *client.Reservation) error {
+				return r.CommitUsage(ctx, client.FixedUsage{"credits": 5})
+			},
+			want: client.Usage{"tokens": 7, "credits": 0},
+		},
+	} {
+		inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+			cluster := nodes[0].cluster
+			cluster.rejectsTypos()
+			c := newClient(t, nodes, func(*client.Options) {})
+			parts := []client.Part{{Model: "advisor", Usage: client.Usage{"tokens": 7}}}
+			r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Model: "m", Usage: client.Usage{"tokens": 10}, Parts: parts}, time.Hour)
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = tc.commit(t.Context(), r)
+			c.Close()
+			if len(cluster.events) != 1 {
+				t.Fatalf("%s: after %v, the ledger has %v", name, err, cluster.events)
+			}
+			for _, text := range cluster.events {
+				var e client.Event
+				err := json.Unmarshal([]byte(text), &e)
+				if err != nil || len(e.Parts) != 1 || !maps.Equal(e.Parts[0].Usage, tc.want) {
+					t.Errorf("%s: the ledger has %s", name, text)
+				}
+			}
+		})
+	}
+}

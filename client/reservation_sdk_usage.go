@@ -38,6 +38,7 @@ func (r *Reservation) CommitUsage(ctx context.Context, usage ...any) error {
 	e := Event{Usage: Usage{}, RawUsage: mergeReports(usage, &fixed)}
 	if e.RawUsage == nil {
 		e.Usage = maps.Clone(fixed.reserved)
+		e.Parts = cloneParts(r.request.Parts)
 		e.Basis = BasisHeld
 	}
 	r.mu.Lock()

@@ -226,3 +226,30 @@ def test_langchains_chunks_are_charged_like_their_running_sum() -> None:
     chunks = usage(20, 5, 2), usage(0, 7, 1), usage(0, 3, 0)
     sums = usage(20, 5, 2), usage(20, 12, 3), usage(20, 15, 3)
     assert sent(*chunks)["raw_usage"] == sent(*sums)["raw_usage"] == sums[-1]
+
+
+@pytest.mark.parametrize("report", [{"ouput_tokens": 1}, None])
+def test_an_estimate_has_the_reserved_parts(report: object) -> None:
+    ledger = Ledger(rejecting("capability_unknown"))
+    parts = [{"model": "advisor", "usage": {"tokens": 7}}]
+    with suppress(bursar.RejectedError), ledger.cluster.client().reserve(**CALL, parts=parts) as reservation:
+        reservation.report(report)
+    assert [line["parts"] for line in ledger.lines] == [parts]
+
+
+@pytest.mark.parametrize("is_queued", [False, True])
+@pytest.mark.parametrize("report", [{"tokens": 1}, None])
+def test_a_wrong_clock_does_not_make_a_call_free(report: object, is_queued: bool) -> None:
+    def respond(seen: Seen) -> httpx.Response | None:
+        timed = [event for event in seen.body.get("events", []) if "at" in event]
+        return rejecting("invalid_time")(timed[0]) if timed else None
+
+    cluster = Cluster(respond)
+    with cluster.client() as client:
+        reservation = client.reserve(**CALL)
+        reservation.report(report)
+        if not is_queued:
+            with pytest.raises(bursar.RejectedError, match=ESTIMATE_CHARGED):
+                reservation.close()
+    charged = [(event["id"], event["usage"]) for event in cluster.events() if "at" not in event]
+    assert charged == [(reservation.event_id, CALL["usage"])]

@@ -1,5 +1,5 @@
 import { RecorderFullError, UnsentError } from "./errors.js";
-import { chargedAsEstimate, needsEstimate } from "./estimate.js";
+import { chargedAsEstimate, estimateAfter, needsEstimate } from "./estimate.js";
 import { decode, deliver, maxBatchEvents, measure, nextBatch, type Encoded } from "./ingest.js";
 import { byteLength } from "./json.js";
 import { backoff, isBlocked, isRefusedToken, sleep, type Nodes } from "./nodes.js";
@@ -210,8 +210,9 @@ export class Recorder {
     const estimates: Queued[] = [];
     for (const why of rejected.toSorted((a, b) => a.index - b.index)) {
       const { text, number, estimate } = batch[why.index]!;
-      const isEstimated = estimate !== undefined && needsEstimate(why);
-      if (isEstimated) estimates.push({ text: estimate, bytes: byteLength(estimate), number, isCommit: true });
+      const other = estimate !== undefined && needsEstimate(why) ? estimateAfter(why, estimate) : undefined;
+      const isEstimated = other !== undefined && other !== text;
+      if (isEstimated) estimates.push({ text: other, bytes: byteLength(other), number, isCommit: true });
       void this.#reject(text, isEstimated ? { ...why, detail: `${why.detail} ${chargedAsEstimate}` } : why);
     }
     for (const event of source.splice(0, count, ...estimates)) {

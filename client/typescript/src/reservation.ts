@@ -1,6 +1,6 @@
 import { isDecision, type Core, type Open } from "./core.js";
 import { BursarError, DeniedError, ProblemError, RejectedError, UnavailableError } from "./errors.js";
-import { needsEstimate } from "./estimate.js";
+import { estimateAfter, needsEstimate } from "./estimate.js";
 import { covered, mayBeAnthropics, own, statedIn } from "./fixed-price.js";
 import { decode, deliver, measure, settlementList } from "./ingest.js";
 import { stringifyJSON } from "./json.js";
@@ -397,7 +397,7 @@ export class Reservation {
       this.#core.options.log(`reservation ${this.#id} is not released, because its id was read: close or detach it`);
       return true;
     }
-    const estimate = event === undefined ? undefined : this.#estimateFor(event);
+    const estimate = event === undefined ? undefined : this.#estimateFor();
     if (this.#unencodable) this.#core.options.log(new RejectedError(this.#unencodable, true).message);
     this.#unencodable = undefined;
     this.#event = undefined;
@@ -421,10 +421,9 @@ export class Reservation {
     else if (expiredMs > forgottenMs) void this.#endEarly(false);
   }
 
-  /** Returns the estimate that is sent if `event` is rejected. A remainder has none, and neither has the estimate itself. */
-  #estimateFor(event: string): string | undefined {
-    const estimate = this.#charged ? undefined : this.#estimate();
-    return estimate === event ? undefined : estimate;
+  /** Returns the estimate that is sent if `event` is rejected. A remainder has none. */
+  #estimateFor(): string | undefined {
+    return this.#charged ? undefined : this.#estimate();
   }
 
   #queue(event: string, estimate: string | undefined, room = settlementRoom): void {
@@ -458,7 +457,7 @@ export class Reservation {
     options.log(describeRejection(decode(event), rejection));
     let charged = false;
     if (!this.#charged && needsEstimate(rejection)) {
-      charged = (await this.#deliver(this.#estimate(), clock, false)) === undefined;
+      charged = (await this.#deliver(estimateAfter(rejection, this.#estimate()), clock, false)) === undefined;
       if (charged) this.#noteCharge(this.#estimatedEvent());
     }
     // With chargeOnExpiry, the expiry charges the reserved amount.
@@ -469,16 +468,17 @@ export class Reservation {
   }
 
   /** Sends an event, and returns its rejection if there is one. The recorder takes over an event that no node confirms. */
-  async #deliver(event: string, clock: Clock, mayShare: boolean): Promise<Rejection | undefined> {
+  async #deliver(event: string, clock: Clock, isReport: boolean): Promise<Rejection | undefined> {
     const { nodes, offers, recorder, options } = this.#core;
-    if (this.decision.degraded && !recorder.closed) return void this.#queue(event, this.#estimateFor(event));
+    const queue = (): void => this.#queue(event, isReport ? this.#estimateFor() : undefined);
+    if (this.decision.degraded && !recorder.closed) return void queue();
     // An id begins with its origin. A list of one origin is forwarded to that node as a whole, or not at all.
-    const item = mayShare ? { format: settlementList, text: event, origin: this.#id.slice(0, "rsv_0000".length) } : undefined;
+    const item = isReport ? { format: settlementList, text: event, origin: this.#id.slice(0, "rsv_0000".length) } : undefined;
     try {
       const response = await deliver(nodes, [event], { timeoutMs: options.timeoutMs, clock, home: this.#home, offers, item });
       return response.rejected[0];
     } catch (error) {
-      this.#queue(event, this.#estimateFor(event));
+      queue();
       if (!(error instanceof UnavailableError)) throw error;
       return undefined;
     }

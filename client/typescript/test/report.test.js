@@ -201,3 +201,17 @@ test("LangChain's chunks are charged like their running sum", async () => {
   const sums = [usage(20, 5, 2), usage(20, 12, 3), usage(20, 15, 3)];
   for (const reports of [chunks, sums]) assert.deepEqual((await eventOf(...reports)).raw_usage, sums.at(-1));
 });
+
+test("a wrong clock does not make a call free", async () => {
+  for (const isQueued of [false, true]) {
+    for (const usage of [{ tokens: 1 }, undefined]) {
+      const { client, events } = setUp(rejecting("invalid_time", (event) => "at" in event));
+      const reservation = await client.reserve(call);
+      reservation.report(usage);
+      if (!isQueued) await assert.rejects(reservation.close(), { charged: true });
+      await client.close();
+      const charged = events().filter((event) => !("at" in event));
+      assert.deepEqual(charged.map(({ id, usage }) => [id, usage]), [[reservation.eventID, call.usage]]);
+    }
+  }
+});

@@ -16,11 +16,13 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from .errors import RecorderFullError
-from .wire import Event
+from .wire import Event, Rejection
 
 MAX_BATCH_EVENTS = 500
 MAX_BATCH_BYTES = (1 << 20) - 1024  # the API's limit, less the commas and brackets
 SETTLEMENT_ROOM = 2  # times the bounds: the caller of a settlement may be gone, and could not record it again
+
+type Estimate = Callable[[Rejection], bytes]
 
 
 def new_event_id() -> str:
@@ -63,7 +65,7 @@ class Entry(NamedTuple):
     number: int
     event: bytes
     is_commit: bool  # the event ends a reservation
-    estimate: Callable[[], bytes] | None  # makes the event that is charged if Bursar rejects this one
+    estimate: Estimate | None  # makes the event that is charged if Bursar rejects this one
 
 
 class Backlog:
@@ -77,7 +79,7 @@ class Backlog:
         self._lock = threading.Lock()
         self.added = 0
 
-    def add(self, event: bytes, room: float, is_commit: bool, estimate: Callable[[], bytes] | None) -> None:
+    def add(self, event: bytes, room: float, is_commit: bool, estimate: Estimate | None) -> None:
         if len(event) > MAX_BATCH_BYTES:
             raise ValueError(f"the event has {len(event)} bytes, and the limit is {MAX_BATCH_BYTES}")
         with self._lock:

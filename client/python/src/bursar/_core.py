@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict
 
 from . import _ingest
-from ._backlog import Backlog, Entry, encode, new_event_id, now
+from ._backlog import Backlog, Entry, Estimate, encode, new_event_id, now
 from ._decision import cause_of, degraded_decision, new_decision
 from ._nodes import Home, Nodes, Request, Sharing, Steps, TimeLimit, backoff, reader
 from ._offers import Offers
@@ -353,7 +353,7 @@ class Core:
         return event["id"]
 
     def enqueue(
-        self, event: bytes, room: float = 1, *, is_commit: bool = False, estimate: Callable[[], bytes] | None = None
+        self, event: bytes, room: float = 1, *, is_commit: bool = False, estimate: Estimate | None = None
     ) -> None:
         if self.closed:
             raise UnsentError([json.loads(event)])
@@ -446,7 +446,7 @@ class Core:
             if not self.backlog.has(entry):
                 return
             if entry.estimate and not _ingest.is_used_id(why):
-                self.backlog.replace(entry, entry.estimate())
+                self.backlog.replace(entry, entry.estimate(why))
                 why = with_estimate(why)
             self._on_rejected(json.loads(entry.event), why)
         except Exception:

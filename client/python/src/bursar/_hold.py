@@ -145,6 +145,7 @@ class Hold:
         self._home = home
         self._caller = _copy(request, CALLER)
         self._pricing = _copy(request, PRICING)
+        self._reserved_parts = cast(EventDetails, _copy(request, ("parts",)))
         self._granted = now()  # a call that outlasts a period is charged to the period that holds it
         self._reserved = Counter(request.get("usage") or {"requests": 1})
         self._expires = time.monotonic() + ttl
@@ -176,7 +177,7 @@ class Hold:
         except Exception as error:  # to raise here would end the block, and make the call free
             report = {"index": 0, "id": self.event_id, "code": "invalid_request", "detail": str(error)}
         with self._lock:
-            self._report = report if isinstance(report, bytes) else self._estimate()
+            self._report = report if isinstance(report, bytes) else self._estimate(report)
             if self._charged is None or not isinstance(report, bytes):
                 self._event = report
             else:
@@ -195,7 +196,7 @@ class Hold:
         elif isinstance(self._event, dict):  # the caller is still to be told of the report that cannot be sent
             return False
         elif not has_amounts:
-            self._reading = _Reading(dict(self._reserved), {"basis": "held", **details})
+            self._reading = _Reading(dict(self._reserved), {"basis": "held", **self._reserved_parts, **details})
         elif not fixed:
             return False
         self._stated.update(fixed)
@@ -232,9 +233,12 @@ class Hold:
             event["raw_usage"] = self._reading.raw_usage
         return event
 
-    def _estimate(self) -> bytes:
+    def _estimate(self, why: Rejection) -> bytes:
         """Returns the event that stands in for a rejected report. It has nothing of that report."""
-        return encode(self._event_of(self._pricing, {"basis": "held"}, self._reserved))
+        event = self._event_of(self._pricing, {"basis": "held", **self._reserved_parts}, self._reserved)
+        if why["code"] == "invalid_time":  # this machine's clock may be wrong, so the node's counts
+            del event["at"]
+        return encode(event)
 
     def _event_of(self, pricing: Mapping[str, Any], details: EventDetails, usage: Usage) -> dict[str, Any]:
         event = {**self._caller, **pricing, "at": self._granted, **details, "id": self.event_id, "usage": usage}
@@ -313,7 +317,7 @@ class Hold:
             elif event is not None:
                 log_rejection(self._caller_for_log(), with_estimate(event) if is_first else event)
                 if is_first:
-                    self._queue(self._estimate(), math.inf)
+                    self._queue(self._estimate(event), math.inf)
         self._core.untrack(self)
         if handed_on:
             log.warning("reservation %s is not released, because its id was read: close or detach it", self.id)
@@ -353,7 +357,7 @@ class Hold:
         is_charged = False
         try:
             if is_first and not _ingest.is_used_id(why):
-                is_charged = (yield from self._send(self._estimate(), limit, is_retry=True)) is None
+                is_charged = (yield from self._send(self._estimate(why), limit, is_retry=True)) is None
         except ProblemError:  # as for a refused token; the recorder has the estimate
             is_charged = True
         finally:
