@@ -165,3 +165,20 @@ def test_a_refused_growth_is_false() -> None:
     with cluster.client().reserve(**CALL) as reservation, pytest.raises(bursar.DeniedError) as caught:
         reservation.grow({"tokens": 1})
     assert bool(caught.value.decision) is caught.value.decision.allowed is False
+
+
+@pytest.mark.parametrize(("count", "ports"), [(1, [1, 1]), (2, [1, 2]), (3, [1, 2, 3])])
+def test_an_offer_tries_each_other_node_and_waits_for_no_majority(count: int, ports: list[int]) -> None:
+    urls: list[httpx.URL] = []
+
+    def respond(request: httpx.Request) -> httpx.Response:
+        urls.append(request.url)
+        if len(urls) > 1:
+            raise httpx.ConnectError("refused")
+        return httpx.Response(202, json={"accepted": 1, "durability": "node"})
+
+    endpoints = [f"http://127.0.0.1:{port}" for port in range(1, count + 1)]
+    with bursar.Client(endpoints, "bt_secret", http=httpx.Client(transport=httpx.MockTransport(respond))) as client:
+        client.ingest([{**CALL, "id": "a"}])
+    assert sorted(url.port for url in urls) == ports
+    assert {url.query for url in urls[1:]} == {b"ack=node"}

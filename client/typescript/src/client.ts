@@ -112,7 +112,9 @@ export class Client {
 
   /** Waits for the events queued so far. Throws UnsentError after timeoutMs; the events stay queued. */
   async flush(timeoutMs = 30_000): Promise<void> {
+    const deadline = performance.now() + timeoutMs;
     await Promise.all([this.#core.recorder.flush(timeoutMs), this.#core.releaseChecks()]);
+    await this.#core.offers.flush(Math.min(deadline - performance.now(), this.#core.options.timeoutMs));
   }
 
   /** Ends open reservations, flushes and stops the recorder. Throws UnsentError with the unacknowledged events. */

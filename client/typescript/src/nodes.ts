@@ -171,7 +171,7 @@ export class Nodes {
   }
 
   async #sendWith<T>(token: string, post: Request<T>, clock: Clock): Promise<T> {
-    const kind = post.path === "/v1/ingest" ? "ingest" : "other";
+    const kind = post.path.startsWith("/v1/ingest") ? "ingest" : "other";
     const maxTries = Math.min(Math.max(3, this.#nodes.length), 5);
     const tried: Node[] = [];
     let lost = false;

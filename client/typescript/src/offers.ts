@@ -2,9 +2,10 @@
 // So the client offers such events once to another node. The ledger counts an id once, however many nodes have the event.
 import { bodyOf, maxBatchBytes, maxBatchEvents } from "./ingest.js";
 import { byteLength } from "./json.js";
-import type { Nodes } from "./nodes.js";
+import { sleep, type Nodes } from "./nodes.js";
 
 const maxOfferedBytes = 4 * 2 ** 20; // of the events that wait for their offer; further events are not offered
+const path = "/v1/ingest?ack=node"; // there is probably no majority, and to wait for one would hold up later offers
 
 interface Offer {
   /** The events of one acknowledged request, as they were sent. */
@@ -36,6 +37,14 @@ export class Offers {
     this.#sending ??= this.#drain();
   }
 
+  /** Waits up to timeoutMs for the offers that are left. A serverless function is frozen once it returns. */
+  async flush(timeoutMs: number): Promise<void> {
+    if (!this.#sending) return;
+    const waited = new AbortController();
+    await Promise.race([this.#sending, sleep(Math.max(0, timeoutMs), waited.signal)]);
+    waited.abort();
+  }
+
   /** Waits up to timeoutMs for the offers that are left, and drops the rest. */
   async close(timeoutMs: number): Promise<void> {
     if (!this.#sending) return;
@@ -49,7 +58,7 @@ export class Offers {
     while (this.#waiting.length > 0) {
       const { events, holder } = this.#takeBatch();
       const body = bodyOf(events);
-      const offer = { path: "/v1/ingest", body, fits: () => true, timeoutMs: this.#timeoutMs, signal, once: true, except: holder };
+      const offer = { path, body, fits: () => true, timeoutMs: this.#timeoutMs, signal, once: true, except: holder };
       await this.#nodes.post(offer).catch(() => {});
     }
     this.#sending = undefined;

@@ -1,6 +1,7 @@
 // Events behind a firewall, and events that only one node has, in virtual time.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { URL } from "node:url";
 
 import { sleep, timed } from "./clock.js";
 import { call, hang, lost, problem, setUp } from "./fake.js";
@@ -60,7 +61,7 @@ const endpoints = [1, 2, 3].map((port) => `http://127.0.0.1:${port}`);
 const onOneDisk = ({ body: { events } }) => Response.json({ accepted: events.length, rejected: [], durability: "node" }, { status: 202 });
 const ways = {
   ingest: (client) => client.ingest([{ ...call, id: "a" }]),
-  record: (client) => (client.record(call), client.flush()),
+  record: (client) => (client.record(call), sleep(60)),
   settle: async (client) => (await client.reserve(call)).settle({ tokens: 1 }),
 };
 
@@ -75,7 +76,7 @@ for (const [name, send] of Object.entries(ways)) {
       assert.ok(took < 100, `the caller has waited for ${took} ms`);
       await timed(() => client.close());
       assert.deepEqual([ingests.length, ingests[1].body, logged], [2, ingests[0].body, []]);
-      assert.notEqual(ingests[1].url, ingests[0].url);
+      assert.notEqual(new URL(ingests[1].url).port, new URL(ingests[0].url).port);
     }
   });
 }
@@ -85,7 +86,8 @@ test("an offer passes over nodes that take nothing, and tries each once", async 
     const node = (request, seen) => (seen.length === 1 ? onOneDisk(request) : problem(503, "unavailable"));
     const { client, seen } = setUp(node, { endpoints: endpoints.slice(0, count) });
     await timed(() => ways.ingest(client).then(() => client.close()));
-    assert.deepEqual(seen.map(({ url }) => url).sort(), tried.map((port) => `http://127.0.0.1:${port}/v1/ingest`));
+    assert.deepEqual(seen.map(({ url }) => Number(new URL(url).port)).sort(), tried);
+    assert.ok(seen.slice(1).every(({ url }) => url.endsWith("/v1/ingest?ack=node")));
   }
 });
 
@@ -104,4 +106,14 @@ test("offers that hang fill no queue, and hold close no longer than its timeout"
     for (let i = 0; i < 20; i++) await ways.record(client);
   });
   assert.ok((await timed(() => client.close(300))) <= 310);
+});
+
+test("flush waits for an offer, but not for longer than a check", async () => {
+  const slowly = (request) => sleep(500).then(() => onOneDisk(request));
+  for (const [second, leastMs] of [[slowly, 500], [hang, 1000]]) {
+    const { client } = setUp((request, seen) => (seen.length === 1 ? onOneDisk : second)(request), { timeoutMs: 1000 });
+    const took = await timed(() => (client.record(call), client.flush()));
+    assert.ok(took >= leastMs && took < leastMs + 100, `flush took ${took} ms`);
+    await timed(() => client.close());
+  }
 });

@@ -15,7 +15,7 @@ export const problem = (status, code, headers) =>
 export function setUp(fault = () => {}, { shares, ...options } = {}) {
   const seen = [];
   const fetch = async (url, init) => {
-    const request = { url, verb: url.split("/").at(-1), body: init.body && parseJSON(init.body), signal: init.signal };
+    const request = { url, verb: url.split("?")[0].split("/").at(-1), body: init.body && parseJSON(init.body), signal: init.signal };
     request.checkID = init.headers["Bursar-Check"];
     request.token = init.headers.Authorization.split(" ")[1];
     seen.push(request);

@@ -153,6 +153,9 @@ class Nodes:
         self._lock = threading.Lock()
         _all.add(self)
 
+    def __len__(self) -> int:
+        return len(self._nodes)
+
     def post(
         self, path: str, body: bytes, fits: Callable[[Any], bool], limit: TimeLimit, home: Home | None = None
     ) -> Steps[Any]:
@@ -163,7 +166,7 @@ class Nodes:
 
         Each try has a share of the limit, by default half, so that one node may hang.
         """
-        ingest = request.path == "/v1/ingest"
+        ingest = request.path.startswith("/v1/ingest")
         home = request.home or Home()
         tried: list[_Node] = []
         lost, last = False, "every node is overloaded" if limit.left > 0 else "no time is left"

@@ -18,6 +18,7 @@ log = logging.getLogger("bursar")
 MAX_QUEUED_BYTES = 4 << 20  # further events are not offered
 MAX_JOINED_BYTES = 8_000  # small offers share a request, as far as a firewall lets its body pass
 POLL_SECONDS = 0.01
+PATH = "/v1/ingest?ack=node"  # there is probably no majority, and to wait for one would hold up later offers
 
 
 @dataclass
@@ -89,7 +90,9 @@ class Offers:
             self._under_way += 1  # first, because is_busy takes no lock
             offer = self._queue.popleft()
             self._bytes -= len(offer.events)
-        request = Request("POST", "/v1/ingest", b'{"events":[%b]}' % offer.events, avoid=offer.holder, max_tries=1)
+        body = b'{"events":[%b]}' % offer.events
+        others = max(1, len(self._nodes) - 1)  # a single endpoint may be a balancer
+        request = Request("POST", PATH, body, repeatable=False, avoid=offer.holder, max_tries=others)
         try:
             yield from self._nodes.send(request, lambda _: None, TimeLimit(seconds), share=1)
         except Exception as error:  # no caller could handle it
