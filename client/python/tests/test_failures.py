@@ -182,3 +182,10 @@ def test_an_offer_tries_each_other_node_and_waits_for_no_majority(count: int, po
         client.ingest([{**CALL, "id": "a"}])
     assert sorted(url.port for url in urls) == ports
     assert {url.query for url in urls[1:]} == {b"ack=node"}
+
+
+def test_the_later_events_of_an_ingest_pass_a_blocked_one() -> None:
+    firewall = Firewall("b")
+    with pytest.raises(bursar.ProblemError, match="http_403"):
+        firewall.cluster.client().ingest([{**CALL, "id": name} for name in "abcdefg"])
+    assert firewall.passed == list("acdefg")

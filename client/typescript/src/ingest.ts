@@ -79,18 +79,24 @@ export async function ingest(nodes: Nodes, events: readonly UsageEvent[], sendin
     }
   }
   let maxEvents = maxBatchEvents;
+  let blocked: unknown; // a firewall's refusal of a single event, which the later events pass
   for (let start = 0; start < good.length; ) {
     const batch = nextBatch(good, start, maxEvents);
     try {
       const response = await deliver(nodes, batch.map((event) => event.text), sending);
       merge(total, response, (index) => batch[index]!.index);
     } catch (error) {
-      if (!isBlocked(error) || batch.length === 1) throw error;
-      maxEvents = batch.length >> 1;
-      continue;
+      if (!isBlocked(error)) throw error;
+      if (batch.length > 1) {
+        maxEvents = batch.length >> 1;
+        continue;
+      }
+      blocked ??= error;
+      maxEvents = maxBatchEvents;
     }
     start += batch.length;
   }
+  if (blocked instanceof ProblemError) throw blocked;
   total.rejected.sort((a, b) => a.index - b.index);
   return total;
 }

@@ -117,3 +117,9 @@ test("flush waits for an offer, but not for longer than a check", async () => {
     await timed(() => client.close());
   }
 });
+
+test("the later events of an ingest pass one that a firewall refuses", async () => {
+  const { client, passed } = setUpFirewall(({ events }) => events.some(({ id }) => id === "e7"));
+  await timed(() => assert.rejects(client.ingest(ids.map((id) => ({ ...call, id }))), { status: 403 }));
+  assert.deepEqual(passed, ids.filter((id) => id !== "e7"));
+});

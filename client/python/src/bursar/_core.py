@@ -422,7 +422,7 @@ class Core:
             return []
         events = [entry.event for entry in batch]
         limit = TimeLimit(self.ingest_timeout)
-        blocked_events: set[bytes] = set()
+        blocked_events: dict[bytes, ProblemError] = {}
         try:
             response = yield from _ingest.deliver(self.nodes, self.offers, events, limit, blocked=blocked_events)
         except Exception as error:  # whatever it was, the events must stay and be retried

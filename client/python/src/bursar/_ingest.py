@@ -14,7 +14,10 @@ MAX_INGEST_EVENTS = 1_000  # the API's limit for one request
 
 
 def ingest(nodes: Nodes, offers: Offers, events: Sequence[Event], timeout: float) -> Steps[IngestResponse]:
-    """Each request has its own timeout. The indexes of the rejections are those of events."""
+    """Each request has its own timeout. The indexes of the rejections are those of events.
+
+    If a firewall blocks an event, the others are recorded, and its 403 is raised.
+    """
     total = _response()
     bodies: list[bytes] = []
     indexes: list[int] = []
@@ -26,10 +29,13 @@ def ingest(nodes: Nodes, offers: Offers, events: Sequence[Event], timeout: float
         else:
             total["rejected"].append(body)
     first = 0
+    blocked: dict[bytes, ProblemError] = {}
     while batch := first_batch(bodies[first : first + MAX_INGEST_EVENTS]):
-        response = yield from deliver(nodes, offers, batch, TimeLimit(timeout))
+        response = yield from deliver(nodes, offers, batch, TimeLimit(timeout), blocked=blocked)
         _add(total, response, indexes[first : first + len(batch)])
         first += len(batch)
+    if blocked:
+        raise next(iter(blocked.values()))
     total["rejected"].sort(key=lambda rejection: rejection["index"])
     return total
 
@@ -59,11 +65,11 @@ def deliver(
     *,
     home: Home | None = None,
     sharing: Sharing | None = None,
-    blocked: set[bytes] | None = None,
+    blocked: dict[bytes, ProblemError] | None = None,
 ) -> Steps[IngestResponse]:
     """Sends one batch. A request that is refused as a whole because of its events is halved.
 
-    A single event that a firewall blocks is added to blocked. Without that set, it raises ProblemError.
+    A single event that a firewall blocks is added to blocked. Without that dict, it raises ProblemError.
     """
 
     def fits(r: Mapping[str, Any]) -> bool:
@@ -81,7 +87,7 @@ def deliver(
         if len(events) == 1:
             if blocked is None:
                 raise
-            blocked.add(events[0])
+            blocked[events[0]] = error
             return _response()
     else:
         response["rejected"] = response.get("rejected") or []
