@@ -19,19 +19,27 @@ func originOf(reservation string) string {
 // have to forward a reservation's later requests there. A home is only a preference, so one that is mistaken costs that hop
 // and nothing else. The zero value is ready, and safe for concurrent use.
 type homes struct {
-	byOrigin sync.Map // of *endpoint
+	mu       sync.RWMutex
+	byOrigin map[string]*endpoint
 }
 
 // add notes that e has made a reservation. An empty id is ignored.
 func (h *homes) add(reservation string, e *endpoint) {
-	if origin := originOf(reservation); origin != "" && h.of(reservation) != e {
-		h.byOrigin.Store(strings.Clone(origin), e)
+	origin := originOf(reservation)
+	if origin == "" || h.of(reservation) == e {
+		return
 	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.byOrigin == nil {
+		h.byOrigin = map[string]*endpoint{}
+	}
+	h.byOrigin[strings.Clone(origin)] = e
 }
 
 // of returns the home of a reservation, or nil if it is not known.
 func (h *homes) of(reservation string) *endpoint {
-	home, _ := h.byOrigin.Load(originOf(reservation))
-	e, _ := home.(*endpoint)
-	return e
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	return h.byOrigin[originOf(reservation)]
 }
