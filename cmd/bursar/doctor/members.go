@@ -10,6 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
+	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/sorting"
 )
@@ -56,7 +58,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 		} else {
 			checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
 		}
-		checkLeases(r.Check("nodes", m.ID), m, replaces(nodes))
+		checkLeases(r.Check("nodes", m.ID), m, replaces(nodes), schema.Version(state.Version))
 		if m.Status == "live" && !answers {
 			unseen = append(unseen, m.ID)
 		}
@@ -125,18 +127,24 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	}
 }
 
-// checkLeases says that calls fail while a dead node holds leases. replaces: the cluster frees those leases by itself.
-func checkLeases(c Check, m client.ClusterNode, replaces bool) {
+// checkLeases says that calls fail while a dead node holds leases. replaces is true if the nodes run with replace-after.
+func checkLeases(c Check, m client.ClusterNode, replaces bool, version schema.Version) {
 	if m.Status != "dead" || len(m.InDoubt) == 0 {
 		return
 	}
-	const failing = "The node holds part of some budgets. Calls that need that part fail with status 503, and `bursar refusals` lists them as lease_unreachable."
-	if replaces {
-		c.Fail(failing, "Start the node again, or wait: Bursar frees its leases 75 seconds after it was declared dead, and then these calls no longer fail.")
-		return
+	const failing = "The node holds part of some budgets. Calls that need that part fail with status 503"
+	const listed = failing + ", and `bursar refusals` lists them as lease_unreachable."
+	byHand := fmt.Sprintf("Start the node again, or run `%s`. Spend that only this node knows of can then exceed a limit.",
+		input.Command("cluster forfeit %s --free", m.ID))
+	switch {
+	case version.Old(replay.OnlyRemovalsFreeLeases):
+		// Some nodes may still run a release that does not list these calls.
+		c.Fail(failing+".", fmt.Sprintf("%s At cluster version %d, waiting does not free the leases of a node that is still a member.", byHand, version))
+	case replaces:
+		c.Fail(listed, "Start the node again, or wait: Bursar frees its leases 75 seconds after it was declared dead, and then these calls no longer fail.")
+	default:
+		c.Fail(listed, fmt.Sprintf("%s %s, and Bursar frees such leases by itself.", byHand, setReplaceAfter))
 	}
-	c.Fail(failing, fmt.Sprintf("Start the node again, or run `%s`. Spend that only this node knows of can then exceed a limit. %s, and Bursar frees such leases by itself.",
-		input.Command("cluster forfeit %s --free", m.ID), setReplaceAfter))
 }
 
 // checkLosses names the seconds for which the ledger may lack calls. A verification cannot see what never arrived.

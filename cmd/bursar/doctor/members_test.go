@@ -41,23 +41,30 @@ func TestCallsAreSaidToFailOnlyWhileADeadNodeHoldsLeases(t *testing.T) {
 		status       string
 		leases       map[string]int64
 		replaceAfter string
+		version      int
 		fix          string // empty: no call fails
 	}{
-		{"dead", some, "60", "frees its leases 75 seconds after"},
-		{"dead", some, "0", "`bursar cluster forfeit n3 --free`"},
-		{"dead", nil, "60", ""},
-		{"dead", nil, "0", ""},
-		{"live", some, "60", ""},
+		{"dead", some, "60", 14, "frees its leases 75 seconds after"},
+		{"dead", some, "0", 14, "`bursar cluster forfeit n3 --free`"},
+		{"dead", some, "60", 13, "`bursar cluster forfeit n3 --free`"},
+		{"dead", some, "0", 13, "`bursar cluster forfeit n3 --free`"},
+		{"dead", nil, "60", 14, ""},
+		{"dead", nil, "0", 14, ""},
+		{"live", some, "60", 14, ""},
 	} {
 		var r Report
 		var got strings.Builder
 		asked := readNode(t.Context(), fakeNode(t, "bursar_replace_after_seconds "+c.replaceAfter, 0))
-		checkMembers(&r, client.Cluster{Members: []client.ClusterNode{{ID: "n3", Status: c.status, Voter: true, InDoubt: c.leases}}}, []*nodeState{asked})
+		checkMembers(&r, client.Cluster{Version: c.version, Members: []client.ClusterNode{{ID: "n3", Status: c.status, Voter: true, InDoubt: c.leases}}}, []*nodeState{asked})
 		r.Print(&got)
 		saysCallsFail := strings.Contains(got.String(), "fail with status 503")
 		advisesForfeit := strings.Contains(got.String(), "forfeit")
 		if saysCallsFail != (c.fix != "") || advisesForfeit != strings.Contains(c.fix, "forfeit") || !strings.Contains(got.String(), c.fix) {
 			t.Errorf("%+v: got\n%s", c, &got)
+		}
+		promisesFreeing := strings.Contains(got.String(), "Bursar frees")
+		if promisesFreeing && c.version < 14 {
+			t.Errorf("%+v: this cluster version frees nothing by itself, but got\n%s", c, &got)
 		}
 	}
 }
