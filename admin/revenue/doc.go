@@ -8,5 +8,6 @@
 // Its files:
 //
 //	report.go   grouping, and splitting a customer's cost or earnings
+//	upgrade.go  which plan bears an upgrade's new price for spent credits
 //	wire.go     rows for the API and for spreadsheets
 package revenue

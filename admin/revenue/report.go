@@ -166,6 +166,9 @@ func (c *Customer) eachGrant(by string, add func(Key, *Row)) {
 		grants = make([]Grant, 1)
 		grants[0].Pricing = credit.GrantFree
 	}
+	if by == ByPlan {
+		grants = withUpgradesSettled(grants)
+	}
 	for i, cost := range split(c.Cost, grants, func(g Grant) int64 { return g.Credits.Used }) {
 		part := rowOf(&grants[i])
 		part.Cost = cost

@@ -121,6 +121,8 @@ func (r *revenueReport) page(m *fsm.Machine, from, limit int) []client.RevenueRo
 			switch {
 			case x.ID == "":
 				x.Name = cmp.Or(namesOfRest[r.By], noGroup)
+			case r.By == revenue.ByPlan && x.ID == revenue.Revalued:
+				x.Name = "Earlier months' usage, at a new price"
 			case r.By == revenue.ByPlan:
 				x.Name = cmp.Or(access.Of(v).Policy(r.account, x.ID), &access.Policy{}).Name
 			case revenue.OfGrants(r.By):
