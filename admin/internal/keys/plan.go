@@ -110,6 +110,7 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 		x.Warnings = append(x.Warnings, h.repeatWarnings(ctx, account, &put.Items[i], x.Ignored)...)
 		stored = append(stored, x)
 	}
+	h.warnOfEarlierUsage(ctx, account, before, stored)
 	return stored, nil
 }
 
