@@ -38,8 +38,15 @@ test("the audit trail names people, is filtered by actor and exported, and its c
   await expect(sentences).toHaveText([`${invited.name} accepted an invitation as Auditor of Acme.`]);
   const saved = page.waitForEvent("download");
   await page.getByRole("button", { name: "Export" }).click();
-  await page.getByRole("menuitem", { name: "NDJSON" }).click();
+  await page.getByRole("menuitem", { name: "These changes, as NDJSON" }).click();
   expect(JSON.parse(readFileSync(await (await saved).path(), "utf8"))).toMatchObject({ action: "invitation.accept", actor: { id: invited.person } });
+  const whole = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Export" }).click();
+  await expect(page.getByText("These files cannot be verified")).toBeVisible();
+  await page.getByRole("menuitem", { name: "The whole trail, as NDJSON" }).click();
+  const entries = readFileSync(await (await whole).path(), "utf8").trim().split("\n");
+  const numbers = entries.map((line) => (JSON.parse(line) as { account_seq: number }).account_seq);
+  expect(numbers).toEqual(entries.map((_, i) => i + 1));
   const table = page.waitForEvent("download");
   await page.getByRole("button", { name: "Export" }).click();
   await page.getByRole("menuitem", { name: "This table, as CSV" }).click();

@@ -23,7 +23,7 @@ const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.
 
 const formats = [
   { label: "This table, as CSV", accept: "text/csv", file: "audit.csv" },
-  { label: "NDJSON", accept: "application/x-ndjson", file: "audit.ndjson" },
+  { label: "These changes, as NDJSON", accept: "application/x-ndjson", file: "audit-filtered.ndjson" },
   { label: "OCSF events, for a SIEM", accept: "application/x-ndjson; profile=ocsf", file: "audit-ocsf.ndjson" },
 ];
 type Format = (typeof formats)[number];
@@ -44,6 +44,10 @@ export function Audit() {
   const listsShared = query.all === "yes" || (me.operator && !!trail.data?.some((e) => !e.account));
   const verify = useChange(() => (listsShared ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
   const save = useChange((to: Format) => download(`/v1/audit?${new URLSearchParams(tidy({ ...filter, with_sign_ins: withSignIns && "true" }))}`, to.accept, `${account}-${to.file}`));
+  // Only the account's own chain, whole and oldest first, can be verified.
+  const saveWhole = useChange(() =>
+    download(`/v1/accounts/${encodeURIComponent(account)}/audit?order=asc`, "application/x-ndjson", `${account}-audit.ndjson`),
+  );
   const open = trail.data?.find((e) => String(e.seq) === query.entry);
   return (
     <div className="page fill">
@@ -53,15 +57,18 @@ export function Audit() {
         {me.everywhere && <Select size="xs" w={170} aria-label="Scope" value={query.all ?? "no"} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}
         <RangePicker standard="30d" />
         <Button variant="default" leftSection={<IconShieldCheck size={15} />} loading={verify.isPending} onClick={() => verify.mutate(undefined)}>Verify</Button>
-        <Menu position="bottom-end" shadow="md">
-          <Menu.Target><Button variant="default" leftSection={<IconDownload size={15} />} loading={save.isPending}>Export</Button></Menu.Target>
+        <Menu position="bottom-end" shadow="md" width={300}>
+          <Menu.Target><Button variant="default" leftSection={<IconDownload size={15} />} loading={save.isPending || saveWhole.isPending}>Export</Button></Menu.Target>
           <Menu.Dropdown>
-            <Menu.Label>Every change that matches the filters</Menu.Label>
+            <Menu.Label>Every change of this account. You can verify this file.</Menu.Label>
+            <Menu.Item onClick={() => saveWhole.mutate(undefined)}>The whole trail, as NDJSON</Menu.Item>
+            <Menu.Divider />
+            <Menu.Label>Only what matches the filters. These files cannot be verified, because each change’s hash depends on all earlier changes.</Menu.Label>
             {formats.map((to) => <Menu.Item key={to.file} onClick={() => save.mutate(to)}>{to.label}</Menu.Item>)}
           </Menu.Dropdown>
         </Menu>
       </Head>
-      <Failure error={verify.error ?? save.error} />
+      <Failure error={verify.error ?? save.error ?? saveWhole.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
           {verify.data.valid ? "All changes are intact: none was altered or removed." : `The audit trail failed verification at change ${verify.data.broken_at}: a change may have been altered or removed. Before you rely on this node's audit trail, compare it with the copy on another node.`}
