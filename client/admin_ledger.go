@@ -167,6 +167,10 @@ type LedgerFilter struct {
 	Uncertain    bool   // only events whose cost may be wrong
 	Subject      string // only events with this subject, as "end_user:u-17"
 
+	// After leaves out the line with this Seq, and all that come before it in the order. With OldestFirst, the Seq of
+	// the last line of one export gives the next export each further line once.
+	After uint64
+
 	// ExactText keeps the texts of a CSV export as they are. Otherwise one that a spreadsheet would run as a formula gets an
 	// apostrophe before it.
 	ExactText bool
@@ -193,6 +197,9 @@ func (f LedgerFilter) query() url.Values {
 		q.Set("unpriced", "true")
 	}
 	setText(q, "basis", f.Basis)
+	if f.After > 0 {
+		q.Set("after", strconv.FormatUint(f.After, 10))
+	}
 	if f.OldestFirst {
 		q.Set("order", "asc")
 	}

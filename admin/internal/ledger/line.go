@@ -62,7 +62,7 @@ type listLedgerInput struct {
 	Basis        string    `query:"basis" enum:"told,counted,held" doc:"only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)"`
 	Order        string    `query:"order" enum:"asc,desc" default:"desc" doc:"by seq; desc: newest first"`
 	Limit        int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
-	After        string    `query:"after" doc:"the next cursor of the previous page; a page may be short, or empty, and have a next"`
+	After        string    `query:"after" doc:"the next cursor of the previous page, or the seq of any line: only the lines after it in the order. A page may be short, or empty, and have a next"`
 	Spreadsheet  bool      `query:"spreadsheet" default:"true" doc:"for CSV: a text that begins like a formula gets an apostrophe before it; false keeps every text exact"`
 }
 

@@ -97,7 +97,7 @@ type accountExport struct {
 func (e *accountExport) writeAll(ctx context.Context, account client.Account, shown *cli.Progress) error {
 	defer shown.Done()
 	err := e.write(exportLedger, func(w io.Writer) (err error) {
-		e.LedgerLines, err = WriteLedger(ctx, e.s, e.Account, client.LedgerFilter{OldestFirst: true}, cli.OutputNDJSON,
+		e.LedgerLines, _, err = WriteLedger(ctx, e.s, e.Account, client.LedgerFilter{OldestFirst: true}, cli.OutputNDJSON,
 			w, shown)
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,6 +42,7 @@ type ledgerExportCmd struct {
 	Basis        string      `help:"Only events whose usage came from this source: 'told' (reported by the provider), 'counted' (estimated by Bursar) or 'held' (the amount reserved before the call)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         cli.Moment  `help:"Only at or after this time." placeholder:"TIME"`
 	To           cli.Moment  `help:"Only before this time." placeholder:"TIME"`
+	After        *uint64     `env:"-" help:"Only the ledger lines after this sequence number. To export each line once, give 0 and then the last_seq of the previous export." placeholder:"SEQ"`
 	ExactText    bool        `env:"-" help:"In CSV, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe."`
 	Force        bool        `env:"-" help:"Overwrite the file if it exists."`
 	cli.AdminFlags
@@ -51,6 +53,9 @@ type ExportReport struct {
 	File  string `json:"file"`
 	Lines int64  `json:"lines"`
 	Bytes int64  `json:"bytes"`
+
+	// LastSeq is the number of the last line in the file, or that of --after if the file has no lines.
+	LastSeq uint64 `json:"last_seq"`
 }
 
 // Run writes the whole file, or none.
@@ -68,12 +73,38 @@ func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		apply.NoteWriteOffs(ctx, s, k.Stderr, c.Account, c.filter())
+		c.warnOfGaps(ctx, s, k.Stderr, r)
 		if s.Format == cli.OutputJSON {
 			return cli.WriteJSON(s.Out, r)
 		}
-		_, err = fmt.Fprintf(s.Out, "%s: %s, %s\n", r.File, cli.Count(r.Lines, "line"), cli.SizeText(r.Bytes))
+		next := ""
+		if c.After != nil {
+			next = fmt.Sprintf(". Continue with --after %d", r.LastSeq)
+		}
+		_, err = fmt.Fprintf(s.Out, "%s: %s, %s%s\n", r.File, cli.Count(r.Lines, "line"), cli.SizeText(r.Bytes), next)
 		return err
 	})
+}
+
+// warnOfGaps says when a job that continues with --after would miss lines. A caller who may read only a part of the
+// account cannot find that out, so errors are ignored.
+func (c *ledgerExportCmd) warnOfGaps(ctx context.Context, s *cli.Conn, w io.Writer, r *ExportReport) {
+	if c.After == nil {
+		return
+	}
+	after := *c.After
+	if retention, err := s.Retention(ctx, c.Account); err == nil && retention.DroppedThrough > after {
+		fmt.Fprintf(w, "warning: ledger lines %d to %d are past their retention period and were deleted, so the file may lack them.\n", after+1, retention.DroppedThrough)
+	}
+	if r.Lines > 0 {
+		return
+	}
+	for newest, err := range s.Ledger(ctx, c.Account, client.LedgerFilter{}) {
+		if err == nil && newest.Seq < after {
+			fmt.Fprintf(w, "warning: the ledger ends with line %d, which is before --after %d. If a backup was restored, continue from the last line of that backup.\n", newest.Seq, after)
+		}
+		break
+	}
 }
 
 func (c *ledgerExportCmd) toFile(ctx context.Context, s *cli.Conn, format string, shown *cli.Progress) (*ExportReport, error) {
@@ -81,10 +112,11 @@ func (c *ledgerExportCmd) toFile(ctx context.Context, s *cli.Conn, format string
 	r := &ExportReport{File: c.File}
 	err := durable.WriteWhole(c.File, func(f *os.File) (err error) {
 		if format == formatParquet {
-			r.Lines, err = c.lines(ctx, s, parquet.NewWriter(f), shown)
+			r.Lines, r.LastSeq, err = c.lines(ctx, s, parquet.NewWriter(f), shown)
 		} else {
-			r.Lines, err = apply.WriteLedger(ctx, s, c.Account, c.filter(), format, f, shown)
+			r.Lines, r.LastSeq, err = apply.WriteLedger(ctx, s, c.Account, c.filter(), format, f, shown)
 		}
+		r.LastSeq = max(r.LastSeq, c.filter().After)
 		info, failed := f.Stat()
 		if err = errors.Join(err, failed); err == nil {
 			r.Bytes = info.Size()
@@ -98,7 +130,7 @@ func (c *ledgerExportCmd) filter() client.LedgerFilter {
 	return client.LedgerFilter{
 		Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Member: c.Member, Subject: string(c.Subject), Capability: c.Capability, From: c.From.Time, To: c.To.Time,
 		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: true,
-		ExactText: c.ExactText,
+		ExactText: c.ExactText, After: *cmp.Or(c.After, new(uint64)),
 	}
 }
 
@@ -106,17 +138,18 @@ func (c *ledgerExportCmd) filter() client.LedgerFilter {
 const exportRefresh = 1_000
 
 // lines writes line by line.
-func (c *ledgerExportCmd) lines(ctx context.Context, s *cli.Conn, to *parquet.Writer, shown *cli.Progress) (n int64, err error) {
+func (c *ledgerExportCmd) lines(ctx context.Context, s *cli.Conn, to *parquet.Writer, shown *cli.Progress) (n int64, lastSeq uint64, err error) {
 	for l, err := range s.StreamLedger(ctx, c.Account, c.filter()) {
 		if err == nil {
 			err = to.Write(&l)
 		}
 		if err != nil {
-			return n, err
+			return n, lastSeq, err
 		}
+		lastSeq = l.Seq
 		if n++; n%exportRefresh == 0 {
 			shown.Step("%d lines, up to %s", n, l.At.UTC().Format(time.RFC3339))
 		}
 	}
-	return n, to.Close()
+	return n, lastSeq, to.Close()
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/google/go-cmp/cmp"
@@ -28,6 +29,13 @@ func checkExports(c *e2e.Cluster, admin string, want int64) {
 		}
 		if info, err := os.Stat(name); err != nil || r.Lines != want || r.Bytes != info.Size() || r.File != name {
 			c.T.Errorf("%+v, %v; want %d lines", r, err, want)
+		}
+		for _, after := range []int64{0, want / 2, want} {
+			later := filepath.Join(dir, "later-"+filepath.Base(name))
+			out := c.Must("ledger", "export", e2e.Account, later, "--after", strconv.FormatInt(after, 10), "--force", "--admin", admin, "-o", "json")
+			if err := json.Unmarshal([]byte(out), &r); err != nil || r.Lines != want-after || r.LastSeq != uint64(want) {
+				c.T.Errorf("after line %d of %d: %+v, %v", after, want, r, err)
+			}
 		}
 	}
 	rows, err := parquet.ReadFile[ledger.Row](file)
