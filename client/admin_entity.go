@@ -55,14 +55,15 @@ type TreeRow struct {
 	Depth     int        `json:"depth"`
 	CreatedAt *time.Time `json:"created_at,omitempty"`
 	Balance
-	Utilization *float64 `json:"utilization" doc:"used / limit, or the used part of its live credit grants, for display; null: unlimited"`
+	Utilization *float64 `json:"utilization" doc:"used / limit, or the used part of its live credit grants, for display; with rows=entities, that of the entity's fullest budget, of any period; null: unlimited"`
 
 	MovedAt *time.Time `json:"moved_at,omitempty" doc:"when the entity was moved to its parent, if that was in the row's period. used then includes what was charged to other parents; …/usage has it by where it was charged"`
 }
 
-// EntityRow is one (entity, capability) of GET …/tree?rows=entities. Its amounts are of the running period: that of its
-// budget, or else the entity's billing period, or else the calendar month. Without a budget, Assignment is empty and Limit
-// is nil. The Limit of a plan or of credit grants is the period's usage plus the balance.
+// EntityRow is one (entity, capability) of GET …/tree?rows=entities. Used and Limit cover the entity's billing period,
+// or else the calendar month. Without a budget of that period, Assignment is empty and Limit is nil. A row with a plan has
+// the plan's figures. The Limit of a plan or of credit grants is Used plus the balance. Utilization is that of the entity's
+// fullest budget, of any period.
 type EntityRow struct {
 	TreeRow
 	Spending

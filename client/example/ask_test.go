@@ -152,7 +152,7 @@ func TestALoweredLimitOutlastsANewUserAndARepeatedSignUp(t *testing.T) {
 	must(err)
 	must(a.signUp(ctx, "globex"))
 	must(a.addUsers(ctx, "globex", "sales", "ada"))
-	if limit := *rowsOf(t, a, "globex")["globex-ada"].Limit; limit != credit/2 {
-		t.Errorf("the new user's limit is %d, want %d", limit, credit/2)
+	if spendable := *rowsOf(t, a, "globex")["globex-ada"].Spendable; spendable != credit/2 {
+		t.Errorf("the new user can spend %d, want %d", spendable, credit/2)
 	}
 }

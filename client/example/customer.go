@@ -69,6 +69,9 @@ type creditUsage struct {
 	Used      int64   `json:"used"`
 	Limit     *int64  `json:"limit"`
 	Spendable *int64  `json:"spendable"`
+
+	// Used and Limit cover the billing period, so a daily limit shows here and in Spendable.
+	Utilization *float64 `json:"utilization"`
 }
 
 // usage shows a customer its tree. An admin token's spendable also counts budgets above the customer, so if you set
@@ -83,7 +86,7 @@ func (a *app) usage(w http.ResponseWriter, r *http.Request) {
 	}
 	var shown []creditUsage
 	for _, row := range rows {
-		shown = append(shown, creditUsage{row.ID, row.Parent, row.Used, row.Limit, row.Spendable})
+		shown = append(shown, creditUsage{row.ID, row.Parent, row.Used, row.Limit, row.Spendable, row.Utilization})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(shown)

@@ -22,6 +22,7 @@
 //	                      balance_fence.go has what an embedded view may know of it
 //	tree*.go              entities, or their budgets, filtered and sorted
 //	tree_page.go          the first rows in a query's order
+//	tree_standing.go      what used, limit and utilization mean in the row of an entity
 //	tree_notes.go         what a row says about a move, or about a budget that has begun late
 //	spendable.go          what an entity can spend, given every budget above it
 //	stop.go               why all its calls are refused

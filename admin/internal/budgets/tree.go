@@ -20,14 +20,14 @@ func (h *Handlers) treeRoutes() {
 
 type getTreeInput struct {
 	Account        string   `path:"account"`
-	Rows           string   `query:"rows" enum:"budgets,entities" default:"budgets" doc:"entities: a row for each entity and capability, with or without a budget, with its usage in the running period and with spendable. Of several budgets, the row has the one with the least left; those for some models do not count. budgets: a row for each budget, where used and limit of a prepaid one are sums since its first grant"`
+	Rows           string   `query:"rows" enum:"budgets,entities" default:"budgets" doc:"entities: a row for each entity and capability, with or without a budget, with spendable. used and limit cover the entity's billing period, or else the month, and come from its plan if it has one. utilization is that of its fullest budget, of any period. Budgets for some models do not count. budgets: a row for each budget, where used and limit of a prepaid one are sums since its first grant"`
 	EntityTypes    []string `query:"entity_types" nullable:"false" doc:"only entities of these types"`
 	Capabilities   []string `query:"capabilities" nullable:"false" doc:"only rows of these capabilities. With rows=entities, the default is those that an embed token names, or else those of the budgets at and above each entity, or else usd"`
 	Search         string   `query:"search" doc:"part of an entity's id or name, in any case"`
 	Subtree        string   `query:"subtree" doc:"only this entity and its descendants"`
 	Depth          int      `query:"depth" minimum:"0" maximum:"32" default:"32" doc:"at most this many levels below the root of the subtree, or of the account; 0: only that root"`
 	MinUtilization string   `query:"min_utilization" doc:"a decimal ratio, such as 0.8: only rows with at least that utilization; one without a limit has none"`
-	Scope          string   `query:"scope" enum:"all,unscoped,scoped" default:"all" doc:"with rows=entities, budgets with a scope count only under scoped, which omits entities without one"`
+	Scope          string   `query:"scope" enum:"all,unscoped,scoped" default:"all" doc:"with rows=entities, budgets with a scope count only under scoped, which omits entities without one and gives each row the amounts of that budget"`
 	Subjects       bool     `query:"subjects" doc:"also the budgets of members, and of every subject with at most 20,000 values; such a row has subject"`
 	LiveKeys       bool     `query:"live_keys" doc:"without the budgets of keys that are revoked or expired, and of members who were removed"`
 	Spendable      bool     `query:"spendable" doc:"also give the rows of budgets spendable, moved_at and counts_from. Spendable is then of the calls that the budget counts"`

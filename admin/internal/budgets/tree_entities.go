@@ -6,40 +6,13 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/grow"
-	"github.com/bursar-dev/bursar/internal/saturate"
 	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 // With rows=entities the tree has a row for each entity and metric. It is ranked as summaries are: one walk reads what
 // is in memory, the ledger is asked only about rows that may be on the page, and only the winners are built whole.
-
-// standing has the amounts of an entity's row, which are all of one period.
-type standing struct {
-	used       int64
-	left       int64 // limit − used; negative after an overage
-	isLimited  bool
-	isInLedger bool // no budget counts the period, so used is still to be read
-}
-
-// standingOf returns the amounts of a budget. The limit and the usage of one with credits are sums over its whole life.
-// So its row has the usage of the running period, and as its limit that usage and the balance together.
-func standingOf(b *lease.Budget) standing {
-	if b.Credits == nil {
-		return standing{used: b.Used, left: b.Left(), isLimited: true}
-	}
-	remaining, overdraft := b.CreditBalance()
-	s := standing{left: remaining - overdraft, isLimited: true, isInLedger: true}
-	// A plan's own count includes late events of earlier periods. But only it has the usage that was stated at the start.
-	if plan, isOpen := b.Credits.PlanStanding(b.Used); isOpen && b.Credits.Plan.Period.Seq == 1 && b.Credits.Plan.Opening > 0 {
-		s.used, s.isInLedger = plan.Used, false
-	}
-	return s
-}
-
-func (s standing) limit() int64 { return max(0, saturate.Add(s.used, s.left)) }
 
 // entityRow is a row as far as a ranking needs it.
 type entityRow struct {
@@ -50,38 +23,9 @@ type entityRow struct {
 }
 
 func (r *entityRow) position() treePosition {
-	at := treePosition{Used: r.used, Unlimited: !r.isLimited, Created: r.created, Entity: r.entity, Assignment: r.capability}
-	if r.isLimited {
-		at.Limit = r.limit()
-	}
+	at := treePosition{Created: r.created, Entity: r.entity, Assignment: r.capability}
+	r.addTo(&at)
 	return at
-}
-
-// rowChoice finds the budget of a row among those that it is shown: the one with the least left.
-type rowChoice struct {
-	standing
-	capability string
-	isScoped   bool
-	least      int64
-}
-
-func (q *treeQuery) newChoice(capability string) rowChoice {
-	return rowChoice{isInLedger: true, capability: capability, isScoped: q.scope == scopeScoped}
-}
-
-// consider reports whether a budget is the row's so far. One for some models says nothing of the entity's other calls.
-// Nor does one with a scope, so that counts only if the query asks for it.
-func (c *rowChoice) consider(r *fsm.TreeRow) bool {
-	a := &r.Assignment
-	countsAll := len(a.Models) == 0 && (len(a.Scope) > 0) == c.isScoped
-	if a.Capability != c.capability || r.Budget.Unlimited || !countsAll {
-		return false
-	}
-	if c.isLimited && r.Budget.Left() >= c.least {
-		return false
-	}
-	c.standing, c.least = standingOf(&r.Budget), r.Budget.Left()
-	return true
 }
 
 // entityRanking offers a page the rows of entities.
@@ -92,7 +36,6 @@ type entityRanking struct {
 	chosen   []string               // the metrics of every entity; empty: see metricsOf
 	shared   map[string][]string    // by parent: the metrics of the budgets at and above it
 	unranked map[string][]entityRow // by metric: rows whose place depends on the ledger, which is read outside the state's lock
-	arrived  []treeEntry            // rows whose amounts in memory have what was used at other customers
 }
 
 // rankEntities offers a page every row of a query that can be on it.
@@ -127,29 +70,21 @@ func (h *Handlers) rankEntities(ctx context.Context, in *getTreeInput, page *tre
 			return err
 		}
 	}
-	if len(k.arrived) == 0 {
-		return ctx.Err()
-	}
-	built, err := h.buildEntityRows(ctx, in.Account, page, k.arrived)
-	for i := range built {
-		k.offerAt(built[i].at)
-	}
-	return err
+	return ctx.Err()
 }
 
 func (k *entityRanking) offerEntity(ctx context.Context, v *fsm.View, e *schema.Entity) {
+	period := api.PeriodRange(v, k.account, e.ID, api.PeriodCurrent, k.now)
 	for _, capability := range k.metricsOf(ctx, v, e) {
 		if k.query.screen.Hides(capability) {
 			continue // before paging, because a cursor has the amounts of its row
 		}
-		choice := k.query.newChoice(capability)
+		choice := k.query.newChoice(capability, period, k.query.fenced)
 		k.sketcher.EachUpcoming(v, e, capability, k.now, func(r *fsm.TreeRow) { choice.consider(r) })
 		row := entityRow{choice.standing, e.ID, capability, e.CreatedAt}
-		needsLimit := choice.isScoped || k.query.filtered
-		switch {
-		case needsLimit && !row.isLimited:
-		case k.query.fenced[e.ID] != nil:
-			k.arrived = append(k.arrived, treeEntry{at: row.position(), ofEntity: true})
+		switch at := row.position(); {
+		case choice.isScoped && !row.isLimited:
+		case !k.query.isFullEnough(&at):
 		case row.isInLedger && k.needsUsage(&row):
 			k.unranked[capability] = grow.Append(k.unranked[capability], row)
 		default:
@@ -191,21 +126,19 @@ func (k *entityRanking) budgeted(ctx context.Context, v *fsm.View, e *schema.Ent
 	return metrics
 }
 
-// needsUsage reports whether a row's usage decides its place, or whether it passes the filters.
+// needsUsage reports whether a row's usage decides its place.
 func (k *entityRanking) needsUsage(r *entityRow) bool {
 	switch k.query.sortBy {
 	case sortByUsed:
 		return true
-	case sortByLimit, sortByUtilization:
-		return r.isLimited
+	case sortByLimit:
+		return r.isPrepaid
 	}
-	return k.query.filtered
+	return false
 }
 
-func (k *entityRanking) rank(r *entityRow) { k.offerAt(r.position()) }
-
-func (k *entityRanking) offerAt(at treePosition) {
-	if k.query.isAfterCursor(&at) && k.query.isFullEnough(&at) {
+func (k *entityRanking) rank(r *entityRow) {
+	if at := r.position(); k.query.isAfterCursor(&at) {
 		k.first.Offer(treeEntry{at: at, ofEntity: true})
 	}
 }
@@ -219,16 +152,16 @@ func (k *entityRanking) rankByLedger(ctx context.Context, m *fsm.Machine, capabi
 	ranking := usageRanking[treePosition]{
 		size:       k.limit,
 		compare:    k.query.compare,
-		conditions: []func(*treePosition) bool{k.query.isAfterCursor, k.query.isFullEnough},
+		conditions: []func(*treePosition) bool{k.query.isAfterCursor},
 		positionAt: func(i int, used int64) treePosition {
 			row := rows[i]
-			row.used = used
+			row.setUsed(used)
 			return row.position()
 		},
 	}
 	ranges := periodRanges(m, k.account, entities, api.PeriodCurrent, k.now)
 	return ranking.read(ctx, m, k.account, capability, ranges, func(i int, used int64) {
-		rows[i].used = used
+		rows[i].setUsed(used)
 		k.rank(&rows[i])
 	})
 }

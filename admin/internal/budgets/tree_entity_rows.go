@@ -17,7 +17,9 @@ import (
 type builtRow struct {
 	fsm.TreeRow // without a limit, it has only the entity, the capability and the period
 	standing
-	at treePosition
+	at      treePosition
+	period  report.EntityRange
+	budgets []fsm.TreeRow // all that the entity has for the capability
 }
 
 // readEntityTree answers a request with rows=entities.
@@ -69,7 +71,6 @@ func (in *getTreeInput) checkNames(v *fsm.View, screen *api.Screen) error {
 // buildEntityRows returns a page's rows in order. Calls since they were ranked may have changed that.
 func (h *Handlers) buildEntityRows(ctx context.Context, account string, page *treePage, winners []treeEntry) ([]builtRow, error) {
 	var rows []builtRow
-	ranges := map[string]report.EntityRange{} // by entity
 	for some := range slices.Chunk(winners, spendersPerLock) {
 		h.Machine().View(func(v *fsm.View) {
 			for _, w := range some {
@@ -77,17 +78,106 @@ func (h *Handlers) buildEntityRows(ctx context.Context, account string, page *tr
 				switch {
 				case e == nil:
 				case w.ofEntity:
-					row := page.buildEntityRow(v, e, w.at)
-					if row.isInLedger {
-						ranges[e.ID] = api.PeriodRange(v, account, e.ID, api.PeriodCurrent, page.now)
-					}
-					rows = append(rows, row)
+					rows = append(rows, page.readEntityRow(v, e, w.at))
 				default:
-					s := standing{used: w.at.Used, left: w.at.Limit - w.at.Used, isLimited: !w.at.Unlimited}
-					rows = append(rows, builtRow{*w.row, s, w.at})
+					rows = append(rows, builtRow{TreeRow: *w.row, at: w.at, budgets: []fsm.TreeRow{*w.row}})
 				}
 			}
 		})
+	}
+	fenced, err := fencedBudgetsOf(ctx, rows)
+	if err != nil {
+		return nil, err
+	}
+	for i := range rows {
+		rows[i].choose(page.query, fenced)
+	}
+	if err := h.addLedgerUsage(ctx, account, rows); err != nil {
+		return nil, err
+	}
+	for i := range rows {
+		rows[i].addTo(&rows[i].at)
+	}
+	sorting.By(rows, func(a, b builtRow) int { return page.query.compare(&a.at, &b.at) })
+	return rows, nil
+}
+
+// readEntityRow returns the row at a position as if it had no limit, with its period and the budgets to choose from.
+func (p *treePage) readEntityRow(v *fsm.View, e *schema.Entity, at treePosition) builtRow {
+	capability := at.Assignment
+	row := builtRow{
+		at:         at,
+		period:     api.PeriodRange(v, e.Account, e.ID, api.PeriodCurrent, p.now),
+		Entity:     *e,
+		Assignment: schema.Assignment{Entity: e.ID, Capability: capability},
+		End:        schema.Forever,
+	}
+	row.Budget.Unlimited = true
+	row.Assignment.Cadence = schema.Cadence{Every: schema.EveryMonth, Timezone: v.Account(e.Account).Timezone}.Normal()
+	if billing, found := v.BillingPeriod(e.Account, e.ID, p.now); found {
+		row.Assignment.Cadence = billing.Cadence
+	}
+	for up := e; up != nil; up = v.Entity(e.Account, up.Parent) {
+		row.Depth++
+	}
+	for r := range v.UpcomingRows(e, p.now) {
+		if r.Assignment.Capability == capability {
+			r.Budget = cloneBudget(r.Budget)
+			r.Depth = row.Depth
+			row.budgets = append(row.budgets, *r)
+		}
+	}
+	return row
+}
+
+// fencedBudgetsOf returns the known usage of the budgets of some rows.
+func fencedBudgetsOf(ctx context.Context, rows []builtRow) (fencedBudgets, error) {
+	var budgets []budgetRow
+	for i := range rows {
+		for _, r := range rows[i].budgets {
+			budgets = append(budgets, budgetRow{r.Assignment, r.Budget, r.Start, r.End})
+		}
+	}
+	known, err := knownUsage(ctx, budgets)
+	fenced := fencedBudgets{}
+	for i, used := range known {
+		fenced.note(budgets[i].assignment.Entity, budgets[i].assignment.Num, used)
+	}
+	return fenced, err
+}
+
+// choose gives a row its standing and the budget of its limit, but not what the ledger has to say.
+func (r *builtRow) choose(q *treeQuery, fenced fencedBudgets) {
+	if r.Assignment.Subject != "" {
+		r.standing = standingOfBudget(fenced.asKnown(&r.TreeRow))
+		return
+	}
+	cadenceOfPeriod := r.Assignment.Cadence
+	choice := q.newChoice(r.Assignment.Capability, r.period, fenced)
+	for i := range r.budgets {
+		if choice.consider(&r.budgets[i]) {
+			r.TreeRow = r.budgets[i]
+		}
+	}
+	r.standing = choice.standing
+	switch plan, hasPlan := r.Budget.Credits.PlanStanding(r.Budget.Used); {
+	case hasPlan:
+		r.Assignment.Cadence = plan.Cadence
+		r.Start = plan.Start
+		r.End = plan.End
+	case r.isPrepaid:
+		r.Assignment.Cadence = cadenceOfPeriod
+		r.End, _ = r.Budget.Credits.NextRenewal()
+	}
+}
+
+// addLedgerUsage gives the rows that lack it their usage in their period.
+func (h *Handlers) addLedgerUsage(ctx context.Context, account string, rows []builtRow) error {
+	ranges := map[string]report.EntityRange{} // by entity
+	for i := range rows {
+		if r := &rows[i]; r.isInLedger {
+			ranges[r.Entity.ID] = r.period
+		}
 	}
 	entities := sorting.Keys(ranges)
 	asked := make([]report.EntityRange, len(entities))
@@ -96,78 +186,20 @@ func (h *Handlers) buildEntityRows(ctx context.Context, account string, page *tr
 	}
 	sums, err := report.RangeSums(ctx, h.Machine(), account, asked)
 	if err != nil {
-		return nil, err
-	}
-	known, err := knownUsage(ctx, budgetsOf(rows))
-	if err != nil {
-		return nil, err
+		return err
 	}
 	for i := range rows {
 		r := &rows[i]
-		if used, isFenced := known[i]; isFenced && !r.isInLedger {
-			r.left += r.used - used // the limit stays
-			r.used = used
+		if !r.isInLedger {
+			continue
 		}
-		if n, found := slices.BinarySearch(entities, r.Entity.ID); found && r.isInLedger {
-			r.used = report.AmountOf(&sums[n], r.Assignment.Capability)
+		n, _ := slices.BinarySearch(entities, r.Entity.ID)
+		r.setUsed(report.AmountOf(&sums[n], r.Assignment.Capability))
+		if !r.isLimited || r.isPrepaid {
 			r.Start = asked[n].From
 		}
-		r.at.Used = r.used
-		r.at.Unlimited = !r.isLimited
-		if r.isLimited {
-			r.at.Limit = r.limit()
-		}
 	}
-	sorting.By(rows, func(a, b builtRow) int { return page.query.compare(&a.at, &b.at) })
-	return rows, nil
-}
-
-// budgetsOf returns the budget of each row. That of a row without one is empty.
-func budgetsOf(rows []builtRow) []budgetRow {
-	budgets := make([]budgetRow, len(rows))
-	for i := range rows {
-		if r := &rows[i]; r.hasBudget() {
-			budgets[i] = budgetRow{r.Assignment, r.Budget, r.Start, r.End}
-		}
-	}
-	return budgets
-}
-
-// buildEntityRow returns the row at a position, but for what the ledger has to say.
-func (p *treePage) buildEntityRow(v *fsm.View, e *schema.Entity, at treePosition) builtRow {
-	capability := at.Assignment
-	row := builtRow{
-		at:         at,
-		Entity:     *e,
-		Assignment: schema.Assignment{Entity: e.ID, Capability: capability},
-		End:        schema.Forever,
-	}
-	row.Budget.Unlimited = true
-	choice := p.query.newChoice(capability)
-	for r := range v.UpcomingRows(e, p.now) {
-		if choice.consider(r) {
-			row.TreeRow = *r
-			row.Budget = cloneBudget(r.Budget)
-		}
-	}
-	row.standing = choice.standing
-	for up := e; up != nil; up = v.Entity(e.Account, up.Parent) {
-		row.Depth++
-	}
-	plan, hasOpenPlan := row.Budget.Credits.PlanStanding(row.Budget.Used)
-	switch credits := row.Budget.Credits; {
-	case hasOpenPlan:
-		row.Assignment.Cadence, row.Start, row.End = plan.Cadence, plan.Start, plan.End
-	case row.isInLedger:
-		row.Assignment.Cadence = schema.Cadence{Every: schema.EveryMonth, Timezone: v.Account(e.Account).Timezone}.Normal()
-		if billing, found := v.BillingPeriod(e.Account, e.ID, p.now); found {
-			row.Assignment.Cadence = billing.Cadence
-		}
-		if credits != nil {
-			row.End, _ = credits.NextRenewal()
-		}
-	}
-	return row
+	return nil
 }
 
 // wireEntityRows converts rows for the wire, with their balances and what can be spent.
@@ -207,8 +239,10 @@ func (h *Handlers) wireEntityRows(ctx context.Context, account string, rows []bu
 		b.Used = r.used
 		items[i] = treeRow{TreeRow: wireTreeRow(&r.TreeRow, b), Spending: new(limits.spending(i, b.Capability))}
 		if r.isLimited {
-			used, limit := shareUsed(r.used, r.limit())
-			items[i].Limit, items[i].Utilization = new(r.limit()), new(float64(used)/float64(limit))
+			items[i].Limit = new(r.limit)
+		}
+		if r.fullest.isLimited() {
+			items[i].Utilization = new(float64(r.fullest.Num) / float64(r.fullest.Den))
 		}
 	}
 	return items, nil

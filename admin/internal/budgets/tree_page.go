@@ -104,7 +104,9 @@ func isListedBelow(v *fsm.View, account, id, subtree string) bool {
 func (p *treePage) cursorAfter(last *treeEntry) string {
 	at := last.at
 	if !p.query.dependsOnUsage() {
-		at.Used = 0 // it may have usage that the caller must not know
+		// They may have usage that the caller must not know.
+		at.Used = 0
+		at.Fullest = fullness{}
 	}
 	return p.query.cursor(at)
 }

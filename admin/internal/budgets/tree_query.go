@@ -65,6 +65,9 @@ func (q *treeQuery) matches(r *fsm.TreeRow) bool {
 	if !q.filtered {
 		return true
 	}
+	if q.ofEntities { // a subject's budget
+		return q.isFullEnough(&treePosition{Fullest: standingOfBudget(q.fenced.asKnown(r)).fullest})
+	}
 	used, limit := gaugeOf(q.fenced.asKnown(r))
 	return q.isFullEnough(&treePosition{Used: used, Limit: limit, Unlimited: r.Budget.Unlimited})
 }
@@ -75,12 +78,20 @@ func (q *treeQuery) isFullEnough(at *treePosition) bool {
 		return true
 	}
 	num, den := q.utilizationAt(at)
-	return !at.Unlimited && compareRatios(num, den, q.minUtilization.num, q.minUtilization.den) >= 0
+	return q.hasUtilization(at) && compareRatios(num, den, q.minUtilization.num, q.minUtilization.den) >= 0
+}
+
+// hasUtilization reports whether a row has a budget with a limit. That of an entity may be of another period than the row.
+func (q *treeQuery) hasUtilization(at *treePosition) bool {
+	if q.ofEntities {
+		return at.Fullest.isLimited()
+	}
+	return !at.Unlimited
 }
 
 func (q *treeQuery) utilizationAt(at *treePosition) (num, den uint64) {
 	if q.ofEntities {
-		return shareUsed(at.Used, at.Limit)
+		return at.Fullest.Num, at.Fullest.Den
 	}
 	return utilization(at.Used, at.Limit)
 }
@@ -103,6 +114,8 @@ type treePosition struct {
 	Created    int64  `json:"c,omitempty"`
 	Entity     string `json:"e"`
 	Assignment string `json:"a"` // in the row of an entity, its capability
+
+	Fullest fullness `json:"f,omitzero"` // only with rows=entities
 }
 
 // gaugeOf returns the amounts whose ratio is a row's utilization. A budget with credits is measured against its live
@@ -118,17 +131,18 @@ func gaugeOf(r *fsm.TreeRow) (used, of int64) {
 
 func (q *treeQuery) positionOf(r *fsm.TreeRow) treePosition {
 	r = q.fenced.asKnown(r)
-	used, limit := r.Budget.Used, r.Budget.Limit
-	switch {
-	case q.ofEntities: // a subject's budget
-		used, limit = r.Gauge()
-	case q.sortBy == sortByUtilization:
-		used, limit = gaugeOf(r)
-	}
-	return treePosition{
-		Used: used, Limit: limit, Unlimited: r.Budget.Unlimited,
+	at := treePosition{
+		Used: r.Budget.Used, Limit: r.Budget.Limit, Unlimited: r.Budget.Unlimited,
 		Created: r.Entity.CreatedAt, Entity: r.Entity.ID, Assignment: r.Assignment.ID,
 	}
+	switch {
+	case q.ofEntities: // a subject's budget
+		own := standingOfBudget(r)
+		own.addTo(&at)
+	case q.sortBy == sortByUtilization:
+		at.Used, at.Limit = gaugeOf(r)
+	}
+	return at
 }
 
 // compare orders two positions. A row without the limit to sort by comes last in both directions.
@@ -138,13 +152,17 @@ func (q *treeQuery) compare(a, b *treePosition) int {
 	c := 0
 	switch q.sortBy {
 	case "utilization", "limit":
-		if a.Unlimited != b.Unlimited {
-			if a.Unlimited {
+		aLacks, bLacks := a.Unlimited, b.Unlimited
+		if q.sortBy == sortByUtilization {
+			aLacks, bLacks = !q.hasUtilization(a), !q.hasUtilization(b)
+		}
+		if aLacks != bLacks {
+			if aLacks {
 				return 1
 			}
 			return -1
 		}
-		if !a.Unlimited {
+		if !aLacks {
 			c = cmp.Compare(a.Limit, b.Limit)
 			if q.sortBy == "utilization" {
 				an, ad := q.utilizationAt(a)

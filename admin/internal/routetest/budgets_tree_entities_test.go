@@ -76,8 +76,11 @@ func TestARowHasTheBudgetsThatTheNextCallWouldMeet(t *testing.T) {
 					t.Fatalf("after write %d of %s, the user is not behind", i, kind)
 				}
 			})
-			want := fmt.Sprintf("u0 tokens 0/%d %[1]d", limit)
-			if got := describeRows(p, "&sort_by=limit&order=desc&limit=1"); got != want {
+			want, sortBy := fmt.Sprintf("u0 tokens 0/%d %[1]d", limit), "limit"
+			if cadence == schema.EveryDay {
+				want, sortBy = fmt.Sprintf("u0 tokens 0/- %d", limit), "utilization"
+			}
+			if got := describeRows(p, "&order=desc&limit=1&sort_by="+sortBy); got != want {
 				t.Errorf("after write %d of %s: %s, want %s", i, kind, got, want)
 			}
 			p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []schema.Spender{{Entity: "u0"}}})
@@ -85,18 +88,18 @@ func TestARowHasTheBudgetsThatTheNextCallWouldMeet(t *testing.T) {
 	}
 }
 
-func TestARowHasTheBudgetWithTheLeastLeft(t *testing.T) {
+func TestARowHasTheLimitOfItsPeriod(t *testing.T) {
 	t.Parallel()
 	p := admintest.NewPlane(t)
 	putUsers(p, 1)
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
-		{"entity":"u0","capability":"tokens","limit":900,"cadence":"month"},
 		{"entity":"u0","capability":"tokens","limit":70,"cadence":"day"},
+		{"entity":"u0","capability":"tokens","limit":900,"cadence":"month"},
 		{"entity":"u0","capability":"tokens","limit":400,"cadence":"week"},
 		{"entity":"u0","capability":"tokens","limit":1,"cadence":"day","models":["o1"]},
 		{"entity":"crew","capability":"tokens","limit":50,"cadence":"day","scope":["u0"]}]}`)
 	for query, want := range map[string]string{
-		"&subtree=crew":              "crew tokens 0/- -, u0 tokens 0/70 50",
+		"&subtree=crew":              "crew tokens 0/- -, u0 tokens 0/900 50",
 		"&subtree=crew&scope=scoped": "crew tokens 0/50 -",
 	} {
 		if got := describeRows(p, query); got != want {

@@ -53,7 +53,7 @@ func TestARowSaysThatItsBudgetHasBegunLate(t *testing.T) {
 	for _, r := range listed[client.EntityRow](t, x.get("tree?rows=entities")) {
 		rows += describe(r.Balance)
 	}
-	if want := "t2 0; u0 0; u9 0; "; rows != want {
+	if want := "t2 70; u0 300; u9 1400; "; rows != want {
 		t.Errorf("the tree notes %q, want %q", rows, want)
 	}
 	for _, k := range listed[client.Kin](t, x.get("entities/t0/children")) {

@@ -147,7 +147,7 @@ func TestABudgetThatAUserBringsAlongCountsOnlyAtTheNewCustomer(t *testing.T) {
 	x.wait(time.Second)
 	x.move("u0", "t1")
 	spend(4)
-	if got, want := describeRows(x.Plane, "&subtree=u0"), "u0 tokens 4/500 496"; got != want {
+	if got, want := describeRows(x.Plane, "&subtree=u0"), "u0 tokens 448/500 496"; got != want {
 		t.Errorf("the vendor has %s, want %s", got, want)
 	}
 	for _, entity := range []string{"c1", "u0"} {

@@ -74,7 +74,8 @@ var treeColumns = []cli.Column[treeRow]{
 	{Title: "USED %", Number: true, Cell: func(r treeRow) string { return percent(r.utilization) }},
 }
 
-// entityRowColumns are for the rows of entities, whose amounts are all of the running period.
+// entityRowColumns are for the rows of entities, whose amounts are of the billing period or the month.
+// The percentage is that of the fullest budget, which may have another period.
 var entityRowColumns = []cli.Column[treeRow]{
 	treeColumns[0], treeColumns[1], treeColumns[2],
 	{Title: "METRIC", Cell: of(func(b balanceRow) string { return b.Capability })},
@@ -88,9 +89,12 @@ var entityRowColumns = []cli.Column[treeRow]{
 	{Title: "NOTE", Optional: true, Cell: describeNotes},
 }
 
-// describeNotes says why a row's usage may be more than its parent's, or less than the period's.
+// describeNotes says why a row's usage may be more than its parent's, or why its percentage is not of that usage.
 func describeNotes(r treeRow) string {
 	var notes []string
+	if b := r.balance; b != nil && b.Limit == nil && r.utilization != nil {
+		notes = append(notes, "the percentage is of a budget with another period")
+	}
 	if r.movedAt != nil {
 		notes = append(notes, "moved here "+r.movedAt.UTC().Format(time.RFC3339)+", so its usage may include calls from before the move")
 	}

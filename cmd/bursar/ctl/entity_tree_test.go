@@ -14,6 +14,7 @@ func TestARowOfTheTreeHasItsNotes(t *testing.T) {
 		"": {},
 		"moved here 2027-04-14T09:00:00Z, so its usage may include calls from before the move": {movedAt: &at},
 		"the limit counts only usage since 2027-04-14T09:00:00Z":                               {balance: late},
+		"the percentage is of a budget with another period":                                    {balance: &balanceRow{}, utilization: new(0.9)},
 		"earlier usage is still being counted":                                                 {balance: &balanceRow{Counting: true}},
 	} {
 		if got := describeNotes(row); got != want {

@@ -37,6 +37,7 @@
 // burst_test.go counts the answers that a budget buys for a burst of calls.
 // provider_budgets_test.go spreads bursts over providers that have budgets.
 // entity_tree_test.go generates trees of customers, whose rows checks and the ledger judge.
+// row_figures_test.go has the property that each of those rows equals its plan, or else the usage report for its period.
 // one_customer_test.go generates calls that name several customers, and has the limits of unknown names and moved users.
 // feature_rates_test.go generates features' prices, changes them under running calls, and corrects and refunds those.
 // waits_test.go measures the manual's table of what a check waits for, on three nodes.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/big"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -26,9 +25,6 @@ type orchard struct {
 	dice   *rand.Rand
 	serial int
 	seen   map[string]int // kinds of rows that were judged
-
-	arrivals     map[string][]arrival // of each user at another customer, oldest first
-	countsWithin map[string]string    // the customer of each budget that a move has begun anew
 }
 
 const (
@@ -43,8 +39,7 @@ func anyOf[T any](dice *rand.Rand, choices ...T) T { return choices[dice.IntN(le
 
 func newOrchard(t *testing.T, dice *rand.Rand) *orchard {
 	born := time.Date(2027, 1, 1+dice.IntN(365), 0, dice.IntN(24*60), 0, 0, time.UTC)
-	o := &orchard{install: newInstall(t, born, 0), dice: dice, seen: map[string]int{}, countsWithin: map[string]string{}}
-	o.arrivals = map[string][]arrival{}
+	o := &orchard{install: newInstall(t, born, 0), dice: dice, seen: map[string]int{}}
 	o.root = must(client.NewAdmin([]string{"http://localhost"}, rootToken, client.WithHTTPClient(&http.Client{Transport: o.install})))
 	o.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "project"}, {"id": "customer"}, {"id": "team"}, {"id": "user"}}})
 	o.do("PUT /v1/capabilities", object{"capabilities": []object{
@@ -217,39 +212,6 @@ func (o *orchard) judgeSpendable(r *client.EntityRow) {
 	}
 }
 
-func (o *orchard) judgeUsage(r *client.EntityRow, lines []client.LedgerLine, budgets map[string]client.Assignment) {
-	o.t.Helper()
-	var sum int64
-	b := budgets[r.Assignment]
-	within := cmp.Or(o.countsWithin[r.Assignment], o.customerAt(r.ID, *cmp.Or(b.CreatedAt, new(time.Time))), r.ID)
-	for _, line := range lines {
-		isWithin := slices.Contains(line.Chain, within)
-		if slices.Contains(line.Chain, r.ID) && isWithin && !line.At.Before(r.PeriodStart) {
-			sum += line.Usage[r.Capability]
-		}
-	}
-
-	isWhole := r.Limit == nil || r.CreditRemaining != nil || b.Backfill || b.CreatedAt.Before(r.PeriodStart)
-	if r.Used > sum || isWhole && r.Used != sum {
-		o.t.Errorf("%s has used %d since %v, but its lines have %d: %+v", describeRow(r), r.Used, r.PeriodStart, sum, r.Balance)
-	}
-	if time.Since(r.PeriodStart) > 32*oneDay || r.ResetsAt != nil && r.ResetsAt.Before(time.Now()) {
-		if r.Cadence.Every != "never" {
-			o.t.Errorf("on %v, %s is of the period from %v to %v", time.Now(), describeRow(r), r.PeriodStart, r.ResetsAt)
-		}
-	}
-	if r.CreditRemaining != nil && *r.Limit != max(0, r.Used+*r.CreditRemaining-*cmp.Or(r.Overdraft, new(int64))) {
-		o.t.Errorf("%s has used %d of %d, and has the balance %d", describeRow(r), r.Used, *r.Limit, *r.CreditRemaining)
-	}
-}
-
-func shareOfRow(r *client.EntityRow) *big.Rat {
-	if *r.Limit == 0 {
-		return big.NewRat(1, 1)
-	}
-	return big.NewRat(r.Used, *r.Limit)
-}
-
 // judgeQuery compares a random query with the same filters and order applied to all rows.
 func (o *orchard) judgeQuery(all []client.EntityRow) {
 	o.t.Helper()
@@ -266,21 +228,23 @@ func (o *orchard) judgeQuery(all []client.EntityRow) {
 			levels++
 		}
 		isFound := strings.Contains(strings.ToLower(r.ID+" "+r.Name), strings.ToLower(search))
-		isFull := least == 0 || r.Limit != nil && shareOfRow(&r).Cmp(big.NewRat(least, 10)) >= 0
+		isFull := least == 0 || r.Utilization != nil && *r.Utilization >= float64(least)/10
 		return up == nil || levels > depth || !isFound || !isFull || kind != "" && r.Type != kind
 	})
 	slices.SortStableFunc(want, func(a, b client.EntityRow) (c int) {
-		byLimit := sortBy == "limit" || sortBy == "utilization"
+		comesLast := func(r *client.EntityRow) bool {
+			return sortBy == "limit" && r.Limit == nil || sortBy == "utilization" && r.Utilization == nil
+		}
 		switch {
-		case byLimit && a.Limit == nil && b.Limit == nil:
-		case byLimit && a.Limit == nil:
+		case comesLast(&a) && comesLast(&b):
+		case comesLast(&a):
 			return 1
-		case byLimit && b.Limit == nil:
+		case comesLast(&b):
 			return -1
 		case sortBy == "limit":
 			c = cmp.Compare(*a.Limit, *b.Limit)
 		case sortBy == "utilization":
-			c = shareOfRow(&a).Cmp(shareOfRow(&b))
+			c = cmp.Compare(*a.Utilization, *b.Utilization)
 		case sortBy == "used":
 			c = cmp.Compare(a.Used, b.Used)
 		case sortBy == "created_at":
@@ -342,43 +306,12 @@ func (o *orchard) judgeView(all []client.EntityRow) {
 	}
 }
 
-// move moves a user. At another customer, its budgets begin anew, and count only that customer's lines.
 func (o *orchard) move(user, parent string) {
-	customerOfUser := func() string {
-		e := must(o.root.Entity(o.t.Context(), orchardAccount, user))
-		customer, _, _ := strings.Cut(*e.Parent, "-")
-		return customer
-	}
-	former := customerOfUser()
 	o.try("POST", "/entities/"+user+"/move", object{"parent": parent})
-	customer := customerOfUser()
-	if customer == former {
-		return
-	}
-	for _, b := range decoded[client.List[client.Assignment]](o.do("GET "+orchardPath+"/assignments?entity="+user, nil)).Items {
-		o.countsWithin[b.ID] = customer
-	}
-	o.arrivals[user] = append(o.arrivals[user], arrival{time.Now(), customer})
-}
-
-type arrival struct {
-	at       time.Time
-	customer string
-}
-
-// customerAt returns the customer to which a user had been moved by a time, or "". A new budget counts only that one's lines.
-func (o *orchard) customerAt(user string, at time.Time) (customer string) {
-	for _, a := range o.arrivals[user] {
-		if a.at.Before(at) {
-			customer = a.customer
-		}
-	}
-	return customer
 }
 
 func (o *orchard) judge() {
 	o.t.Helper()
-	ctx := o.t.Context()
 	all := o.rows("", "capabilities="+strings.Join(orchardMetrics, ","))
 	var want []string
 	for _, e := range o.entities() {
@@ -389,11 +322,7 @@ func (o *orchard) judge() {
 	if !slices.EqualFunc(all, want, func(r client.EntityRow, name string) bool { return describeRow(&r) == name }) {
 		o.t.Fatalf("the rows are\n%v, want\n%v", namesOfRows(all), want)
 	}
-	lines := must(client.Collect(o.root.Ledger(ctx, orchardAccount, client.LedgerFilter{})))
-	budgets := map[string]client.Assignment{}
-	for _, b := range decoded[client.List[client.Assignment]](o.do("GET "+orchardPath+"/assignments?limit=1000", nil)).Items {
-		budgets[b.ID] = b
-	}
+	o.judgeFigures(all)
 	for range 6 {
 		o.judgeQuery(all)
 	}
@@ -402,7 +331,6 @@ func (o *orchard) judge() {
 	}
 	for i := range all {
 		r := &all[i]
-		o.judgeUsage(r, lines, budgets)
 		o.judgeSpendable(r)
 		if r.LimitedBy != nil && r.LimitedBy.Entity != r.ID && *r.Spendable > 0 {
 			o.seen["limited from above"]++

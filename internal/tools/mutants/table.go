@@ -57,6 +57,7 @@ var bugs = slices.Concat(
 	reportBugs,
 	featureBugs,
 	treeBugs,
+	rowFigureBugs,
 	placeBugs,
 	customerBugs,
 	neighbourBugs,

@@ -11,8 +11,16 @@ import { SpendableCell } from "../../parts/Spendable";
 type Row = Schemas["TreeRow"];
 
 const mostRows = 200;
+const mostBudgets = 1000;
 
 const idOf = (r: Row): string => r.assignment || `${r.id} ${r.capability}`;
+
+/** An entity's row has the limit of its billing period only, so show the budget that decides its utilization. */
+function fullestBudget(row: Row, fullestFirst: Row[]): Row {
+  const limitsAll = (b: Row) => b.limit != null && !b.subject && !b.scope.length && !b.models?.length;
+  if (row.subject || row.utilization == null) return row;
+  return fullestFirst.find((b) => b.id === row.id && b.capability === row.capability && limitsAll(b)) ?? row;
+}
 
 const columns: Column<Row>[] = [
   { name: "Name", width: "minmax(8rem, 2.2fr)", cell: (r) => <HolderCell of={r} /> },
@@ -39,10 +47,15 @@ export function Found({ select }: { select: (entity?: string) => void }) {
     limit: mostRows,
   };
   const { data, error } = useAsk(["tree", asked, places], async (account) => {
-    const pages = await Promise.all(
-      places.map((subtree) => get("/v1/accounts/{account}/tree", { account }, { ...asked, subtree })),
-    );
-    const rows = new Map(pages.flatMap((p) => p.items).map((r) => [idOf(r), r]));
+    async function read(rows: typeof asked.rows, limit: number): Promise<Row[]> {
+      const pages = await Promise.all(
+        places.map((subtree) => get("/v1/accounts/{account}/tree", { account }, { ...asked, rows, limit, subtree })),
+      );
+      return pages.flatMap((p) => p.items);
+    }
+    const found = await read(asked.rows, mostRows);
+    const budgets = asked.rows ? await read(undefined, mostBudgets) : [];
+    const rows = new Map(found.map((r) => fullestBudget(r, budgets)).map((r) => [idOf(r), r]));
     return [...rows.values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1));
   });
   return (
