@@ -51,7 +51,8 @@ func (t *txn) applyUpgrade(c Upgrade) *schema.Error {
 	if ends(replay.AuditHasNoAccountChains) {
 		t.chainLegacyAudit()
 	}
-	if ends(replay.ImportsHideListPrices) || ends(replay.NoVendorRules) || ends(replay.FewerVendorRules) {
+	gainsVendorRules := ends(replay.NoVendorRules) || ends(replay.FewerVendorRules) || ends(replay.OnlyTheCatalogIsCompleted)
+	if ends(replay.ImportsHideListPrices) || gainsVendorRules {
 		t.putPricingRules()
 	}
 	if ends(replay.PeriodsCloseAtOnce) && !from.Old(replay.NoPlansOrRevenue) {

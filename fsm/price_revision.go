@@ -171,6 +171,7 @@ func (t *txn) addRevision(r *schema.PriceRevision) {
 	r.ExactNames = !t.old(replay.ImportsHideListPrices)
 	r.VendorRules = !t.old(replay.NoVendorRules)
 	r.AllVendorRules = !t.old(replay.FewerVendorRules)
+	r.CompletedEntries = !t.old(replay.OnlyTheCatalogIsCompleted)
 	if n > 0 {
 		r.Digest = t.s.revisions[n-1].Digest
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"archive/zip"
-	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -25,13 +24,6 @@ const toolFees = `{
 	"openai/file_search":  {"litellm_provider": "openai", "file_search_cost_per_1k_calls": 2.5},
 	"anthropic/web_fetch": {"litellm_provider": "anthropic", "web_fetch_cost_per_call": 0}
 }`
-
-// unlisted has models that the map lacks, with the prices of genai-prices 0.4.2. The map's own entry wins.
-const unlisted = `@openai in=40 read=2 write=50 out=200 in>272=80 read>272=4 write>272=100 out>272=300
-	gpt-6.2-cyber
-@openai in=8 read=0.4 write=10 out=40 in>272=16 read>272=0.8 write>272=20 out>272=60
-	gpt-6.3-astra-law
-`
 
 //go:embed announced.txt
 var announced string
@@ -101,17 +93,12 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 	if err != nil {
 		return "", err
 	}
-	entries := slices.DeleteFunc(price.Merge(fees.Entries, m.Entries), func(e price.Entry) bool { return !e.Priced() && len(e.Gaps) == 0 })
-	addBatchWrites(entries)
+	saysNothing := func(e price.Entry) bool { return !e.Priced() && len(e.Completed().Gaps) == 0 }
+	entries := slices.DeleteFunc(price.Merge(fees.Entries, m.Entries), saysNothing)
 	former, err := price.ParseCompact(old.Text)
 	if err != nil {
 		return "", err
 	}
-	added, err := price.ParseCompact(unlisted)
-	if err != nil {
-		return "", err
-	}
-	former = price.Merge(added, former)
 	entries = price.Merge(former, entries) // the map drops models that are still called, which an upgrade must not refuse
 	price.DropFacts(entries)               // the catalog goes into the log, where older nodes read it
 	changes, err := price.ParseCompact(announced)
@@ -119,6 +106,10 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 		return "", err
 	}
 	price.KeepChanges(changes, entries, math.MaxInt64)
+	// A cluster that is still being upgraded reads this catalog without the newest rules.
+	for i := range entries {
+		entries[i] = *entries[i].Completed()
+	}
 	body, err := price.AppendCompact(nil, entries)
 	if err != nil {
 		return "", err
@@ -127,27 +118,4 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 		return same, nil
 	}
 	return catalog.Header(old.Serial+1, source) + string(body), nil
-}
-
-// addBatchWrites adds the batch price of Anthropic's one-hour cache writes, which the map lacks, wherever the
-// five-minute write has one. A batch costs half, and that includes the cache.
-func addBatchWrites(entries []price.Entry) {
-	const write, hour, batch = "cache_creation_input_token_cost", "_above_1hr", "_batches"
-	for i := range entries {
-		e := &entries[i]
-		has := func(name string) bool {
-			return slices.ContainsFunc(e.Prices, func(p price.Price) bool { return p.Field.String() == name })
-		}
-		for _, p := range e.Prices {
-			threshold, hourly := strings.CutPrefix(p.Field.String(), write+hour)
-			field, ok := price.ParseField(write + hour + threshold + batch)
-			if e.Provider != "anthropic" || !hourly || !ok || !has(write+threshold+batch) || has(field.String()) {
-				continue
-			}
-			if half, err := price.ParseDecimal(fmt.Sprintf("%de-%d", 5*p.Value.Coef, p.Value.Scale+1)); err == nil {
-				e.Prices = append(e.Prices, price.Price{Field: field, Value: half})
-			}
-		}
-		slices.SortFunc(e.Prices, func(a, b price.Price) int { return cmp.Compare(a.Field, b.Field) })
-	}
 }

@@ -74,7 +74,7 @@ type Book struct {
 	// rulesCoverCopies is set if an override that was copied from a list price keeps that price's rules.
 	rulesCoverCopies bool
 
-	announced map[*Model]*Model // list prices with the changes of the newest catalog; see Announced
+	announced map[*Model]*Model // the models that replace those of the layers; see Announced and WithCompletedEntries
 	at        int64             // see At; 0: before all changes
 	kept      *datedBooks
 }

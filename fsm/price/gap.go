@@ -53,6 +53,7 @@ var gapRules = []gapRule{
 	{"citation_cost_per_token", everyUsage, "citation tokens are not counted"},
 	{"input_cost_per_request", everyUsage, "a fee for each request"},
 	{"input_cost_per_text_message", everyUsage, "messages are not counted"},
+	{"cost_per_additional_result", everyUsage, "search results are not counted"},
 	{"cost_per_second", everyUsage, "reserved capacity, billed by time"},
 	{fieldOffPeak, everyUsage, "prices by the hour in a form that is not known"},
 	{fieldSchedule, everyUsage, "announced changes in a form that is not known"},

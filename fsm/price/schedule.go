@@ -48,6 +48,26 @@ func (c Change) applyTo(before []Price) []Price {
 	return after
 }
 
+// extendedTo returns the change with whatever else it takes to turn the prices before it into the prices after it.
+func (c Change) extendedTo(before, after []Price) Change {
+	reached := c.applyTo(before)
+	var missing Change
+	for _, p := range after {
+		if !slices.Contains(reached, p) {
+			missing.Prices = append(missing.Prices, p)
+		}
+	}
+	c.Prices = missing.applyTo(c.Prices)
+	c.Removed = slices.DeleteFunc(slices.Clone(c.Removed), func(f Field) bool { return hasField(after, f) })
+	for _, p := range reached {
+		if !hasField(after, p.Field) {
+			c.Removed = append(c.Removed, p.Field)
+		}
+	}
+	slices.Sort(c.Removed)
+	return c
+}
+
 // At returns the entry with the prices of a time, and with the changes that are still to come then.
 func (e *Entry) At(at int64) *Entry {
 	then := *e

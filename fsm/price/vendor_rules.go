@@ -2,6 +2,7 @@ package price
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -94,6 +95,93 @@ var allVendorRules = slices.Concat(vendorRules, []vendorRule{
 	// https://developers.openai.com/api/docs/guides/data-residency
 	{"openai/data_residency", "openai", dataResidency, []string{"gpt-*"}, gptBeforeMarch2026, fixedPriceOf(baseRegional, 11, 1)},
 })
+
+// anthropicBatchShare is the share of a price that a batch costs at Anthropic, also for the cache:
+// https://platform.claude.com/docs/en/about-claude/pricing
+var anthropicBatchShare = Decimal{Coef: 5, Scale: 1}
+
+// settledKeys are keys of LiteLLM 1.117.1 that look like gaps, and leave no cost uncertain. They are not in gapRules,
+// because cluster version 13 marks the calls of a stored entry that has them.
+var settledKeys = []string{
+	// vendorRules has these discounts.
+	"background_completion_window_discount_multiplier_2h",
+	"background_completion_window_discount_multiplier_8h",
+
+	// These are settings of the protocol.
+	providerEntry + ".fal_ai_default_duration_seconds",
+	providerEntry + ".fal_ai_supports_fractional_duration",
+	providerEntry + ".fal_ai_uses_duration_seconds_suffix",
+}
+
+// Completed returns the entry with the prices that follow from its own by a vendor's rule, and without the gaps that are
+// settled. It returns e itself if nothing changes. These are the rules of cluster version 14, and the only changes that
+// the catalog's generator makes to a listed model's prices.
+func (e *Entry) Completed() *Entry {
+	if slices.ContainsFunc(e.Gaps, isSettledGap) {
+		e = new(*e)
+		e.Gaps = slices.DeleteFunc(slices.Clone(e.Gaps), isSettledGap)
+	}
+	if e.Provider != "anthropic" {
+		return e
+	}
+	completed := *e
+	completed.Prices = withBatchWrites(e.Prices)
+	completed.Schedule = slices.Clone(e.Schedule)
+	before := completed.Prices
+	for i, change := range e.Schedule {
+		after := withBatchWrites(e.At(change.At).Prices)
+		completed.Schedule[i] = change.extendedTo(before, after)
+		before = after
+	}
+	if completed.Equal(e) {
+		return e
+	}
+	return &completed
+}
+
+func isSettledGap(gap string) bool {
+	return slices.ContainsFunc(settledKeys, func(key string) bool { return markText(key) == gap })
+}
+
+// withBatchWrites adds the batch price of a one-hour cache write wherever the five-minute write has a batch price.
+func withBatchWrites(listed []Price) []Price {
+	prices := slices.Clone(listed)
+	for _, p := range listed {
+		threshold := p.Field.over()
+		isHourWrite := p.Field == newField(baseCacheCreation1h, threshold, Standard)
+		writesInBatches := hasField(listed, newField(baseCacheCreation, threshold, Batch))
+		field := newField(baseCacheCreation1h, threshold, Batch)
+		if !isHourWrite || !writesInBatches || hasField(listed, field) {
+			continue
+		}
+		if value, ok := p.Value.times(anthropicBatchShare); ok {
+			prices = append(prices, Price{Field: field, Value: value})
+		}
+	}
+	slices.SortFunc(prices, byField)
+	return prices
+}
+
+// WithCompletedEntries returns the book with Entry.Completed applied to each model, whichever layer has the model.
+// Call it after Announced, so that a derived price follows the announced changes.
+func (b *Book) WithCompletedEntries() *Book {
+	if b == nil {
+		return nil
+	}
+	with := *b
+	with.announced = map[*Model]*Model{}
+	maps.Copy(with.announced, b.announced)
+	for _, l := range b.layers {
+		for i := range l.models {
+			m := &l.models[i]
+			entry := cmp.Or(b.announced[m], m).entry
+			if completed := entry.Completed(); completed != entry {
+				with.announced[m] = new(completed.compile(m.layer))
+			}
+		}
+	}
+	return &with
+}
 
 // fixedPriceOf returns the price coef / 10^scale.
 func fixedPriceOf(b base, coef uint64, scale uint8) fixedPrice {

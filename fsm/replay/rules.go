@@ -362,6 +362,9 @@ const (
 	LeadsRuleWholeMembers Rule = 14
 	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
 	MCPServersAreOpen Rule = 14
+	// OnlyTheCatalogIsCompleted: A refreshed or imported entry lacks the prices that a vendor's rule derives, such as that
+	// of a one-hour cache write in Anthropic's batches, and keeps the gaps that are settled.
+	OnlyTheCatalogIsCompleted Rule = 14
 	// StrictPlansOnlyLimit: A plan's strict mode does not count among its restrictions, so whoever sets budgets can end it.
 	StrictPlansOnlyLimit Rule = 14
 	// RequiredFactorsCanBeRemoved: A person may remove the last second factor that an account requires, and must remove an

@@ -148,6 +148,9 @@ type PriceRevision struct {
 	// AllVendorRules is true if all the AI vendors' pricing rules that are written in code apply. It is false in price
 	// revisions from cluster version 12, which apply only the smaller set of price.Book.WithFewerVendorRules.
 	AllVendorRules bool `msgpack:"w,omitempty"`
+	// CompletedEntries is true if the vendors' rules also complete each model's entry; see
+	// price.Book.WithCompletedEntries. It is false in price revisions from before cluster version 14.
+	CompletedEntries bool `msgpack:"y,omitempty"`
 }
 
 // revisionDocument is the JSON form of a price override or a catalog in the audit trail. A null EffectiveAt means that

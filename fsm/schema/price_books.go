@@ -35,6 +35,8 @@ func (c *PriceBooks) Edition(get GetFunc, version PriceVersion, revisions Revisi
 		}
 		switch {
 		case builtin == nil:
+		case revisions[len(revisions)-1].CompletedEntries:
+			book = book.WithVendorRules().WithCompletedEntries()
 		case revisions[len(revisions)-1].AllVendorRules:
 			book = book.WithVendorRules()
 		case revisions[len(revisions)-1].VendorRules:

@@ -26,6 +26,7 @@ var published = map[string]string{
 	"LiteLLM 1.114.2": "2026-12-26",
 	"LiteLLM 1.115.1": "2026-12-30",
 	"LiteLLM 1.116.0": "2027-01-04",
+	"LiteLLM 1.117.1": "2027-01-10",
 }
 
 // Published returns the date of the prices from a source, or nil if this program does not know the source.
