@@ -20,6 +20,22 @@ func (s *State) Allowance(account, policy string) *plan.Allowance {
 	return nil
 }
 
+// HasPricedPlan reports whether any plan of an account has a price above 0, for a seat or for overage.
+func (s *State) HasPricedPlan(account string) bool {
+	if s == nil {
+		return false
+	}
+	for id, p := range s.policies {
+		if id.Account != account || p.Allowance == nil {
+			continue
+		}
+		if p.Allowance.Price.Millionths > 0 || p.Allowance.OveragePrice.Millionths > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // ObservesUntil implements fsm.PolicySource.
 func (s *State) ObservesUntil(account, policy string) int64 {
 	switch p := s.Policy(account, policy); {

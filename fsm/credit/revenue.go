@@ -80,6 +80,26 @@ type GrantMonth struct {
 	OpenOverage int64 `msgpack:"o,omitempty"`
 }
 
+// HasMoney reports whether any money has moved in the month.
+func (month *CreditMonth) HasMoney() bool {
+	return slices.ContainsFunc(month.Grants, func(grant GrantMonth) bool {
+		return grant.Money != (Revenue{}) || grant.OpenOverage != 0
+	})
+}
+
+// HasPrice reports whether the customer has agreed to pay more than 0, now or later. It returns false for nil.
+func (customerPlan *CustomerPlan) HasPrice() bool {
+	if customerPlan == nil {
+		return false
+	}
+	costsMoney := func(choice *plan.Choice) bool {
+		return choice.SeatPrice().Millionths > 0 || choice.Terms.OveragePrice.Millionths > 0
+	}
+	willCostMoney := customerPlan.Then != nil && costsMoney(&customerPlan.Then.Choice)
+	isPrepaid := slices.ContainsFunc(customerPlan.Prepaid, func(p PrepaidPeriod) bool { return p.Total.Millionths > 0 })
+	return costsMoney(&customerPlan.Choice) || willCostMoney || isPrepaid
+}
+
 // creditRate says that Credits credits are worth Money, and under which account they are booked.
 type creditRate struct {
 	GrantAccount

@@ -69,7 +69,7 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 	if err != nil {
 		return nil, err
 	}
-	settings, err := h.Machine().InvoiceSettings(in.Account)
+	currency, dollar, err := h.currencyOfMonth(in.Account, books.month)
 	if err != nil {
 		return nil, err
 	}
@@ -79,14 +79,7 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 		return nil, err
 	}
 	r := &revenueReport{account: in.Account, index: index}
-	r.Month, r.By, r.Currency = books.month, in.By, cmp.Or(settings.Currency, "USD")
-	var dollar schema.Rate
-	switch {
-	case r.Currency == "USD":
-		dollar = schema.WholeRate
-	case settings.Capability == schema.CapUSD:
-		dollar = settings.ExchangeRate
-	}
+	r.Month, r.By, r.Currency = books.month, in.By, currency
 	if r.hasCost = dollar != 0; !r.hasCost {
 		const noRate = "The margin cannot be shown, because costs are in USD and prices are in %s. Add an exchange rate in the invoice settings."
 		r.Warnings = []string{fmt.Sprintf(noRate, r.Currency)}

@@ -59,6 +59,10 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	if _, err := currency.ParseISO(s.Currency); err != nil {
 		return nil, api.InvalidField("currency", "%q is not a known currency. Use its three-letter code, such as USD.", s.Currency)
 	}
+	currencyWarnings, err := h.checkCurrency(in.Account, old.Currency, s.Currency)
+	if err != nil {
+		return nil, err
+	}
 	if s.ExchangeRate, err = domainExchangeRate(in.Body.ExchangeRate, &s); err != nil {
 		return nil, err
 	}
@@ -69,6 +73,9 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 		return nil, err
 	}
 	out, err := h.getInvoice(ctx, &getInvoiceInput{in.Account})
+	if err == nil {
+		out.Body.Warnings = append(out.Body.Warnings, currencyWarnings...)
+	}
 	keptRate := s.ExchangeRate != 0 && s.ExchangeRate == old.ExchangeRate
 	if err == nil && keptRate && !sameCurrencies {
 		out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("The exchange rate is still %s, which was set for %s. Check that it holds for %s.",

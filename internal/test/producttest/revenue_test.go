@@ -18,6 +18,7 @@ func TestMarginsOfAClosedMonth(t *testing.T) {
 			return in.do(strings.Replace(request, "~", "/v1/accounts/shop", 1), body)
 		}
 		do("PUT ~", object{"name": "Shop", "timezone": "Asia/Kolkata"})
+		do("PUT ~/invoice", object{"currency": "EUR"})
 		do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit"}}})
 		do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "customer"}}})
 		do("PUT ~/entities", object{"entities": []object{{"id": "globex", "type": "customer", "name": "=Globex"}, {"id": "initech", "type": "customer"}}})
@@ -52,13 +53,16 @@ func TestMarginsOfAClosedMonth(t *testing.T) {
 				t.Errorf("%s:\n got %s\nwant %s", query, got, want)
 			}
 		}
+		has("month=2027-01&entity=globex", "globex 35-=,  35-=")
+		do("PUT ~/invoice", object{"currency": "EUR", "exchange_rate": "1"})
 		has("month=2027-01", "end_user:u-1 0-2=-2, initech -1=, globex 35-20=15,  35-23=12")
 		has("month=2027-01&by=plan", " 10-7=3, pro 25-16=9,  35-23=12")
 		has("month=2027-01&by=feature", "video 7-15=-8, search -1=, chat 28-7=21,  35-23=12")
 		has("month=2027-01&limit=1&after=2", "globex 35-20=15,  35-23=12")
-		do("PUT ~/invoice", object{"currency": "EUR"})
-		has("month=2027-01&entity=globex", "globex 35-=,  35-=")
 		do("PUT ~/invoice", object{"currency": "EUR", "exchange_rate": "0.9"})
+		has("month=2027-01&entity=globex", "globex 35-18=17,  35-18=17")
+		do("POST ~/statements", object{"month": "2027-01"})
+		do("PUT ~/invoice", object{"currency": "EUR", "exchange_rate": "0.5"})
 		has("month=2027-01&entity=globex", "globex 35-18=17,  35-18=17")
 		const february = "2027-02,globex,'=Globex,EUR,10.00,25.00,0.00,0.00,0.00,35.00,0.00,0.00,known,credits,250,1000,0,0,0,0,0,1250,0.00,0.00\n"
 		if sheet := string(do("GET ~/credit-revenue/export?month=2027-02", nil).body); !strings.Contains(sheet, february) {

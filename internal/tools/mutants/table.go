@@ -8,6 +8,7 @@ var bugs = slices.Concat(
 	localBugs,
 	limitBugs,
 	sellerBugs,
+	priceMeaningBugs,
 	carrierBugs,
 	vendorErrorBugs,
 	bookingBugs,

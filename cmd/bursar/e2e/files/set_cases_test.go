@@ -334,8 +334,9 @@ const setSteps = `
 	statement settings acme --remove tax-note => no "Net" & "due_days":30
 	statement preview acme --group-by metadata:a --format json => "entity_type":"project" & "merge_models":true & metadata:a
 	statement preview acme --depth 0 --no-merge-models --format json => "depth":0 & "merge_models":false
-	statement settings acme DIR/euro
-	statement settings acme DIR/due_days => "exchange_rate"
-	statement settings acme DIR/yen => no "exchange_rate"
+	account create abroad
+	statement settings abroad DIR/euro
+	statement settings abroad DIR/due_days => "exchange_rate"
+	statement settings abroad DIR/yen => no "exchange_rate"
 	statement settings acme DIR/due_days --replace => no "Acme"
 `
