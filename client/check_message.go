@@ -150,6 +150,9 @@ func explainBudget(why *CheckResponse) string {
 	default:
 		s += needs + "."
 	}
+	if d.Unallocated {
+		s += " Calls without an allocation cannot spend what is set aside for others."
+	}
 	if d.HasBookings {
 		s += " The amount used includes booked bills or fees."
 	}

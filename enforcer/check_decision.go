@@ -123,7 +123,10 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
 	}
 	if t.slot.isRestOfBalance {
-		d.RetryAfter = sc.untilRenewal(t.item.terms.RestOf, e.now())
+		at := e.now()
+		if d.RetryAfter = sc.untilRenewal(t.item.terms.RestOf, at); d.RetryAfter > 0 {
+			row.End = at + d.RetryAfter
+		}
 	}
 	d.Denied, d.Requested = row, t.amount
 	if c.growth != nil {

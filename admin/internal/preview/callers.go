@@ -27,6 +27,8 @@ import (
 type rulesInEffect struct {
 	callers    map[string]*caller // by entity
 	budgets    []fsm.BudgetState
+	stopped    map[restCaller]bool // see stoppedByRests
+	renewals   map[uint64]renewal  // by the number of a balance; see shortRenewals
 	defaults   []*schema.Default
 	guardrails map[string]*gateway.Guardrail
 	frozen     bool
@@ -72,6 +74,8 @@ func (p *run) readRules(ctx context.Context, now int64) (*rulesInEffect, error) 
 			}
 			r.callers[e.ID] = readCaller(v, e, now)
 		}
+		r.stopped = r.stoppedByRests(v)
+		r.renewals = r.shortRenewals(v)
 	})
 	return r, ctx.Err()
 }
@@ -188,7 +192,7 @@ func (p *run) noteTopmost(r *rulesInEffect, byEntity map[string][]finding) {
 // compareRules notes what the writes mean for callers.
 func (p *run) compareRules(ctx context.Context, before, after *rulesInEffect) {
 	for _, compare := range []func(context.Context, *rulesInEffect, *rulesInEffect){
-		p.compareBudgets, p.compareLimits, p.comparePolicies, p.compareEntities, p.compareKeys,
+		p.compareBudgets, p.compareRests, p.compareLimits, p.comparePolicies, p.compareEntities, p.compareKeys,
 	} {
 		if ctx.Err() == nil {
 			compare(ctx, before, after)

@@ -15,6 +15,7 @@
 //	callers.go           the rules in effect before and after, and whom their differences concern
 //	callers_limits.go    who loses a hard limit
 //	callers_policies.go  who loses or gains a policy's restriction
+//	callers_rests.go     who has no allocation when nothing is unallocated, now or from the renewal on
 //	callers_status.go    who is switched off or on, and what outlasts an ending
 //	move.go              a member's limits and models before and after a move
 //	plan_words.go        a change of a customer's plan, in names and plain words

@@ -72,7 +72,7 @@ func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine, home string) {
 	}
 	scope.Keys = scope.Keys || t.kind == kindKey
 	scope.Bindings = scope.Bindings || slices.Contains([]string{kindPolicy, kindBindings, kindGuardrail}, t.kind)
-	scope.Allocations = scope.Allocations || t.acts || strings.HasPrefix(inAccount, "assignments")
+	scope.Allocations = scope.Allocations || t.acts || t.kind == "entity" || strings.HasPrefix(inAccount, "assignments")
 	m.View(func(v *fsm.View) {
 		switch {
 		case t.concernsModels():
