@@ -29,6 +29,7 @@ type Alert struct {
 	PeriodStart *time.Time `json:"period_start,omitempty"`
 	ResetsAt    *time.Time `json:"resets_at,omitempty"`
 	HasBookings bool       `json:"has_bookings,omitempty" doc:"used includes vendors' bills or manual entries"`
+	Unallocated bool       `json:"unallocated,omitempty" doc:"limit and used are those of the budget's unallocated rest, so only calls without an allocation stop"`
 	ExhaustedAt *time.Time `json:"exhausted_at,omitempty" doc:"when the budget will be used up at its present pace"`
 
 	Target  string          `json:"target,omitempty" doc:"id of the key, the request, the member, the statement …"`
@@ -46,7 +47,7 @@ type Alert struct {
 	CustomerName string   `json:"customer_name,omitempty"`
 }
 
-// Spike is the Details of the alert spend.spike. Amounts are of usd.
+// Spike is the Details of the alert spend.spike. Amounts are of usd, unless Capability is set.
 type Spike struct {
 	Who   string `json:"who"`             // the name of the member, the key, the customer or the account
 	Model string `json:"model,omitempty"` // that they have spent most on today
@@ -56,6 +57,9 @@ type Spike struct {
 	Driver string `json:"driver,omitempty"` // the id of the SpendDriver that has added most
 
 	New bool `json:"new,omitempty"` // they have no usual day yet, so Usual is that of the account's average spender
+
+	Capability string `json:"capability,omitempty"` // the metric of a customer's credits, if only those show the spike
+	Decimals   int    `json:"decimals,omitempty"`   // of its amounts
 }
 
 // SummarySubscription says whether a member gets the weekly summary.

@@ -286,6 +286,10 @@ const (
 	maxRefusalsRemembered = 4096
 )
 
+// refusalRememberedFor is how long a node does not ask again whether a refusal is news. A budget can have the same limit
+// again after its calls have gone on, as the rest of a balance has in each billing period.
+const refusalRememberedFor = 10 * time.Second
+
 // smallerTryWithin is the time in which a gateway's call asks for less after a refusal, and may pass after all.
 const smallerTryWithin = time.Second
 
@@ -303,7 +307,7 @@ type firstRefusals struct {
 	queue chan firstRefusal
 
 	mu   sync.Mutex
-	seen map[fsm.NoteRefusal]bool // queued or reported; it only spares work, because the log ignores a repeat
+	seen map[fsm.NoteRefusal]time.Time // when it was queued; it only spares work, because the log ignores a repeat
 }
 
 // note takes in a refused check.
@@ -334,7 +338,7 @@ func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 	x.Early = by.isFarFromLimit()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.seen[x] {
+	if queued, isSeen := f.seen[x]; isSeen && time.Since(queued) < refusalRememberedFor {
 		return
 	}
 	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account, entity: by.Assignment.Entity}
@@ -344,9 +348,9 @@ func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 	select {
 	case f.queue <- first:
 		if f.seen == nil || len(f.seen) >= maxRefusalsRemembered {
-			f.seen = map[fsm.NoteRefusal]bool{}
+			f.seen = map[fsm.NoteRefusal]time.Time{}
 		}
-		f.seen[x] = true
+		f.seen[x] = time.Now()
 	default:
 	}
 }

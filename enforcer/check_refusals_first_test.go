@@ -35,7 +35,7 @@ func TestABudgetAlertsOnceAtItsFirstRefusal(t *testing.T) {
 		if d, err := s.node(3).check(2, 60_000); err != nil || d.Allowed {
 			t.Fatalf("%s, %v", d.Code, err)
 		}
-		if n := exhausted(); n != 2 {
+		if n := exhausted(); n != 1 {
 			t.Errorf("%d alerts once the limit is reached, too", n)
 		}
 	})

@@ -11,19 +11,20 @@ import (
 )
 
 // NoteRefusal says that a budget has refused a call. Usage usually stops just short of a hard limit, so this is
-// how people hear that it stops calls. While something is left, the alert for reaching the limit is still to come.
+// how people hear that it stops calls.
 type NoteRefusal struct {
 	Budget lease.BudgetKey `msgpack:"b"`
 	Limit  int64           `msgpack:"l"` // that refused the call
 
-	// Early says that much of the limit was left. Its alert also leaves the one for a refusal near the limit.
+	// Early says that much of the limit was left. Only replay.ExhaustionRepeats reads it.
 	Early bool `msgpack:"e,omitempty"`
 }
 
 // nearMark sets the mark of a refusal near a limit apart from that of an early one. No limit has this bit.
 const nearMark = 1 << 62
 
-// mark returns what AlertState.Limits has once the refusal is reported. With something left it is negative, as no limit is.
+// mark returns what AlertState.Limits has once the refusal is reported under replay.ExhaustionRepeats. With something left
+// it is negative, as no limit is.
 func (c NoteRefusal) mark(b *lease.Budget, version schema.Version) int64 {
 	switch {
 	case c.Early:
@@ -34,14 +35,17 @@ func (c NoteRefusal) mark(b *lease.Budget, version schema.Version) int64 {
 	return c.Limit
 }
 
-// wasReported reports whether people have heard of such a refusal at this limit, or of a graver one.
-func (c NoteRefusal) wasReported(b *lease.Budget, version schema.Version) bool {
-	if b.Alerts == nil {
+// wasReported reports whether people have heard that the budget stops calls.
+func (c NoteRefusal) wasReported(r *assignmentRecord, b *lease.Budget, version schema.Version) bool {
+	if isReportedExhausted(b) {
+		return true
+	}
+	if b.Alerts == nil || r.terms.RestOf != 0 {
 		return false
 	}
 	near := NoteRefusal{Limit: c.Limit}
 	hasMark := func(x NoteRefusal) bool { return slices.Contains(b.Alerts.Limits, x.mark(b, version)) }
-	return b.ReportedExhausted() || hasMark(near) || hasMark(c)
+	return slices.Contains(b.Alerts.Limits, b.Limit) || hasMark(near) || hasMark(c)
 }
 
 func (NoteRefusal) kind() kind { return kindNoteRefusal }
@@ -51,20 +55,23 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *schema.Error {
 		return nil
 	}
 	b := t.leasedBudget(c.Budget)
-	if b == nil || b.Open || b.Limit != c.Limit || c.wasReported(&b.Budget, t.s.version()) {
+	if b == nil || b.Open || b.Limit != c.Limit {
 		return nil
 	}
 	r := t.s.records.get(c.Budget.Assignment)
-	if r.terms.RestOf != 0 || t.s.isObserved(r, schema.Forever) || t.s.isWithheld(&b.Budget) {
+	if r.terms.RestOf != 0 {
+		if t.old(replay.ExhaustionRepeats) || b.end <= t.s.now {
+			return nil
+		}
+		if !t.s.setsAside(r, &b.Budget) {
+			r = t.s.records.get(r.terms.RestOf)
+			b = t.materialized(r, c.Budget.Start)
+		}
+	}
+	if c.wasReported(r, &b.Budget, t.s.version()) || t.s.isObserved(r, schema.Forever) || t.s.isWithheld(&b.Budget) {
 		return nil
 	}
-	var alerts lease.AlertState
-	if b.Alerts != nil {
-		alerts = *b.Alerts
-	}
-	alerts.AddLimit(c.mark(&b.Budget, t.s.version()))
-	b.Alerts = &alerts
-	t.budgetAlert(r, b, schema.EventExhausted, nil)
+	t.tellExhausted(r, b, c.mark(&b.Budget, t.s.version()), false)
 	t.touch(&b.Budget)
 	return nil
 }
@@ -72,14 +79,19 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *schema.Error {
 // RefusalIsNews reports whether c would raise an alert.
 func (v *View) RefusalIsNews(c NoteRefusal) bool {
 	a := v.AssignmentByNum(c.Budget.Assignment)
-	if a == nil || a.RestOf != 0 {
+	if a == nil || a.RestOf != 0 && v.Old(replay.ExhaustionRepeats) {
 		return false
 	}
 	if tn := v.s.accounts[a.Account]; tn.entities[a.Entity] != nil && tn.isChildKey(tn.entities[a.Entity]) {
 		return false
 	}
+	r := v.s.records.get(a.Num)
 	b := v.Budget(a, c.Budget.Start)
-	return !c.wasReported(&b, v.Version()) && !v.s.isWithheld(&b)
+	if a.RestOf != 0 && !v.s.setsAside(r, &b) {
+		r = v.s.records.get(a.RestOf)
+		b = v.Budget(v.s.assignment(r), c.Budget.Start)
+	}
+	return !c.wasReported(r, &b, v.Version()) && !v.s.isWithheld(&b)
 }
 
 // isWithheld reports whether a paused plan keeps all of a balance's credits back. Such a balance is not used up.

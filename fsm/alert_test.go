@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -77,11 +78,33 @@ func TestEachThresholdIsToldOnce(t *testing.T) {
 	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *a}}})
 	rest = append(rest, "budget.exhausted at 5000 of 4000")
 	r.hears(rest...)
-	for _, limit := range []int64{10_000, 4_000, 1_000} {
+	for _, limit := range []int64{1_000, 4_500, 10_000, 4_000, 1_000} { // only 10,000 lets calls go on
 		a.Limit = limit
 		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *a}}})
 	}
-	r.hears(rest...)
+	r.hears(append(rest, "budget.exhausted at 5000 of 4000")...)
+}
+
+func TestRefusalsAndTheLimitShareOneAlertUntilTheLimitRises(t *testing.T) {
+	r := newRig(t)
+	a := r.assign(1000, per(schema.EveryNever))
+	k := r.period(a)
+	setLimit := func(limit int64) {
+		a.Limit = limit
+		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *a}}})
+		r.reopen()
+	}
+	r.use(k, "e1", 600)
+	r.must(NoteRefusal{Budget: k, Limit: 1000, Early: true})
+	r.use(k, "e2", 390)
+	r.must(NoteRefusal{Budget: k, Limit: 1000})
+	setLimit(995)
+	r.must(NoteRefusal{Budget: k, Limit: 995})
+	r.use(k, "e3", 5)
+	r.hears("budget.exhausted at 600 of 1000")
+	setLimit(1000)
+	r.use(k, "e4", 5)
+	r.hears("budget.exhausted at 600 of 1000", "budget.exhausted at 1000 of 1000")
 }
 
 // What a node keeps in memory to be quick must not decide. So a replica that has restarted in between has
@@ -174,4 +197,41 @@ func TestAnAccountKeepsItsLatestAlerts(t *testing.T) {
 	if n != 5 {
 		t.Errorf("%d alerts are stored, want 5", n)
 	}
+}
+
+func TestEveryStopIsToldOnceWhateverTheLimitsAndRestarts(t *testing.T) {
+	dice := rand.New(rand.NewPCG(1, 0))
+	r := newRig(t)
+	a := r.assign(100, per(schema.EveryNever))
+	k := r.period(a)
+	var used int64
+	var want []string
+	isTold := false
+	for i := range 200 {
+		isRefused := false
+		switch dice.IntN(4) {
+		case 0:
+			limit := max(1, used-20+dice.Int64N(80))
+			if limit > a.Limit && limit > used {
+				isTold = false
+			}
+			a.Limit = limit
+			r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *a}}})
+		case 1:
+			isRefused = true
+			r.must(NoteRefusal{Budget: k, Limit: a.Limit, Early: dice.IntN(2) == 0})
+		default:
+			amount := 1 + dice.Int64N(20)
+			used += amount
+			r.use(k, fmt.Sprint("e", i), amount)
+		}
+		if stops := isRefused || used >= a.Limit; stops && !isTold {
+			isTold = true
+			want = append(want, fmt.Sprintf("budget.exhausted at %d of %d", used, a.Limit))
+		}
+		if i%25 == 0 {
+			r.reopen()
+		}
+	}
+	r.hears(want...)
 }

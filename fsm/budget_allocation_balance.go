@@ -282,16 +282,19 @@ func (t *txn) storeRestOfBalance(tn *accountState, pool *assignmentRecord, limit
 // tellShortBalance reports a balance that has less left than its allocations. It does so again in each of their periods,
 // unless the balance is empty. The rest remembers the end of the period that was reported.
 func (t *txn) tellShortBalance(pool *assignmentRecord, rest *cachedBudget, shares balanceShares, spendable int64) {
+	alerts := rest.AlertsSoFar()
 	if isShort := shares.kept > max(0, spendable); !isShort {
-		rest.Alerts = nil
+		alerts.Limits = nil
+		rest.SetAlerts(alerts)
 		return
 	}
-	if rest.Alerts != nil {
-		if isEmpty := spendable <= 0; isEmpty || slices.Contains(rest.Alerts.Limits, shares.lastEnd) {
+	if len(alerts.Limits) > 0 {
+		if isEmpty := spendable <= 0; isEmpty || slices.Contains(alerts.Limits, shares.lastEnd) {
 			return
 		}
 	}
-	rest.Alerts = &lease.AlertState{Limits: []int64{shares.lastEnd}}
+	alerts.Limits = []int64{shares.lastEnd}
+	rest.SetAlerts(alerts)
 	t.creditAlert(pool, pool.budgets, schema.EventAllocationsShort, creditDetails{Allocated: shares.kept})
 }
 
@@ -303,7 +306,7 @@ func (t *txn) noteOverdrawnRests(tn *accountState, charges []lease.Charge) {
 			continue
 		}
 		rest, _ := t.s.peek(lease.BudgetKey{Assignment: r.num})
-		if wasWithin := rest.Used-c.Amount <= rest.Limit; wasWithin && rest.Over() && rest.Alerts == nil {
+		if wasWithin := rest.Used-c.Amount <= rest.Limit; wasWithin && rest.Over() && len(rest.AlertsSoFar().Limits) == 0 {
 			t.recountLater(r.terms.RestOf)
 		}
 	}

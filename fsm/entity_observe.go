@@ -266,7 +266,8 @@ func (c *SandboxCopy) chooseSpent() {
 			if !isStored {
 				b.Limit = r.limit
 			}
-			if r.leased() && b.Left() <= 0 && !c.Full(n) {
+			mayRefuse := r.leased() && b.Left() <= 0 || c.tn.rests[r.num] != nil
+			if mayRefuse && !c.Full(n) {
 				c.Entity(sp.Entity)
 				c.value(sp)
 				n++

@@ -36,7 +36,7 @@ func wordingOf(a *client.Alert, n Names) wording {
 	if x := summaryOf(a); x != nil {
 		return summaryWording(x, n.Entity)
 	}
-	for _, word := range []func(*client.Alert, Names) wording{creditWording, budgetWording, requestWording, accessWording, operationsWording} {
+	for _, word := range []func(*client.Alert, Names) wording{restWording, creditWording, budgetWording, requestWording, accessWording, operationsWording} {
 		if w := word(a, n); w.headline != "" {
 			return w
 		}
@@ -104,6 +104,23 @@ func budgetWording(a *client.Alert, n Names) wording {
 		budget += ", including booked bills or fees"
 	}
 	return say(headline, ": %s. %s", budget, effect)
+}
+
+// restWording words an alert about the unallocated rest of a budget.
+func restWording(a *client.Alert, n Names) wording {
+	if !a.Unallocated {
+		return wording{}
+	}
+	headline := n.Entity + " has used up the unallocated part of its budget"
+	if hasSomethingLeft(a, 0) {
+		headline = n.Entity + " has too little of its unallocated budget left for a call"
+	}
+	w := say(headline, ": %s of %s. The remainder is set aside for allocations, so calls without one are refused. Add to the budget, or lower an allocation.",
+		n.amount(a.Used), n.amount(a.Limit))
+	if a.ResetsAt != nil {
+		w.rest += " It resets on " + mail.Time(*a.ResetsAt, n.Zone) + "."
+	}
+	return w
 }
 
 // hasSomethingLeft reports whether the alert of a refusal has come before its budget was used up.
@@ -242,7 +259,11 @@ func spikeWording(a *client.Alert, n Names) wording {
 	if x.New {
 		usual = "a day for the average member or key"
 	}
-	return say(has+" spent "+dollars(x.Spent)+" today", ", compared with %s %s%s. No calls are refused because of this. If the spend is unexpected, look for an agent in a loop or a leaked key.", dollars(x.Usual), usual, model)
+	amount := dollars
+	if x.Capability != "" {
+		amount = func(credits int64) string { return client.FormatAmount(x.Capability, credits, x.Decimals) }
+	}
+	return say(has+" spent "+amount(x.Spent)+" today", ", compared with %s %s%s. No calls are refused because of this. If the spend is unexpected, look for an agent in a loop or a leaked key.", amount(x.Usual), usual, model)
 }
 
 var cacheRemedies = map[string]string{

@@ -8,11 +8,42 @@ type AlertState struct {
 	// Peak is the highest Used so far, if a correction has lowered Used since. Peak is 0 while Used is itself the
 	// highest.
 	Peak int64
-	// Limits lists the limits at which the budget was reported as exhausted, or as over its soft limit. fsm.NoteRefusal
-	// explains the negative values.
+	// Limits lists the limits at which the budget was reported as over its soft limit. Under replay.ExhaustionRepeats it
+	// also lists those of a hard budget, and fsm.NoteRefusal explains the negative values.
 	Limits []int64
 	// Pace is true once an alert has reported the pace of spending.
 	Pace bool
+	// Exhaustion is set from the alert that a hard budget stops calls, until that can be news again.
+	Exhaustion *Exhaustion
+}
+
+// Exhaustion is how a budget that was reported as exhausted stood after the latest entry that changed it.
+type Exhaustion struct {
+	// Level is the budget's limit. For a balance, Level is what is left.
+	Level int64
+	// Period is the number of the billing period of a balance with a plan. Other budgets have 0.
+	Period uint64
+}
+
+// IsEmpty reports whether there is nothing to remember.
+func (alerts *AlertState) IsEmpty() bool {
+	return alerts.Peak == 0 && !alerts.Pace && len(alerts.Limits) == 0 && alerts.Exhaustion == nil
+}
+
+// AlertsSoFar returns a copy of the budget's AlertState.
+func (budget *Budget) AlertsSoFar() AlertState {
+	if budget.Alerts == nil {
+		return AlertState{}
+	}
+	return *budget.Alerts
+}
+
+// SetAlerts replaces the budget's AlertState.
+func (budget *Budget) SetAlerts(alerts AlertState) {
+	budget.Alerts = nil
+	if !alerts.IsEmpty() {
+		budget.Alerts = new(alerts)
+	}
 }
 
 // maxReportedLimits bounds AlertState.Limits. The oldest is forgotten first.
@@ -48,11 +79,6 @@ func (budget *Budget) Reopen() {
 		budget.Alerts = &alerts
 	}
 	budget.Open = true
-}
-
-// ReportedExhausted reports whether an alert has said that the present limit is reached.
-func (budget *Budget) ReportedExhausted() bool {
-	return budget.Alerts != nil && slices.Contains(budget.Alerts.Limits, budget.Limit)
 }
 
 // ForgetReportedLimits lets the limit be reported again after a change between hard and soft. An alert that calls are

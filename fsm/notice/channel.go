@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -63,6 +64,27 @@ type Secret struct {
 // SecretField and URLField are the places that a channel's secrets are sealed for.
 func SecretField(channel string) string { return "channel/" + channel + "/secret" }
 func URLField(channel string) string    { return "channel/" + channel + "/url" }
+
+// hears returns an alert as the channel gets it, or nil. A hard budget usually stops calls just short of its limit. So a
+// channel that takes thresholds, but not EventExhausted, gets that event as the threshold 100, and only one of the two.
+func (c *Channel) hears(v fsm.ModuleView, a *schema.Alert) *schema.Alert {
+	isAboutStop := a.Event == schema.EventExhausted || a.Event == schema.EventThreshold
+	takesExhausted := slices.ContainsFunc(c.Events, func(p string) bool { return fsm.MatchEvent(p, schema.EventExhausted) })
+	switch {
+	case !isAboutStop, a.Budget == nil, takesExhausted, v.Old(replay.ExhaustionRepeats):
+	case a.Budget.RepeatsFull:
+		return nil
+	case a.Event == schema.EventExhausted:
+		a = new(*a)
+		a.Event = schema.EventThreshold
+		a.Budget = new(*a.Budget)
+		a.Budget.Threshold = 100
+	}
+	if !c.wants(v, a) {
+		return nil
+	}
+	return a
+}
 
 // wants reports whether the channel is told of an alert.
 func (c *Channel) wants(v fsm.ModuleView, a *schema.Alert) bool {

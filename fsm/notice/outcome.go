@@ -40,7 +40,8 @@ var _ fsm.AlertListener = (*State)(nil)
 // Alerted implements fsm.AlertListener: it makes the deliveries of an alert.
 func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *schema.Alert) {
 	for _, l := range s.accounts[a.Account] {
-		if !l.channel.wants(v, a) {
+		a := l.channel.hears(v, a)
+		if a == nil {
 			continue
 		}
 		if to := l.channel.recipients(v, a); len(to) > 0 || l.channel.Type != Email {

@@ -360,6 +360,11 @@ const (
 	// LeadsRuleWholeMembers: Whoever is in charge of a member suspends them, signs them out and revokes their keys in the
 	// whole account, and nobody does so in a part of it.
 	LeadsRuleWholeMembers Rule = 14
+	// ExhaustionRepeats: An early refusal, a near one and each limit that is reached have a budget.exhausted each, which no
+	// channel hears as a threshold. An unallocated rest has no alerts.
+	ExhaustionRepeats Rule = 14
+	// SpikesAreInDollars: The details of a spike name no metric.
+	SpikesAreInDollars Rule = 14
 	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
 	MCPServersAreOpen Rule = 14
 	// OnlyTheCatalogIsCompleted: A refreshed or imported entry lacks the prices that a vendor's rule derives, such as that

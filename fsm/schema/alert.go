@@ -104,4 +104,9 @@ type BudgetAlert struct {
 	ExhaustedAt int64 `msgpack:"x,omitempty"`
 	// HasBookings is true if Used includes costs other than calls: imported bills or manual ledger entries.
 	HasBookings bool `msgpack:"b,omitempty"`
+	// Unallocated is true if Limit and Used are those of the unallocated rest of the budget.
+	Unallocated bool `msgpack:"r,omitempty"`
+	// RepeatsFull is true if the threshold 100 and EventExhausted report the same stop, and this alert is the later of
+	// the two. Only the listeners in the alert's own entry read the field.
+	RepeatsFull bool `msgpack:"-"`
 }

@@ -121,15 +121,28 @@ func HasVersion5Fields(b *lease.Budget) bool {
 	return b.CarriedOut != 0 || b.Round != 0 || len(b.Awaited) > 0 || b.Asked || b.Unrelieved != 0 || b.Booked != 0
 }
 
+// The flags of a packed lease.AlertState.
+const (
+	alertsPace = 1 << iota
+	alertsExhaustion
+)
+
 func appendAlertState(dst []byte, t *lease.AlertState) []byte {
-	var pace byte
+	var flags byte
 	if t.Pace {
-		pace = 1
+		flags |= alertsPace
 	}
-	dst = binary.AppendVarint(append(dst, pace), t.Peak)
+	if t.Exhaustion != nil {
+		flags |= alertsExhaustion
+	}
+	dst = binary.AppendVarint(append(dst, flags), t.Peak)
 	dst = binary.AppendUvarint(dst, uint64(len(t.Limits)))
 	for _, limit := range t.Limits {
 		dst = binary.AppendVarint(dst, limit)
+	}
+	if t.Exhaustion != nil {
+		dst = binary.AppendVarint(dst, t.Exhaustion.Level)
+		dst = binary.AppendVarint(dst, int64(t.Exhaustion.Period))
 	}
 	return dst
 }
@@ -201,7 +214,8 @@ func UnpackBudget(b *lease.Budget, u *Unpacker) {
 }
 
 func unpackAlertState(t *lease.AlertState, u *Unpacker) {
-	t.Pace = u.flags(1) != 0
+	flags := u.flags(alertsPace | alertsExhaustion)
+	t.Pace = flags&alertsPace != 0
 	t.Peak = u.Varint()
 	if n := u.Count(1); n > 0 {
 		t.Limits = make([]int64, n)
@@ -209,7 +223,10 @@ func unpackAlertState(t *lease.AlertState, u *Unpacker) {
 	for i := range t.Limits {
 		t.Limits[i] = u.Varint()
 	}
-	u.Require(t.Pace || t.Peak != 0 || len(t.Limits) > 0)
+	if flags&alertsExhaustion != 0 {
+		t.Exhaustion = &lease.Exhaustion{Level: u.Varint(), Period: uint64(u.Varint())}
+	}
+	u.Require(!t.IsEmpty())
 }
 
 // packedBudget adds the method unpack to lease.Budget, whose own package knows nothing of the stored form.

@@ -79,7 +79,7 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 			if s := api.Caller(ctx).Screen(); s != nil {
 				page = slices.DeleteFunc(page, func(x schema.Alert) bool {
 					if x.Budget == nil {
-						return s.HidesCosts() // such alerts have costs in their details
+						return s.HidesCosts() || hidesCreditsOfSpike(s, &x) // such alerts have costs in their details
 					}
 					return s.Hides(x.Budget.Capability) || s.HidesSubject(x.Budget.Subject)
 				})
@@ -145,6 +145,7 @@ func wireAlert(x *schema.Alert) client.Alert {
 	a.Assignment, a.Capability, a.Scope, a.Cadence, a.Enforcement = b.Assignment, b.Capability, b.Scope, &cadence, string(b.Enforcement)
 	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
 	a.HasBookings = b.HasBookings
+	a.Unallocated = b.Unallocated
 	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, api.MomentOrNull(b.ExhaustedAt)
 	if b.End != schema.Forever {
 		a.ResetsAt = api.MomentOrNull(b.End)

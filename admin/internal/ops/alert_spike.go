@@ -105,12 +105,13 @@ type spending struct {
 	today int64
 	usual int64 // the mean of days
 	days  int   // of the history, that had spend
+	least int64 // above usual, that makes a spike
 }
 
 // spendingOf returns the spending that a query selects.
 func (d *spendDays) spendingOf(ctx context.Context, q fsmledger.UsageQuery) (spending, error) {
 	days, err := dollarsBy(ctx, d.source, slices.Concat(d.history, d.today), q, func(r *fsmledger.UsageRow) int64 { return r.Bucket })
-	x := spending{today: days[d.today[0].From]}
+	x := spending{today: days[d.today[0].From], least: spikeLeast}
 	delete(days, d.today[0].From)
 	x.usual, x.days = meanOfPositive(days)
 	return x, err
@@ -154,7 +155,7 @@ func meanOfPositive[K comparable](amounts map[K]int64) (mean int64, count int) {
 func (x spending) isNew() bool { return x.days < spikeDays }
 
 func (x spending) isSpike() bool {
-	return x.today/spikeFactor >= x.usual && x.today-x.usual >= spikeLeast
+	return x.today/spikeFactor >= x.usual && x.today-x.usual >= x.least
 }
 
 // spiking returns the spenders that have a spike and no alert yet, the largest last.
@@ -175,7 +176,7 @@ func (d *spendDays) spiking(ctx context.Context, all []spender, raised map[strin
 			newcomer = sp
 		}
 	}
-	if newcomer.isSpike() && !raised[newcomer.alert.Target] {
+	if newcomer.today > 0 && newcomer.isSpike() && !raised[newcomer.alert.Target] {
 		average, err := d.averageSpender(ctx)
 		if err != nil {
 			return nil, err
@@ -193,6 +194,11 @@ func (d *spendDays) spiking(ctx context.Context, all []spender, raised map[strin
 // spike returns the details of a spender's alert.
 func (d *spendDays) spike(ctx context.Context, sp spender) (*client.Spike, error) {
 	x := &client.Spike{Who: cmp.Or(sp.name, d.account.Name, d.account.ID), Spent: sp.today, Usual: sp.usual, New: sp.byAverage}
+	if sp.credits != nil {
+		x.Capability = sp.credits.ID
+		x.Decimals = int(sp.credits.Decimals)
+		return x, nil // the model and the reason follow from costs
+	}
 	if !sp.isNew() {
 		x.Driver = d.driver(ctx, sp)
 	}
@@ -258,7 +264,8 @@ type spender struct {
 	alert schema.Alert
 
 	spending
-	byAverage bool // usual is that of the average spender
+	byAverage bool               // usual is that of the average spender
+	credits   *schema.Capability // of the spending; nil: it is in dollars
 }
 
 // spenders returns the members, the keys that are nobody's own, and last the account.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
@@ -120,6 +121,52 @@ func TestEveryCustomersSpikeIsToldOnceAndOnlyToTheVendor(t *testing.T) {
 	for channel, want := range map[string]int{"theirs": 0, "ours": 2} {
 		if got := w.Must("GET", "/v1/accounts/acme/channels/"+channel+"/deliveries", "").Items("id"); len(got) != want {
 			t.Errorf("the channel %s has %d deliveries, want %d", channel, len(got), want)
+		}
+	}
+}
+
+func TestACustomersSpikeIsFoundInCreditsToo(t *testing.T) {
+	t.Parallel()
+	const dollar = 1_000_000_000
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/policies/pro", `{"allowance":{"capability":"requests","amount":100000,"cadence":"month"}}`)
+	for id, days := range map[string]struct{ usual, today, usd int64 }{
+		"credits": {1500, 90_000, 0}, "both": {1500, 90_000, dollar / 100}, "steady": {15_000, 20_000, 0}, "small": {10, 9000, 0},
+	} {
+		w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+id+`","type":"customer"}]}`)
+		w.Must("PUT", "/v1/accounts/acme/entities/"+id+"/plan", `{"plan":"pro"}`)
+		for day, amount := range []int64{days.today, days.usual, days.usual, days.usual} {
+			at, event := api.Now()-int64(day)*api.DayMS, fmt.Sprint(id, "-", day)
+			w.Apply(fsm.Reconcile{Parts: []schema.Part{{Node: 1, Boot: 1, Events: []schema.Event{{
+				Account: "acme", ID: event, Hash: api.TokenDigest(event), Entities: []string{id}, Chain: []string{id, "acme"},
+				Usage: []schema.Quantity{{Capability: "requests", Amount: amount}, {Capability: "usd", Amount: amount * days.usd}}, At: at, ReceivedAt: at, Node: 1,
+			}}}}})
+		}
+	}
+	for range 2 {
+		err := ops.Spikes{Machine: w.Machine}.CheckAccounts(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
+			w.Apply(b)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for id, want := range map[string][]client.Spike{
+		"credits": {{Who: "credits", Spent: 90_000, Usual: 1500, Capability: "requests"}},
+		"both":    {{Who: "both", Spent: 900 * dollar, Usual: 15 * dollar}},
+		"steady":  nil,
+		"small":   nil,
+	} {
+		var got []client.Spike
+		for _, a := range admintest.Decoded[client.List[client.Alert]](t, w.Must("GET", "/v1/accounts/acme/alerts?event=spend.spike&entity="+id, "").Body).Items {
+			x := admintest.Decoded[client.Spike](t, a.Details)
+			x.Driver = ""
+			got = append(got, x)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s has the spikes %+v, want %+v", id, got, want)
 		}
 	}
 }

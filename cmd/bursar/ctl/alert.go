@@ -35,7 +35,11 @@ func (r alertRow) says() string {
 		if x.New {
 			x.Who += " (no spending history yet, so compared with the average member or key)"
 		}
-		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
+		amount := dollars
+		if x.Capability != "" {
+			amount = func(n int64) string { return client.FormatAmount(x.Capability, n, x.Decimals) }
+		}
+		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, amount(x.Spent), amount(x.Usual), x.Model), ", ")
 	}
 	if x := new(client.CacheFailure); r.Event == schema.EventCacheFailing && json.Unmarshal(r.Details, x) == nil {
 		where := strings.TrimSuffix(x.Model+" at "+x.Provider, " at ")
@@ -60,6 +64,9 @@ func (r alertRow) says() string {
 		return x.Summary
 	}
 	amount := func(n int64) string { return cli.FormatAmount(n, r.capability.Decimals) + " " + r.Capability }
+	if r.Unallocated {
+		return fmt.Sprintf("unallocated: %s of %s", cli.FormatAmount(*r.Used, r.capability.Decimals), amount(*r.Limit))
+	}
 	if x := new(client.PlanPeriod); r.Event == schema.EventPeriodClosed && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s: %s used, %s of overage", x.Plan, amount(x.Used), amount(x.Overage))
 	}

@@ -33,6 +33,7 @@
 // On such a node, leads_test.go generates what leads and members do, and key_life_test.go lets keys and roles age.
 // count_test.go makes one limit in every way on a random ledger, on three nodes.
 // allocated_credits_test.go divides a plan, and generates what changes its balance.
+// stops_test.go generates writes to pools, and compares the callers that each stops with those that its preview names.
 // observing_test.go runs a customer that observes beside an enforced twin.
 // burst_test.go counts the answers that a budget buys for a burst of calls.
 // provider_budgets_test.go spreads bursts over providers that have budgets.

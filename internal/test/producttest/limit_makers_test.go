@@ -405,8 +405,8 @@ func TestResponsesAndAlertsSayWhatPeopleWouldMiss(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		s.use(400, "c-ada")
-		if all := s.alerts("c-ada", schema.EventExhausted); len(all) != 2 || *all[1].Used != 1000 {
-			t.Errorf("want an alert for the refusal at 600, and one at 1,000, got %+v", all)
+		if all := s.alerts("c-ada", schema.EventExhausted); len(all) != 1 || *all[0].Used != 600 {
+			t.Errorf("want one alert, for the refusal at 600, got %+v", all)
 		}
 
 		for name, want := range map[string]string{"Jane Doe": "Jane Doe", "": "Ada"} {

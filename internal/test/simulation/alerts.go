@@ -1,8 +1,6 @@
 package simulation
 
 import (
-	"slices"
-
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/ledger"
@@ -21,12 +19,6 @@ type told struct {
 	threshold  int
 }
 
-// areRefusalsAndLimit reports whether alerts may repeat: a refusal far from a limit, one near it and reaching it each have one.
-func areRefusalsAndLimit(t told, used []int64) bool {
-	refusals := len(slices.DeleteFunc(slices.Clone(used), func(n int64) bool { return n >= t.limit }))
-	return t.event == schema.EventExhausted && refusals <= 2 && len(used)-refusals <= 1
-}
-
 // readAlerts checks one replica's alerts: none came twice, whoever led and whatever was retried, and each
 // limit that is used up now was told.
 func (w *World) readAlerts(p *process) {
@@ -34,7 +26,7 @@ func (w *World) readAlerts(p *process) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	seen := map[told]bool{}
-	used := map[told][]int64{} // at each alert
+	repeats := map[told]int64{} // of EventExhausted, which a limit that has risen allows once more
 	for after := uint64(0); ; {
 		alerts, next, err := p.machine.ListAlerts(account, fsm.AlertFilter{Event: "budget.*"}, after, ledger.MaxPage)
 		if err != nil {
@@ -44,8 +36,15 @@ func (w *World) readAlerts(p *process) {
 		for _, a := range alerts {
 			for _, percent := range append([]int{a.Budget.Threshold}, a.Budget.Also...) {
 				t := told{a.Budget.Assignment, a.Budget.Start, a.Event, a.Budget.Limit, percent}
-				used[t] = append(used[t], a.Budget.Used)
-				if seen[t] && !areRefusalsAndLimit(t, used[t]) {
+				isExhausted := a.Event == schema.EventExhausted
+				if isExhausted {
+					t.limit = 0
+				}
+				if isExhausted && seen[t] {
+					repeats[t]++
+				}
+				followsRise := isExhausted && repeats[t] <= o.stats.Limits+o.stats.Raises
+				if seen[t] && !followsRise {
 					o.failLocked("TOLD TWICE: %s has %+v twice", p.h.name, t)
 				}
 				seen[t] = true
@@ -58,7 +57,7 @@ func (w *World) readAlerts(p *process) {
 	p.machine.View(func(v *fsm.View) {
 		rows(v, func(entity string, b lease.Budget) {
 			a := v.AssignmentByNum(b.Key.Assignment)
-			if b.Used > 0 && b.Used >= b.Limit && a.Leased() && !seen[told{a.ID, b.Key.Start, schema.EventExhausted, b.Limit, 0}] {
+			if b.Used > 0 && b.Used >= b.Limit && a.Leased() && !seen[told{a.ID, b.Key.Start, schema.EventExhausted, 0, 0}] {
 				o.failLocked("NOT TOLD: %s has no alert that %s has used %d of %d", p.h.name, entity, b.Used, b.Limit)
 			}
 		})

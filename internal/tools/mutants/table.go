@@ -72,6 +72,7 @@ var bugs = slices.Concat(
 	backlogBugs,
 	limitMakerBugs,
 	allocationBugs,
+	stopBugs,
 	observingBugs,
 	logExportBugs,
 	sharedCheckBugs,
@@ -1217,15 +1218,6 @@ var coreBugs = []bug{
 		old:    "if floor != nil {\n\t\tsc.bound = append(sc.bound, floor)",
 		new:    "if floor != nil && len(sc.bound) == 0 {\n\t\tsc.bound = append(sc.bound, floor)",
 		test:   "TestPoliciesAreAskedInTurn",
-	},
-	{
-		name:   "alerts: a refusal with something left counts as used up",
-		breaks: "nobody hears that a budget is used up",
-		file:   "fsm/alert_refusal.go",
-		old:    "return ^(c.Limit | nearMark)",
-		new:    "return c.Limit",
-		test:   "TestABudgetAlertsOnceAtItsFirstRefusal",
-		in:     "enforcer",
 	},
 	{
 		name:   "overage: a pending change keeps it without a price",

@@ -4,7 +4,7 @@ import "io/fs"
 
 var alertEvents = map[string]string{
 	"budget.threshold_reached":   "Usage reaches a threshold. Several reached together make one alert.",
-	"budget.exhausted":           "A hard limit refuses its first call of a period, or usage reaches it. A refusal raises none while most of the limit is unused, or if the call is larger than the whole limit. Once for each limit, so again after a raise, or after a switch between hard and soft. A refusal with something left has `used` below `limit`, and the alert comes again when the limit is reached. One with over a tenth left is also followed by one near the limit.",
+	"budget.exhausted":           "A hard limit refuses its first call of a period, or usage reaches it. A refusal raises none while most of the limit is unused, or if the call is larger than the whole limit. Once in a period, and again after the limit or the balance has risen, or after a switch between hard and soft. A refusal with something left has `used` below `limit`. With `unallocated`, only calls without an allocation stop. A channel that takes only thresholds gets it as the threshold 100.",
 	"budget.soft_limit_exceeded": "Usage exceeds a soft limit, also one that was reported as exhausted while it was hard.",
 	"budget.pace":                "At this rate the budget runs out before it resets. Not in the first tenth of a period.",
 	"spend.spike":                "A member, a shared key, a customer or the account [spends far more than usual](../alerts.md#spikes).",

@@ -65,6 +65,10 @@ export function says(a: Alert, zone: string): string {
   }
   const overageLimit = Number((a.details as { overage_limit?: Amount } | undefined)?.overage_limit ?? 0);
   const isEarlyRefusal = a.event === "budget.exhausted" && Number(a.used) < Number(a.limit) + overageLimit;
+  if (a.unallocated) {
+    const used = `${quantity(a.capability!, a.used ?? 0)} of ${quantity(a.capability!, a.limit ?? 0)}`;
+    return `refuses calls without an allocation: ${used} that are unallocated are used`;
+  }
   if (credits) {
     const left = `${quantity(a.capability!, credits.credit_remaining)} left`;
     if (a.event === "budget.threshold_reached") return `has used ${a.threshold}% of ${quantity(a.capability!, a.limit ?? 0)}: ${left}`;
@@ -118,11 +122,12 @@ export function says(a: Alert, zone: string): string {
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
   const average = a.target === a.entity ? "for an average customer" : "for an average member or key";
-  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} ${spike.new ? average : "on a usual day"}${spike.model ? `, with the most spent on ${spike.model}` : ""}${why}`;
+  const spend = (amount: Amount) => (spike?.capability ? quantity(spike.capability, amount) : show("usd", amount));
+  if (spike) return `has spent ${spend(spike.spent)} today, against ${spend(spike.usual)} ${spike.new ? average : "on a usual day"}${spike.model ? `, with the most spent on ${spike.model}` : ""}${why}`;
   return `${others[a.event] ?? a.event}${a.target_name ? `: ${a.target_name}` : ""}`;
 }
 
-export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount; new?: boolean }) : undefined);
+export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount; new?: boolean; capability?: string }) : undefined);
 
 const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full", "node.lost", "node.silent"];
 
