@@ -33,6 +33,8 @@ type CreditGrant struct {
 	RenewsAt  *time.Time `json:"renews_at,omitempty" readOnly:"true" doc:"the next renewal"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 
+	OverageUntil *time.Time `json:"overage_until,omitempty" readOnly:"true" doc:"of a grant that pays a period's overage: the end of that period"`
+
 	OfPlan  bool   `json:"of_plan,omitempty" readOnly:"true" doc:"the customer's plan renews and ends it. amount is then that of the present period, with roll-over"`
 	Warning string `json:"warning,omitempty" readOnly:"true" doc:"in the response to a write: a policy's budget may keep the credits from being spent, or the grant cannot count from its as_of after a restore"`
 }

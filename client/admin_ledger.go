@@ -91,7 +91,7 @@ type Adjustment struct {
 // Repricing selects the events whose price is computed again.
 type Repricing struct {
 	Model        string     `json:"model" minLength:"1"`
-	From         *time.Time `json:"from,omitempty" doc:"only events at or after this time"`
+	From         *time.Time `json:"from,omitempty" doc:"only events at or after this time; if omitted: those of every month"`
 	To           *time.Time `json:"to,omitempty" doc:"only events before this time"`
 	PriceVersion uint64     `json:"price_version,omitempty" doc:"if omitted: the one that is effective at each event's time"`
 	Reason       string     `json:"reason" required:"false"`
@@ -104,6 +104,7 @@ type Repricing struct {
 type Repriced struct {
 	Items  []RepricedEvent `json:"items" nullable:"false" doc:"events whose cost differs"`
 	Looked int             `json:"looked" doc:"events that were looked at"`
+	Kept   int             `json:"kept" doc:"events that keep a cost which was adjusted by hand, although the prices give another"`
 	DryRun bool            `json:"dry_run"`
 	Next   *string         `json:"next"`
 }

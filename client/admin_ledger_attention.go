@@ -178,3 +178,13 @@ func (a *Admin) Uncertain(ctx context.Context, account string, from time.Time) (
 	err = a.send(ctx, "GET", path+"/uncertain"+a.query(q), repeatable, nil, &out)
 	return out, err
 }
+
+// UncertainBetween is Uncertain for the events of one account in [from, to). An empty entity stands for the whole
+// account, and a zero to for no end.
+func (a *Admin) UncertainBetween(ctx context.Context, account, entity string, from, to time.Time) (Uncertain, error) {
+	q := url.Values{}
+	setText(q, "entity", entity)
+	setTime(q, "from", from)
+	setTime(q, "to", to)
+	return get[Uncertain](ctx, a, accountPath(account)+"/uncertain"+a.query(q))
+}

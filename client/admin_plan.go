@@ -95,7 +95,7 @@ type ClosedPeriod struct {
 type PeriodPayment struct {
 	At           time.Time   `json:"at" doc:"any time within the period, which may be closed, paused or still to come"`
 	Total        json.Number `json:"total,omitempty" doc:"for all seats, without overage, in the account's invoice currency. Absent: it stays"`
-	OverageTotal json.Number `json:"overage_total,omitempty" doc:"for a closed period's overage, in place of its overage_charge. Absent: it stays"`
+	OverageTotal json.Number `json:"overage_total,omitempty" doc:"for a closed period's overage, in place of its overage_charge; 0 waives it. Absent: it stays"`
 }
 
 // PeriodTotal is what one period of a customer counts as in revenue.

@@ -32,6 +32,8 @@ type StatementHead struct {
 
 	WrittenOff []WriteOff `json:"written_off,omitempty" doc:"lost lines that may belong to the statement, and that its amounts lack"`
 
+	Unpriced *UnpricedCalls `json:"unpriced,omitempty" doc:"calls whose cost its amounts lack, because they had no price and have not been repriced"`
+
 	Lines  StatementLines   `json:"lines"`
 	Totals []StatementTotal `json:"totals" nullable:"false" doc:"by capability"`
 
@@ -46,6 +48,13 @@ type Statement struct {
 	Usage       []StatementUsage      `json:"usage" nullable:"false"`
 	Adjustments []StatementAdjustment `json:"adjustments" nullable:"false"`
 	Subtotals   []StatementSubtotal   `json:"subtotals,omitempty" doc:"with invoice.payable"`
+}
+
+// UnpricedCalls counts the calls of a statement that were charged nothing for lack of a price.
+type UnpricedCalls struct {
+	Calls   int64    `json:"calls"`
+	Allowed int64    `json:"allowed" doc:"those of calls that are under a policy with allow_unpriced. To finalize with any others takes accept_unpriced"`
+	Models  []string `json:"models,omitempty" doc:"up to 10 models of the calls that are not allowed"`
 }
 
 // StatementLayout says which lines share a row.
@@ -124,6 +133,8 @@ type Invoice struct {
 
 	UnitPrices bool `json:"unit_prices,omitempty" doc:"the HTML and the PDF show each row's average price"`
 
+	InlineAdjustments bool `json:"inline_adjustments,omitempty" doc:"the HTML and the PDF list each adjustment under its entity, and leave its reason out"`
+
 	ExchangeRate string `json:"exchange_rate,omitempty" doc:"how much of currency one unit of capability is billed at. Costs and markups stay in capability; what is billed is in currency. Without one, nothing is converted"`
 }
 
@@ -153,6 +164,8 @@ type InvoiceSettings struct {
 	Tax           *Tax             `json:"tax,omitempty"`
 	ShowCost      bool             `json:"show_cost,omitempty" doc:"the HTML and the PDF show the cost and the markup; otherwise only what is charged"`
 
+	AcceptUnpriced bool `json:"accept_unpriced,omitempty" omitted:"stays" label:"finalizing with unpriced calls" doc:"every month can be finalized although it has calls without a price, which the invoice charges nothing for"`
+
 	ExchangeRate string   `json:"exchange_rate,omitempty" omitted:"stays" doc:"how much of currency one US dollar, or one unit of another capability, is billed at: a decimal as text, such as 1.52, with at most six decimal places. If omitted: nothing is converted"`
 	Warnings     []string `json:"warnings,omitempty" readOnly:"true" doc:"such as a currency without an exchange rate"`
 }
@@ -171,6 +184,7 @@ type FinalizeStatement struct {
 	Layout *StatementLayout `json:"layout,omitempty"`
 
 	OpeningBalance bool `json:"opening_balance,omitempty" doc:"lets the account's first statement skip earlier months with usage, such as a trial. That usage becomes its opening balance, and is never invoiced"`
+	AcceptUnpriced bool `json:"accept_unpriced,omitempty" doc:"finalizes the month although it has calls without a price, which the invoice charges nothing for. If they are repriced later, their cost is an adjustment"`
 }
 
 // Markup adds a percentage to the cost of some calls. The rules of a call's nearest entity go first,

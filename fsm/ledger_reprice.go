@@ -22,6 +22,8 @@ type Repricing struct {
 	StandsIn bool                  // a part keeps a stand-in's price or its maker's, because its model still has none
 	// Why says why the event cannot be repriced. Empty: it can, even if nothing changes.
 	Why string
+	// IsManual is true if a person has entered From. Only a repricing that names the event replaces such a cost.
+	IsManual bool
 
 	atMakersPrice bool                // a stand-in's part gets its maker's price, because the cloud still has none
 	group         ledger.StandInGroup // in which such a line has begun to wait
@@ -51,6 +53,7 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 	e := was.line.Event
 	r := &Repricing{
 		Event: event, Seq: seq, From: was.usage[schema.CapUSD], To: was.usage[schema.CapUSD], Why: was.whyNotRepriced(),
+		IsManual: was.hasManualCost(),
 	}
 	if r.Why != "" {
 		return r, nil

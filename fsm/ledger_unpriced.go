@@ -67,12 +67,19 @@ func (t *txn) awaitFirstPrice(l *schema.Line) {
 	if !lacksPrice || t.old(replay.UnpricedLinesAwaitNoPrice) || t.s.accounts[g.Account] == nil {
 		return
 	}
+	if !t.s.allowsUnpriced(&l.Event) {
+		t.put(g.Key(l.Seq), l.Event.ID)
+	}
+}
+
+// allowsUnpriced reports whether an event's call is under a policy with allow_unpriced.
+func (s *state) allowsUnpriced(e *schema.Event) bool {
 	for id := range maxModules {
-		if judge, ok := t.s.modules[id].(UnpricedJudge); ok && judge.AllowsUnpriced(&View{s: t.s}, &l.Event) {
-			return
+		if judge, ok := s.modules[id].(UnpricedJudge); ok && judge.AllowsUnpriced(&View{s: s}, e) {
+			return true
 		}
 	}
-	t.put(g.Key(l.Seq), l.Event.ID)
+	return false
 }
 
 // correctDollars is applyCorrect without credits and other derived amounts.

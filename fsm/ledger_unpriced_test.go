@@ -75,3 +75,17 @@ func TestLinesOfVersion12KeepTheirRulesAndDoNotWait(t *testing.T) {
 	r.priceWaitingLines()
 	r.wantDollars("1-search:[0] 2-unpriced:[0] 3-search:[12]")
 }
+
+func TestARepricingDoesNotReplaceACostThatWasAdjustedMeanwhile(t *testing.T) {
+	r := newRig(t)
+	r.callModel("a", "new")
+	r.must(r.importOf("new", 3))
+	planned, err := r.m.Reprice("acme", "a", 0)
+	if err != nil || planned.IsManual {
+		t.Fatal(planned, err)
+	}
+	byHand := Correction{ID: "1", Event: "a", Kind: schema.KindAdjust, Usage: []schema.Quantity{{Capability: schema.CapUSD, Amount: 9e9}}}
+	r.must(Correct{Account: "acme", Items: []Correction{byHand}})
+	r.refused(schema.CodeConflict, Correct{Account: "acme", Items: []Correction{planned.Correction("2", "")}, KeepsManualCosts: true})
+	r.wantDollars("a:[0 9]")
+}

@@ -17,6 +17,14 @@ type PutInvoice struct {
 
 func (PutInvoice) kind() kind { return kindPutInvoice }
 
+// Needs implements Versioned.
+func (c PutInvoice) Needs() schema.Version {
+	if c.Settings.AcceptUnpriced {
+		return schema.Version14
+	}
+	return 0
+}
+
 func (t *txn) applyPutInvoice(c PutInvoice) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
@@ -144,6 +152,7 @@ func SetInvoiceStyle(h *schema.StatementHead, v *View, s *schema.InvoiceSettings
 		h.Invoice.Style = schema.StyleCustomerWithCost
 	}
 	h.Invoice.UnitPrices = !v.Old(replay.InvoicesHaveNoUnitPrices)
+	h.Invoice.InlineAdjustments = !v.Old(replay.InvoicesPrintReasons)
 	for _, t := range h.Totals {
 		if c := v.Capability(t.Capability); c != nil && c.FromCost != nil {
 			h.Invoice.Derived = append(h.Invoice.Derived, c.ID)

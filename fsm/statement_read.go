@@ -20,6 +20,8 @@ type StatementQuery struct {
 	FinalizeAt int64
 	// OpeningBalance lets an account's first statement be finalized although earlier months have usage, which is never invoiced.
 	OpeningBalance bool
+	// AcceptUnpriced lets the month be finalized although it has calls without a price.
+	AcceptUnpriced bool
 	// ForExport: it becomes a CSV file and is not stored, so it may have MaxExportRows.
 	ForExport bool
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // csvHeader has the names of the columns. Several months can be put below one another. section is
-// opening, usage, adjustment, total, closing or written_off. amount is in units, and smallest in the smallest
+// opening, usage, adjustment, total, closing, written_off or unpriced. amount is in units, and smallest in the smallest
 // unit.
 var csvHeader = []string{
 	"account", "statement", "from", "to", "section", "kind", "period", "entity", "name", "model", "reason",
@@ -59,6 +59,9 @@ func CSV(w io.Writer, s *client.Statement, in *time.Location) error {
 	}
 	for _, note := range writtenOff(s) {
 		c.row("written_off", csvKey{reason: note}, s.Invoice.Capability, 0, "", "")
+	}
+	if note := UnpricedNote(s); note != "" {
+		c.row("unpriced", csvKey{reason: note}, s.Invoice.Capability, 0, strconv.FormatInt(s.Unpriced.Calls, 10), "")
 	}
 	c.payable()
 	c.csv.Flush()

@@ -8,7 +8,7 @@
 //	focus.go   daily rows by the FinOps Open Cost and Usage Specification
 //	payable.go subtotals, markup, rounding and tax
 //	exchange.go  costs in another currency
-//	write_off.go  what a statement says of lost lines
+//	write_off.go  what a statement says of lost lines, and of calls without a price
 //	html.go    page.html, with its style sheet inside; nothing is loaded from elsewhere
 //	invoice.go, invoice_pdf.go  the page for a customer
 //	pdf.go     the page in PDF; table.go lays out its tables, glyphs.go what the font cannot show

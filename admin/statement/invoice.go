@@ -98,6 +98,9 @@ func newInvoice(s *client.Statement, in *time.Location) *invoice {
 		out.Reference[1] = "SHA-256 of the hashes of the whole statement's lines: " + s.Lines.Hash
 	}
 	out.Reference = append(out.Reference, writtenOff(s)...)
+	if note := UnpricedNote(s); note != "" {
+		out.Reference = append(out.Reference, note)
+	}
 	return out
 }
 
@@ -139,34 +142,26 @@ func (p *printer) customerSubtotals() (all []subtotal) {
 	return all
 }
 
-// customerGroups lists the usage by entity, and then the adjustments. Rows that differ only in a markup that is not
-// shown are one.
-func (p *printer) customerGroups(showCost bool) (groups []group) {
-	type line struct {
-		heading, name  string
-		events, amount int64
-		unrounded      *big.Int // amount
-		usage          map[string]int64
-	}
-	var lines []line
-	add := func(heading, name string, events int64, usage map[string]int64, c *client.RowCharge) {
-		if showCost {
-			name += rate(c)
+// invoiceItem is a row of a statement, in the words of its invoice.
+type invoiceItem struct {
+	// owner is the row's group and entity. It is zero on an invoice that lists its adjustments apart.
+	owner         [2]string
+	heading, name string
+	events        int64
+	usage         map[string]int64
+	charge        *client.RowCharge
+}
+
+// invoiceItems returns a statement's rows in the order of its invoice. Each entity has its usage, and then its
+// adjustments, so that it comes to its subtotal. An invoice without inline_adjustments has all adjustments at its end.
+func (p *printer) invoiceItems() (items []invoiceItem) {
+	isInline := p.s.Invoice.InlineAdjustments
+	under := func(group, id *string, name string) (item invoiceItem) {
+		item.heading = p.within(group, cmp.Or(name, text(id, otherUsage)))
+		if isInline {
+			item.owner = [2]string{text(group, ""), text(id, "")}
 		}
-		if n := len(lines); n == 0 || lines[n-1].heading != heading || lines[n-1].name != name {
-			lines = append(lines, line{heading: heading, name: name, unrounded: new(big.Int), usage: map[string]int64{}})
-		}
-		l := &lines[len(lines)-1]
-		for capability, n := range usage {
-			l.usage[capability] += n
-		}
-		if l.events += events; c != nil {
-			l.amount += c.Amount
-			l.unrounded.Add(l.unrounded, big.NewInt(usage[p.s.Invoice.Capability])).Add(l.unrounded, big.NewInt(c.Markup))
-		}
-	}
-	whose := func(group, id *string, name string) string {
-		return p.within(group, cmp.Or(name, text(id, otherUsage)))
+		return item
 	}
 	model := func(m *string) string {
 		if m == nil && !p.s.Layout.MergeModels {
@@ -175,18 +170,62 @@ func (p *printer) customerGroups(showCost bool) (groups []group) {
 		return p.model(m)
 	}
 	for _, u := range p.s.Usage {
-		add(whose(u.Group, u.Entity, u.Name), withVendors(model(u.Model), &u), u.Events, u.Usage, u.Charge)
+		item := under(u.Group, u.Entity, u.Name)
+		item.name = withVendors(model(u.Model), &u)
+		item.events, item.usage, item.charge = u.Events, u.Usage, u.Charge
+		items = append(items, item)
 	}
 	for _, a := range p.s.Adjustments {
-		name := fmt.Sprintf("%s, %s: %s, %s", p.kind(&a), a.Period.In(p.in).Format("January 2006"), whose(a.Group, a.Entity, a.Name), model(a.Model))
-		if a.Reason != "" {
-			name += ". " + a.Reason
+		item := under(a.Group, a.Entity, a.Name)
+		month := a.Period.In(p.in).Format("January 2006")
+		if isInline { // a reason is the seller's own note
+			item.name = fmt.Sprintf("%s, %s: %s", kindName(a.Kind), month, model(a.Model))
+		} else {
+			item.name = fmt.Sprintf("%s, %s: %s, %s", p.kind(&a), month, item.heading, model(a.Model))
+			if a.Reason != "" {
+				item.name += ". " + a.Reason
+			}
+			item.heading = "Adjustments"
 		}
-		add("Adjustments", name, a.Events, a.Usage, a.Charge)
+		item.events, item.usage, item.charge = a.Events, a.Usage, a.Charge
+		items = append(items, item)
+	}
+	slices.SortStableFunc(items, func(a, b invoiceItem) int { return slices.Compare(a.owner[:], b.owner[:]) })
+	return items
+}
+
+// customerGroups lists the rows under their headings. Rows that differ only in a markup or a reason that is not shown
+// are one.
+func (p *printer) customerGroups(showCost bool) (groups []group) {
+	type line struct {
+		owner          [2]string
+		heading, name  string
+		events, amount int64
+		unrounded      *big.Int // amount
+		usage          map[string]int64
+	}
+	var lines []line
+	for _, item := range p.invoiceItems() {
+		name, c := item.name, item.charge
+		if showCost {
+			name += rate(c)
+		}
+		n := len(lines)
+		if n == 0 || lines[n-1].owner != item.owner || lines[n-1].heading != item.heading || lines[n-1].name != name {
+			lines = append(lines, line{owner: item.owner, heading: item.heading, name: name, unrounded: new(big.Int), usage: map[string]int64{}})
+		}
+		l := &lines[len(lines)-1]
+		for capability, n := range item.usage {
+			l.usage[capability] += n
+		}
+		if l.events += item.events; c != nil {
+			l.amount += c.Amount
+			l.unrounded.Add(l.unrounded, big.NewInt(item.usage[p.s.Invoice.Capability])).Add(l.unrounded, big.NewInt(c.Markup))
+		}
 	}
 	sum := new(big.Int)
-	for _, l := range lines {
-		if n := len(groups); n == 0 || groups[n-1].Entity != l.heading {
+	for i, l := range lines {
+		if i == 0 || lines[i-1].owner != l.owner || lines[i-1].heading != l.heading {
 			groups, sum = append(groups, group{Entity: l.heading}), new(big.Int)
 		}
 		g := &groups[len(groups)-1]

@@ -88,3 +88,30 @@ func TestOnlyTheAccountsInvoiceDemandsTheMoneyOfAPart(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInvoicePrintsItsAdjustmentsAsWhenItWasFinalized(t *testing.T) {
+	s := customerStatement("customer")
+	for _, reason := range []string{"OpenAI refunded $3", "a second refund"} {
+		s.Adjustments = append(s.Adjustments, client.StatementAdjustment{
+			Kind: "adjust", Period: time.Date(2026, time.September, 1, 0, 0, 0, 0, time.UTC), Entity: new("search"), Name: "Search", Model: new("large"),
+			Reason: reason, Lines: 1, Usage: map[string]int64{"usd": -3e9}, Charge: &client.RowCharge{Percent: "15", Markup: -45e7, Amount: -345e7},
+		})
+	}
+	for isInline, want := range map[bool]string{
+		false: "Search 25.33 [large 25.33] Adjustments -6.90 [Adjusted, September 2026: Search, large. OpenAI refunded $3 -3.45]" +
+			" [Adjusted, September 2026: Search, large. a second refund -3.45] ",
+		true: "Search 18.43 [large 25.33] [Adjusted, September 2026: large -6.90] ",
+	} {
+		s.Invoice.InlineAdjustments = isInline
+		var got strings.Builder
+		for _, g := range newInvoice(s, time.UTC).Groups {
+			got.WriteString(g.Entity + " " + g.Amount + " ")
+			for _, r := range g.Rows {
+				got.WriteString("[" + r.Model + " " + r.Amount + "] ")
+			}
+		}
+		if got.String() != want {
+			t.Errorf("with inline adjustments %v, the invoice has\n%s, want\n%s", isInline, &got, want)
+		}
+	}
+}

@@ -231,10 +231,15 @@ func (p *printer) model(model *string) string {
 	return text(model, noModel)
 }
 
+// kindName returns the words for a kind of adjustment.
+func kindName(kind string) string {
+	names := map[string]string{"late": "Arrived late", "void": "Voided", "adjust": "Adjusted", "reprice": "Repriced"}
+	return cmp.Or(names[kind], kind)
+}
+
 // kind says what an adjustment is.
 func (p *printer) kind(a *client.StatementAdjustment) string {
-	names := map[string]string{"late": "Arrived late", "void": "Voided", "adjust": "Adjusted", "reprice": "Repriced"}
-	name := cmp.Or(names[a.Kind], a.Kind)
+	name := kindName(a.Kind)
 	if a.Lines == 1 {
 		return name
 	}

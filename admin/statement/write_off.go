@@ -13,3 +13,14 @@ func writtenOff(s *client.Statement) (notes []string) {
 	}
 	return notes
 }
+
+// UnpricedNote returns the sentence that says how many calls a statement lacks the cost of, or "".
+func UnpricedNote(s *client.Statement) string {
+	switch {
+	case s.Unpriced == nil:
+		return ""
+	case s.Unpriced.Calls == 1:
+		return "1 call had no price, and its cost is not included."
+	}
+	return whole(s.Unpriced.Calls) + " calls had no price, and their cost is not included."
+}

@@ -91,6 +91,9 @@ func OpenDoubtsOf(r schema.RowReader, l *schema.Line) ([]schema.RollupName, erro
 
 // Doubts adds up the events whose cost is uncertain or lacks a price. The zero value is ready to use.
 type Doubts struct {
+	// To leaves out the events at or after this time, in Unix milliseconds. 0 means no bound. Set it before Add.
+	To int64
+
 	// Events and USD are the number and the cost of the uncertain events. An event with several reasons counts once.
 	Events, USD int64
 	// Truncated is set if events may be missing, because a scan reached MaxDoubtfulLines or lines were written off.
@@ -119,7 +122,7 @@ type DoubtSum struct {
 }
 
 // Add adds an entity's uncertain and unpriced events from a time on, in Unix milliseconds. Add reads stored sums where
-// it can. It reads lines for the first partial hour, and for times that the stored sums do not cover.
+// it can. It reads lines for a partial hour at either end, and for times that the stored sums do not cover.
 func (d *Doubts) Add(r *Reader, entity string, from int64) error {
 	// Read the stored sums only for the hours after the last dropped or lost line, because nobody can review that line.
 	_, firstHour := schema.BucketHour.Period(r.zone, max(from-1, r.mark.LostUntil(), period.MinTime))
@@ -127,21 +130,44 @@ func (d *Doubts) Add(r *Reader, entity string, from int64) error {
 	if err != nil {
 		return err
 	}
-	f := Filter{Entity: entity, From: from, SkipWrittenOff: true}
-	if summed && schema.HasBreakdowns(entity) {
-		if err := d.addSums(r, entity, firstHour); err != nil || firstHour == from {
-			return err
-		}
-		f.To = firstHour
+	f := Filter{Entity: entity, From: from, To: d.To, SkipWrittenOff: true}
+	lastHour := int64(period.MaxTime)
+	if d.To != 0 {
+		lastHour, _ = schema.BucketHour.Period(r.zone, d.To)
 	}
+	if !summed || !schema.HasBreakdowns(entity) || lastHour <= firstHour {
+		return d.addBothFromLines(r, f)
+	}
+	err = d.addSums(r, entity, firstHour, lastHour)
+	if err == nil && firstHour != from {
+		f.To = firstHour
+		err = d.addBothFromLines(r, f)
+	}
+	if err == nil && lastHour < d.To {
+		f.From = lastHour
+		f.To = d.To
+		err = d.addBothFromLines(r, f)
+	}
+	return err
+}
+
+// addBothFromLines adds the uncertain and the unpriced lines that pass a filter.
+func (d *Doubts) addBothFromLines(r *Reader, f Filter) error {
 	touched := func(w schema.WriteOff) bool { return f.OverlapsTime(w.FirstAt, w.LastAt) }
 	d.Truncated = d.Truncated || slices.ContainsFunc(r.mark.WriteOffs, touched)
 	return cmp.Or(d.addLines(r, f, schema.DimUncertain), d.addLines(r, f, schema.DimUnpriced))
 }
 
-// addSums adds an entity's stored sums of uncertain and unpriced events. from must be the start of an hour.
-func (d *Doubts) addSums(r *Reader, place string, from int64) error {
+// addSums adds an entity's stored sums of uncertain and unpriced events. from must be the start of an hour, and so
+// must to, unless it is period.MaxTime.
+func (d *Doubts) addSums(r *Reader, place string, from, to int64) error {
 	_, midnight := schema.BucketDay.Period(r.zone, from-1)
+	midnight = min(midnight, to)
+	lastMidnight := to
+	if to != period.MaxTime {
+		lastMidnight, _ = schema.BucketDay.Period(r.zone, to)
+		lastMidnight = max(lastMidnight, midnight)
+	}
 	sums := map[schema.RollupName]*Sum{}
 	for _, dimension := range []byte{schema.DimUncertain, schema.DimUnpriced} {
 		into := func(k SumKey) (SumTarget, error) {
@@ -153,11 +179,19 @@ func (d *Doubts) addSums(r *Reader, place string, from int64) error {
 			Bucket: schema.BucketHour, From: from, To: midnight, Dimension: SumDimension(dimension), Place: place,
 		}
 		days := SumRange{
-			Bucket: schema.BucketDay, From: midnight, To: period.MaxTime, Dimension: SumDimension(dimension),
+			Bucket: schema.BucketDay, From: midnight, To: lastMidnight, Dimension: SumDimension(dimension),
 			Place: place,
 		}
-		if err := cmp.Or(r.AddSums(hours, into), r.AddSums(days, into)); err != nil {
-			return err
+		lastHours := hours
+		lastHours.From = lastMidnight
+		lastHours.To = to
+		for _, span := range []SumRange{hours, days, lastHours} {
+			if span.From == span.To {
+				continue
+			}
+			if err := r.AddSums(span, into); err != nil {
+				return err
+			}
 		}
 	}
 	for name, s := range sums {

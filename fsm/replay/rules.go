@@ -365,6 +365,8 @@ const (
 	ExhaustionRepeats Rule = 14
 	// SpikesAreInDollars: The details of a spike name no metric.
 	SpikesAreInDollars Rule = 14
+	// InvoicesPrintReasons: An invoice lists its adjustments apart from its entities, each with the reason for it.
+	InvoicesPrintReasons Rule = 14
 	// MCPServersAreOpen: Every key can use the MCP servers of its account, and all shared servers.
 	MCPServersAreOpen Rule = 14
 	// OnlyTheCatalogIsCompleted: A refreshed or imported entry lacks the prices that a vendor's rule derives, such as that

@@ -36,6 +36,7 @@
 //	statement_sum.go     adding up lines and segments into its rows
 //	statement_days.go    the same by day
 //	statement_part.go    an entity's part of a final one
+//	statement_unpriced.go   the calls whose cost it lacks, and when they keep it from being finalized
 //	cost_center.go       which cost center a line belongs to
 //	markup.go            which markup it has
 //	verify.go            comparing finalized statements with the lines

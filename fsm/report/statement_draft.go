@@ -113,6 +113,20 @@ func (d *draft) draft(q *fsm.StatementQuery) (*schema.Statement, error) {
 			return nil, err
 		}
 	}
+	unpriced, err := d.countUnpriced(&out.StatementHead, billed)
+	if err != nil {
+		return nil, err
+	}
+	acceptsUnpriced := q.AcceptUnpriced || settings.AcceptUnpriced
+	if q.FinalizeAt != 0 && !acceptsUnpriced {
+		if err := d.checkPriced(&out.StatementHead); err != nil {
+			return nil, err
+		}
+	}
+	if q.FinalizeAt != 0 && d.m.Version() < schema.Version14 { // older nodes cannot store the counts
+		out.Unpriced = nil
+		unpriced = nil
+	}
 	out.Centers = sum.centers.used()
 	addNames(d.m, out)
 	d.m.View(func(v *fsm.View) { fsm.SetInvoiceStyle(&out.StatementHead, v, &settings) })
@@ -122,7 +136,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*schema.Statement, error) {
 	if err := out.CheckSize(); err != nil { // names included, so that no draft is proposed that could not be stored
 		return nil, err
 	}
-	out.Parts, err = draftParts(d.m, sum, out, billed)
+	out.Parts, err = draftParts(d.m, sum, out, billed, unpriced)
 	return out, err
 }
 

@@ -82,10 +82,12 @@ func (s *StatementSum) part(entity string) (schema.StatementPart, error) {
 // draftParts returns the parts that a new statement keeps. It leaves out those that cannot be stated.
 func draftParts(
 	m *fsm.Machine, sum *StatementSum, whole *schema.Statement, entities []string,
+	unpriced map[string]*schema.UnpricedCalls,
 ) ([]schema.StatementPart, error) {
 	var parts []schema.StatementPart
 	for _, id := range entities {
 		if part, err := sum.part(id); err == nil {
+			part.Unpriced = unpriced[id]
 			parts = append(parts, part)
 		}
 	}
@@ -120,6 +122,7 @@ func partOf(whole *schema.Statement, part *schema.StatementPart) (*schema.Statem
 	out := &schema.Statement{StatementHead: whole.StatementHead}
 	out.Usage, out.Adjustments, out.Centers = part.Usage, part.Adjustments, whole.Centers
 	out.Lines.Count, out.Lines.Late = part.Lines, part.Late
+	out.Unpriced = part.Unpriced
 	address(&out.StatementHead, part.Entity, part.Name, whole.Buyers)
 	if out.Invoice.Number != "" { // no two invoices have the same number
 		out.Invoice.Number += "-" + part.Entity

@@ -65,6 +65,9 @@ type StatementHead struct {
 
 	// WrittenOff lists the lost ledger lines that may belong to the statement, but are missing from the sums.
 	WrittenOff []WriteOff `msgpack:"wo,omitempty"`
+	// Unpriced counts the calls whose cost is missing from the sums. It is nil if there are none, and in statements
+	// from before cluster version 14.
+	Unpriced *UnpricedCalls `msgpack:"up,omitempty"`
 
 	Lines StatementLines `msgpack:"l"`
 	// Totals holds the statement's total for each capability, sorted by capability.
@@ -117,6 +120,32 @@ func MonthOf(timezone period.Zone, month string) (from, to int64, err error) {
 	}
 	from, to = timezone.Period(EveryMonth, middle)
 	return from, to, nil
+}
+
+// MaxUnpricedModels limits the models that a statement names as having no price.
+const MaxUnpricedModels = 10
+
+// UnpricedCalls counts a statement's calls that were charged nothing, in whole or for one model, for lack of a price.
+type UnpricedCalls struct {
+	Calls int64 `msgpack:"c"`
+	// Allowed counts those of Calls that are under a policy with allow_unpriced.
+	Allowed int64 `msgpack:"a,omitempty"`
+	// Models lists up to MaxUnpricedModels models of the calls that are not allowed, sorted by name.
+	Models []string `msgpack:"m,omitempty"`
+}
+
+// Add counts one call, and the models of the call that had no price.
+func (u *UnpricedCalls) Add(models []string, isAllowed bool) {
+	u.Calls++
+	if isAllowed {
+		u.Allowed++
+		return
+	}
+	for _, model := range models {
+		if at, found := slices.BinarySearch(u.Models, model); !found && len(u.Models) < MaxUnpricedModels {
+			u.Models = slices.Insert(u.Models, at, model)
+		}
+	}
 }
 
 // StatementLines summarizes the ledger lines that a statement accounts for.
@@ -250,6 +279,8 @@ type StatementPart struct {
 	Late        uint64         `msgpack:"t,omitempty"`
 	Usage       []StatementRow `msgpack:"u,omitempty"`
 	Adjustments []StatementRow `msgpack:"a,omitempty"`
+	// Unpriced counts the entity's calls whose cost is missing; see StatementHead.Unpriced.
+	Unpriced *UnpricedCalls `msgpack:"up,omitempty"`
 }
 
 // StatementLayout says which ledger lines are summed into the same row of a statement.

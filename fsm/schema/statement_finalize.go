@@ -70,6 +70,8 @@ type statementDocument struct {
 	Payable *Payable         `json:"payable,omitempty"`
 
 	WrittenOff []WriteOffDocument `json:"written_off,omitempty"`
+	// UnpricedCalls records that the month was finalized without the cost of so many calls.
+	UnpricedCalls int64 `json:"unpriced_calls,omitempty"`
 }
 
 // Document returns the statement as the audit trail records it.
@@ -81,6 +83,9 @@ func (h *StatementHead) Document() any {
 	}
 	for i := range h.Totals {
 		d.Totals[h.Totals[i].Capability] = h.Totals[i].Total()
+	}
+	if h.Unpriced != nil {
+		d.UnpricedCalls = h.Unpriced.Calls
 	}
 	for _, w := range h.WrittenOff {
 		d.WrittenOff = append(d.WrittenOff, WriteOffDocument{From: w.From, Through: w.Through})

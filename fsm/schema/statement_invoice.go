@@ -47,6 +47,9 @@ type InvoiceSettings struct {
 
 	// ExchangeRate is the amount of Currency that is billed for one unit of Capability. Zero means no conversion.
 	ExchangeRate Rate `msgpack:"r,omitempty"`
+
+	// AcceptUnpriced lets every month be finalized although its sums lack calls without a price.
+	AcceptUnpriced bool `msgpack:"a,omitempty"`
 }
 
 // DefaultInvoiceSettings returns the invoice settings of an account that has never changed them.
@@ -107,6 +110,8 @@ type Invoice struct {
 
 	// UnitPrices is true if the invoice's rows are printed with unit prices.
 	UnitPrices bool `msgpack:"p,omitempty"`
+	// InlineAdjustments is true if each adjustment is printed among its entity's rows, and without its reason.
+	InlineAdjustments bool `msgpack:"i,omitempty"`
 }
 
 // InvoiceStyle says how a statement is printed. The style is fixed when the statement is finalized, so that a later
@@ -210,6 +215,8 @@ type invoiceDocument struct {
 	Tax           *Tax           `json:"tax,omitempty"`
 	ShowCost      bool           `json:"show_cost,omitempty"`
 	ExchangeRate  string         `json:"exchange_rate,omitempty"`
+
+	AcceptUnpriced bool `json:"accept_unpriced,omitempty"`
 }
 
 // Document returns the invoice settings as the audit trail records them.
@@ -219,5 +226,6 @@ func (s *InvoiceSettings) Document() any {
 		Numbers: s.Numbers, CloseLagHours: s.CloseLagMS / HourMS, Layout: s.Layout.document(), Markups: s.Markups,
 		Tax:      s.Tax,
 		ShowCost: s.ShowCost, ExchangeRate: s.ExchangeRate.Factor(),
+		AcceptUnpriced: s.AcceptUnpriced,
 	}
 }

@@ -316,6 +316,9 @@ func wireCreditGrant(g *credit.CreditGrant) client.CreditGrant {
 		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited,
 		OfPlan: g.OfPlan, Price: g.Price.Number(),
 	}
+	if credit.IsOverageGrant(g.ID) {
+		x.OverageUntil = api.MomentOrNull(g.Until)
+	}
 	if g.Stopped {
 		x.EndsAt = api.MomentOrNull(g.Until)
 	}

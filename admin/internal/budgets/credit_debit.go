@@ -45,6 +45,13 @@ func (h *Handlers) putCreditDebit(ctx context.Context, in *putCreditDebitInput) 
 	if err := sameID(d.ID, in.Debit); err != nil {
 		return nil, err
 	}
+	if credit.IsOverageGrant(d.Grant) {
+		_, errUnknown := h.Machine().CreditDebit(in.Account, in.ID, in.Debit) // an existing debit may be repeated
+		if errUnknown != nil {
+			return nil, api.Conflict("The grant %q is the overage of a period that has ended, so a debit would take credits from the present period. "+
+				"To waive the overage, set that period's overage total to 0, as with bursar entity paid --overage-total 0.", api.Shown(d.Grant))
+		}
+	}
 	terms := credit.DebitTerms{ID: in.Debit, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason}
 	if err := h.Propose(ctx, fsm.DebitCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
 		return nil, err

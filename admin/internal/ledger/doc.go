@@ -24,6 +24,7 @@
 //     person's rows, they are charged to the account.
 //   - A correction of a call with parts adds usage to the first part with that metric, and removes usage from the parts
 //     in order. Repricing changes neither a part whose event gave its cost in usd, nor a part without a price.
+//   - Repricing a model leaves a call whose usd was adjusted. If only its tokens were, it prices the adjusted tokens.
 //   - The search for unknown names reads at most 100,000 daily sums, beginning with the latest day.
 //   - A usage export lists each period's largest groups first. With over a million groups, that order holds only within
 //     each chunk.

@@ -29,6 +29,7 @@ type sumUncertainInput struct {
 	Account string    `path:"account"`
 	Entity  string    `query:"entity" doc:"only events charged to this entity"`
 	From    time.Time `query:"from" doc:"only events at or after this time; default: 7 days ago"`
+	To      time.Time `query:"to" doc:"only events before this time"`
 }
 
 type sumAllUncertainInput struct {
@@ -45,6 +46,9 @@ func (h *Handlers) sumUncertain(ctx context.Context, in *sumUncertainInput) (*ap
 		return nil, err
 	}
 	var d ledger.Doubts
+	if _, d.To, err = api.TimeRange(in.From, in.To); err != nil {
+		return nil, err
+	}
 	if err := h.Machine().AddDoubts(ctx, &d, in.Account, cmp.Or(in.Entity, in.Account), from); err != nil {
 		return nil, err
 	}

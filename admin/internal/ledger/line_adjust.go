@@ -24,7 +24,7 @@ func (h *Handlers) adjustmentRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "adjust-event", Tag: "ledger",
 		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: api.OfAccount, Needs: "ledger:correct"}, h.adjust)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
-		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: api.OfAccount, Needs: "ledger:correct"}, h.repriceEvents)
+		Summary: "Reprice the events of a model and a time range, a page at a time; a cost that was adjusted by hand stays, and a dry run shows the differences", Reach: api.OfAccount, Needs: "ledger:correct"}, h.repriceEvents)
 	h.refundRoutes()
 }
 
@@ -193,11 +193,16 @@ func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 		if r.Why != "" || !r.Changes {
 			continue
 		}
+		if r.IsManual {
+			out.Body.Kept++
+			continue
+		}
 		out.Body.Items = append(out.Body.Items, client.RepricedEvent{EventID: r.Event, From: r.From, To: r.To})
 		todo = append(todo, r.Correction("rpr_"+job+"_"+api.SeqCursor(lines[i].Seq), q.Reason))
 	}
 	if len(todo) > 0 && !q.DryRun {
-		if err := h.Propose(ctx, fsm.Correct{Account: in.Account, Items: todo}); err != nil {
+		correct := fsm.Correct{Account: in.Account, Items: todo, KeepsManualCosts: h.Machine().Version() >= schema.Version14}
+		if err := h.Propose(ctx, correct); err != nil {
 			return nil, err
 		}
 	}

@@ -331,7 +331,7 @@ type finalizeStatementInput struct {
 
 func (h *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
 	x := &in.Body
-	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: api.Now(), OpeningBalance: x.OpeningBalance}
+	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: api.Now(), OpeningBalance: x.OpeningBalance, AcceptUnpriced: x.AcceptUnpriced}
 	if x.Layout != nil {
 		layout, err := domainLayout("layout", x.Layout)
 		if err != nil {
@@ -404,7 +404,11 @@ func (h *Handlers) wireStatementHead(s *schema.StatementHead) client.StatementHe
 			Number: api.OrNull(s.Invoice.Number), Date: api.MomentOrNull(s.Invoice.Date), Due: api.MomentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
 			TaxNote: s.Invoice.TaxNote, Currency: s.Invoice.Currency, Capability: s.Invoice.Capability, Payable: wirePayable(s.Payable),
 			Style: string(s.Invoice.Style), Derived: s.Invoice.Derived, UnitPrices: s.Invoice.UnitPrices,
+			InlineAdjustments: s.Invoice.InlineAdjustments,
 		},
+	}
+	if u := s.Unpriced; u != nil {
+		w.Unpriced = &client.UnpricedCalls{Calls: u.Calls, Allowed: u.Allowed, Models: u.Models}
 	}
 	if s.Payable != nil {
 		w.Invoice.ExchangeRate = s.Payable.ExchangeRate.Factor()

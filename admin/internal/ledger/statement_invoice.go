@@ -47,10 +47,12 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 		return nil, err
 	}
 	sameCurrencies := cmp.Or(in.Body.Currency, "USD") == old.Currency && cmp.Or(in.Body.Capability, schema.CapUSD) == old.Capability
-	if sameCurrencies { // a rate is of one pair
-		if err := api.KeepOmitted(ctx, &in.Body, wireInvoiceSettings(&old)); err != nil {
-			return nil, err
-		}
+	stored := wireInvoiceSettings(&old)
+	if !sameCurrencies { // a rate is of one pair
+		stored.ExchangeRate = ""
+	}
+	if err := api.KeepOmitted(ctx, &in.Body, stored); err != nil {
+		return nil, err
 	}
 	s, err := domainInvoiceSettings(&in.Body)
 	if err != nil {
@@ -105,7 +107,7 @@ func domainInvoiceSettings(x *client.InvoiceSettings) (s schema.InvoiceSettings,
 	s = schema.InvoiceSettings{
 		Seller: domainParty(&x.Seller), Buyer: domainParty(&x.Buyer), TaxNote: x.TaxNote,
 		Currency: cmp.Or(x.Currency, "USD"), Capability: cmp.Or(x.Capability, schema.CapUSD), DueDays: x.DueDays, ShowCost: x.ShowCost,
-		CloseLagMS: schema.DefaultCloseLag.Milliseconds(), Layout: schema.DefaultLayout(),
+		CloseLagMS: schema.DefaultCloseLag.Milliseconds(), Layout: schema.DefaultLayout(), AcceptUnpriced: x.AcceptUnpriced,
 	}
 	if x.CloseLagHours != nil {
 		s.CloseLagMS = (time.Duration(*x.CloseLagHours) * time.Hour).Milliseconds()
@@ -125,6 +127,7 @@ func wireInvoiceSettings(s *schema.InvoiceSettings) client.InvoiceSettings {
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
 		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: api.MomentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
 	}
+	w.AcceptUnpriced = s.AcceptUnpriced
 	w.ExchangeRate = s.ExchangeRate.Factor()
 	if s.LacksExchangeRate() {
 		w.Warnings = []string{fmt.Sprintf("The currency %s has no exchange rate. Until it has one, previews are not converted and no month can be finalized.", s.Currency)}

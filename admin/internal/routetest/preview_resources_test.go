@@ -70,7 +70,7 @@ var samples = map[string]sample{
 	"put-identity-provider": {path: "accounts/acme/identity-providers/x", only: "domains", one: `{"issuer":"$issuer","client_id":"c","client_secret":"s","domains":["other.test"]}`,
 		full: `{"issuer":"$issuer","client_id":"c","client_secret":"s","domains":["acme.test"],"groups_claim":"teams","roles":[{"group":"g","role":"auditor","entity":"acme"}]}`},
 	"put-invoice-settings": {path: "accounts/acme/invoice", only: "due_days", one: `{"due_days":7}`,
-		full: `{"buyer":` + party + `,"seller":` + party + `,"capability":"usd","close_lag_hours":5,"currency":"EUR","exchange_rate":"0.92","due_days":30,"layout":{"depth":2,"merge_models":true},
+		full: `{"buyer":` + party + `,"seller":` + party + `,"capability":"usd","accept_unpriced":true,"close_lag_hours":5,"currency":"EUR","exchange_rate":"0.92","due_days":30,"layout":{"depth":2,"merge_models":true},
 			"markups":[{"percent":"10"}],"numbers":{"digits":4,"next":5,"prefix":"A"},"tax":{"name":"VAT","percent":"19"},"tax_note":"Note"}`},
 	"put-key": {path: "accounts/acme/keys/$key", only: "name", one: `{"name":"other"}`, except: "own",
 		full: `{"name":"ci","entity":"team-a","leads_may_rotate":true,"expires_at":"2099-01-01T00:00:00Z","policies":["careful"],"budgets":` + budgets + `}`},

@@ -164,6 +164,7 @@ var nullCleared = []struct{ field, path, body, value string }{
 		`[{"entity":"team-a","capability":"tokens","limit":2,"cadence":"day"}]`},
 	{"customer_managed", "defaults/seats", `{"type":"user","budgets":[{"capability":"requests","limit":1,"cadence":"day"}]%s}`, `true`},
 	{"exchange_rate", "invoice", `{"currency":"AUD"%s}`, `"1.52"`},
+	{"accept_unpriced", "invoice", `{"due_days":7%s}`, `true`},
 	{"models_except", "policies/a", `{"models":{"block":["o*"]}%s}`, `["team-a"]`},
 	{"named_entities", "policies/b", `{"name":"B"%s}`, `"own"`},
 	{"wait_own_keys_only", "policies/c", `{"wait_for_approval_ms":1000%s}`, `true`},

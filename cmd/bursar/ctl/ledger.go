@@ -158,8 +158,40 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 			}
 			return ledgerRow{LedgerLine: l, usage: usage.String()}
 		}
+		if c.EventID != "" && s.Format != cli.OutputJSON {
+			if err := c.printPresentAmounts(ctx, s); err != nil {
+				return err
+			}
+		}
 		return cli.TableOf(s, ledgerColumns, row).UpTo(s.Ledger(ctx, c.Account, f), c.Limit)
 	})
+}
+
+// printPresentAmounts says what a corrected event counts as, because the lines of its corrections have only differences.
+func (c *ledgerListCmd) printPresentAmounts(ctx context.Context, s *cli.Conn) error {
+	amounts := map[uint64]map[string]int64{} // by the event's own line, since an ID may have been used twice
+	var corrected []uint64
+	for l, err := range s.Ledger(ctx, c.Account, client.LedgerFilter{EventID: c.EventID, Entity: c.Entity, Member: c.Member}) {
+		if err != nil {
+			return err
+		}
+		seq := l.Seq
+		if l.Corrects != nil {
+			seq = *l.Corrects
+			corrected = append(corrected, seq)
+		}
+		if amounts[seq] == nil {
+			amounts[seq] = map[string]int64{}
+		}
+		for capability, amount := range l.Usage {
+			amounts[seq][capability] += amount
+		}
+	}
+	slices.Sort(corrected)
+	for _, seq := range slices.Compact(corrected) {
+		fmt.Fprintf(s.Warnings, "With its corrections, the call on line %d now counts as %s.\n", seq, usageText(ctx, s, amounts[seq]))
+	}
+	return nil
 }
 
 // ledgerRejectedCmd lists rejected events, which are in no ledger.

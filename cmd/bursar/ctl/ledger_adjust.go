@@ -93,9 +93,9 @@ func (c *ledgerAdjustCmd) Run(ctx context.Context, k *kong.Context) error {
 // ledgerRepriceCmd computes the price of one event again, or of all events of a model.
 type ledgerRepriceCmd struct {
 	Account string     `arg:"" help:"ID of the account."`
-	Event   string     `help:"Only this event." xor:"which" required:"" placeholder:"ID"`
-	Model   string     `help:"Reprice all events of this model." xor:"which" required:""`
-	From    cli.Moment `help:"Only events at or after this time." placeholder:"TIME"`
+	Event   string     `help:"Only this event, even if its cost was adjusted by hand." xor:"which" required:"" placeholder:"ID"`
+	Model   string     `help:"Reprice all events of this model, except those whose cost was adjusted by hand." xor:"which" required:""`
+	From    cli.Moment `help:"Only events at or after this time. Default: those of every month." placeholder:"TIME"`
 	To      cli.Moment `help:"Only events before this time." placeholder:"TIME"`
 	Version uint64     `help:"Price book version. Default: the one in effect at each event's time." placeholder:"N"`
 	correctionFlags
@@ -121,12 +121,14 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 		q := client.Repricing{Model: c.Model, PriceVersion: c.Version, Reason: c.Reason, DryRun: c.DryRun, From: orUnset(c.From.Time), To: orUnset(c.To.Time)}
 		events := []client.RepricedEvent{}
 		looked := 0
+		kept := 0
 		for {
 			page, err := s.Reprice(ctx, c.Account, q)
 			if err != nil {
 				return message.New("Repricing stopped after %s: %w", cli.Count(looked, "event"), err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
+			kept += page.Kept
 			shown.Step("checked %d events so far, found %d to reprice", looked, len(events))
 			if page.Next == nil {
 				break
@@ -134,13 +136,13 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 			q.After = *page.Next
 		}
 		shown.Done()
-		return c.report(s, events, looked)
+		return c.report(s, events, looked, kept)
 	})
 }
 
-func (c *ledgerRepriceCmd) report(s *cli.Conn, events []client.RepricedEvent, looked int) error {
+func (c *ledgerRepriceCmd) report(s *cli.Conn, events []client.RepricedEvent, looked, kept int) error {
 	if s.Format == cli.OutputJSON {
-		return cli.WriteJSON(s.Out, map[string]any{"items": events, "looked": looked, "dry_run": c.DryRun})
+		return cli.WriteJSON(s.Out, map[string]any{"items": events, "looked": looked, "kept": kept, "dry_run": c.DryRun})
 	}
 	if err := cli.WriteTable(s.Out, repricedColumns, events); err != nil {
 		return err
@@ -155,6 +157,9 @@ func (c *ledgerRepriceCmd) report(s *cli.Conn, events []client.RepricedEvent, lo
 	}
 	oldCost, newCost := cli.FormatAmount(from, usdDecimals), cli.FormatAmount(to, usdDecimals)
 	_, err := fmt.Fprintf(s.Out, "%d of %s %s. Their new cost is $%s, instead of $%s.\n", len(events), cli.Count(looked, "event"), done, newCost, oldCost)
+	if err == nil && kept > 0 {
+		_, err = fmt.Fprintf(s.Out, "Repricing leaves %s whose cost was corrected by hand. To reprice such an event, name it with --event.\n", cli.Count(kept, "event"))
+	}
 	return err
 }
 

@@ -93,6 +93,9 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		f.Bucket = c.Every
 		if c.Output == cli.OutputCSV {
+			if f.Period == "" { // only the node knows when a period begins
+				c.warnOfUnpriced(ctx, s, f.From, f.To)
+			}
 			return s.ExportUsage(ctx, c.Account, f, s.Out)
 		}
 		hasRange := !f.From.IsZero() || !f.To.IsZero()
@@ -134,6 +137,11 @@ func (c *usageCmd) print(ctx context.Context, s *cli.Conn, f client.UsageFilter)
 	if out.Warning != "" {
 		fmt.Fprintf(s.Warnings, "Warning: %s\n", cli.Visible(out.Warning))
 	}
+	from, to := *cmp.Or(out.From, &f.From), *cmp.Or(out.To, &f.To)
+	if out.Period != nil {
+		from, to = out.Period.Start, out.Period.End
+	}
+	c.warnOfUnpriced(ctx, s, from, to)
 	if !f.Exact {
 		c.warnOfWholeSums(s, &out.ListUsageSum)
 	}
@@ -169,4 +177,27 @@ func (c *usageCmd) warnOfWholeSums(s *cli.Conn, page *client.ListUsageSum) {
 		warn("--from", c.From, page.From)
 		warn("--to", c.To, page.To)
 	}
+}
+
+// warnOfUnpriced says which models' calls the report's dollars lack. A zero time is no bound.
+func (c *usageCmd) warnOfUnpriced(ctx context.Context, s *cli.Conn, from, to time.Time) {
+	if c.Capability != "" && c.Capability != "usd" {
+		return
+	}
+	from = cmp.Or(from, time.UnixMilli(1))
+	found, _ := s.UncertainBetween(ctx, c.Account, c.Entity, from, to) // some roles may read sums, but not the ledger
+	var models []string
+	for _, sum := range found.UnpricedModels {
+		if c.Model == "" || c.Model == sum.Model {
+			models = append(models, cli.Count(int(sum.Events), "call")+" of "+cli.Visible(sum.Model))
+		}
+	}
+	if len(models) == 0 {
+		return
+	}
+	lack := "lack"
+	if c.Member != "" || c.Subject != "" { // the count is of everybody's calls
+		lack = "may lack"
+	}
+	fmt.Fprintf(s.Warnings, "Warning: These sums %s the cost of usage that had no price: %s.\n", lack, strings.Join(models, ", "))
 }

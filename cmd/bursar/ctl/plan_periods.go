@@ -61,7 +61,7 @@ type entityPaidCmd struct {
 	Account      string        `arg:"" help:"ID of the account."`
 	Entity       string        `arg:"" help:"ID of the customer."`
 	Total        cli.PriceFlag `help:"Total paid for the period, after discounts and refunds, excluding tax and overage." placeholder:"PRICE"`
-	OverageTotal cli.PriceFlag `help:"Amount that the customer paid for usage beyond the plan (overage) in a billing period that has closed." placeholder:"PRICE"`
+	OverageTotal cli.PriceFlag `help:"Amount that the customer paid for usage beyond the plan (overage) in a billing period that has closed. Give 0 to waive the overage." placeholder:"PRICE"`
 	At           cli.Moment    `help:"Any time within the billing period that the payment is for. Default: now." placeholder:"TIME"`
 	cli.AdminFlags
 }

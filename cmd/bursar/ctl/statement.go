@@ -154,7 +154,11 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 		rows = append(rows, statementRow{"usage", grouped(u.Group, u.Entity), cli.TextOf(u.Model) + markupOf(u.Charge), money(u.Usage), u.Events})
 	}
 	for _, a := range s.Adjustments {
-		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), cli.TextOf(a.Model) + markupOf(a.Charge), money(a.Usage), a.Events})
+		kind := a.Kind
+		if s.Invoice.InlineAdjustments {
+			kind += " " + a.Period.In(zone.Rules.Zone(s.Timezone).Location()).Format(period.MonthOnly)
+		}
+		rows = append(rows, statementRow{kind, grouped(a.Group, a.Entity), cli.TextOf(a.Model) + markupOf(a.Charge), money(a.Usage), a.Events})
 	}
 	fmt.Fprintln(w)
 	if err := cli.WriteTable(w, statementRowColumns(statement.CostUnit(&s.Invoice)), rows); err != nil {
@@ -162,6 +166,9 @@ func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	}
 	if err := printPayable(w, s); err != nil {
 		return err
+	}
+	if note := statement.UnpricedNote(s); note != "" {
+		fmt.Fprintf(w, "\n%s\n", note)
 	}
 	_, err := fmt.Fprintf(w, "\nLedger records in this statement: %d, read up to line %d. For audits, their SHA-256 checksum is %s\n%s", s.Lines.Count,
 		s.ThroughSeq, s.Lines.Hash, apply.WriteOffNotes(s.WrittenOff))
@@ -312,6 +319,7 @@ type statementFinalizeCmd struct {
 	Number  string `help:"Invoice number. Default: the account's next number." placeholder:"NUMBER"`
 
 	OpeningBalance bool `help:"Start the account's statements with this month, and skip any earlier usage, such as a trial. The earlier months are never invoiced." env:"-"`
+	AcceptUnpriced bool `help:"Finalize the month although it has calls without a price. The invoice charges nothing for them." env:"-"`
 
 	layoutFlags
 	documentFlags
@@ -329,7 +337,7 @@ func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		asked := client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: layout, OpeningBalance: c.OpeningBalance}
+		asked := client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: layout, OpeningBalance: c.OpeningBalance, AcceptUnpriced: c.AcceptUnpriced}
 		done, err := s.FinalizeStatement(ctx, c.Account, asked)
 		if err != nil {
 			return err

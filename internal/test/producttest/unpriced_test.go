@@ -45,7 +45,7 @@ func TestAnImportGivesUnpricedCallsTheirDollarsAndTakesNoCredits(t *testing.T) {
 		month := time.Now().UTC().Format("2006-01")
 		call("closed")
 		in.restartAt(time.Now().Add(34*24*time.Hour), true)
-		in.do("POST "+account+"/statements", object{"month": month})
+		in.do("POST "+account+"/statements", object{"month": month, "accept_unpriced": true})
 		for _, team := range []string{"allowed", "open", "prepaid"} {
 			call(team)
 		}

@@ -41,6 +41,7 @@ var bugs = slices.Concat(
 	authorityBugs,
 	signInBugs,
 	leadBugs,
+	invoiceBugs,
 	tagBugs,
 	boundaryBugs,
 	modelBugs,
