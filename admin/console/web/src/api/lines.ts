@@ -69,3 +69,8 @@ export function flagsOf(l: Line): { text: string; color: string }[] {
   ];
   return all.filter((flag) => flag.is);
 }
+
+const kindNames: Record<string, string> = { usage: "Recorded", late: "Arrived late", void: "Voided", adjust: "Adjusted", reprice: "Repriced" };
+
+/** The words for a kind of ledger line, or of a statement's adjustment. */
+export const kindName = (kind: string): string => kindNames[kind] ?? kind;

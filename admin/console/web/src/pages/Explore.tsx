@@ -17,6 +17,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { flags, quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
+import { UnpricedInSpan } from "../parts/UnpricedCalls";
 import { UnitPicker, ViewPicker } from "../parts/ViewPicker";
 import { CacheMisses } from "./explore/CacheMisses";
 import { Drivers } from "./explore/Drivers";
@@ -49,6 +50,7 @@ function Spend() {
   const span = useSpan("30d", "minute");
   const entity = useScope("ledger:read");
   const member = useOwnCalls();
+  const readsLedger = useMe().can("ledger:read");
   const { by, groups, within } = useGroups({ entity, member }, query.by);
   const then = within(by).find((g) => g.value === query.then)?.value;
   const capability = query.metric ?? "usd";
@@ -94,6 +96,7 @@ function Spend() {
         </div>
       )}
       <Failure error={error} />
+      <UnpricedInSpan span={span} entity={entity} model={query.model} enabled={capability === "usd" && !member && readsLedger} />
       {!data && !error && (
         <section className="card">
           <Waiting rows={12} />

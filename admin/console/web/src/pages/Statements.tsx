@@ -7,6 +7,7 @@ import { api, download, get, post, take, type Problem, type Schemas } from "../a
 import { useMay, useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
+import { count } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
 import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
@@ -16,6 +17,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { Failure, Waiting } from "../parts/Say";
 import { flags, quote, Same } from "../parts/Same";
 import { groupName } from "../parts/StatementGroups";
+import { UnpricedInStatement } from "../parts/UnpricedCalls";
 import { usePaged } from "../parts/usePaged";
 import { useStructure } from "../parts/useTypes";
 import { WrittenOff } from "../parts/WrittenOff";
@@ -145,6 +147,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
         {s.invoice.exchange_rate && <span className="note">{exchangeRate(s.invoice)}</span>}
         <strong><Billed of={s.invoice} /></strong>
       </header>
+      <UnpricedInStatement of={s.unpriced} />
       <Subtotals of={s} />
       {pagedUsage.pager}
       <div className="table-scroll" tabIndex={0}>
@@ -197,7 +200,12 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
   const { group_by, entity_type, depth, merge_models } = s.layout;
   const [opensWithBalance, setOpensWithBalance] = useState(false);
   const skipsUsage = hasEarlierLines(s);
-  const body = { month, layout: s.layout, opening_balance: opensWithBalance || undefined };
+  const [acceptsUnpriced, setAcceptsUnpriced] = useState(false);
+  const unpriced = Number(s.unpriced?.calls ?? 0) - Number(s.unpriced?.allowed ?? 0);
+  const billsCost = s.invoice.capability === "usd" || !s.totals.some((t) => t.capability === s.invoice.capability) || !!s.invoice.derived?.includes(s.invoice.capability);
+  const asksOfUnpriced = unpriced > 0 && billsCost && !settings?.accept_unpriced;
+  const lacksChoice = (skipsUsage && !opensWithBalance) || (asksOfUnpriced && !acceptsUnpriced);
+  const body = { month, layout: s.layout, opening_balance: opensWithBalance || undefined, accept_unpriced: acceptsUnpriced || undefined };
   const rows = entity_type ? `each ${entity_type}` : depth ? `each team or customer at level ${depth}` : "the account";
   const save = useChange((_: void, a) => post("/v1/accounts/{account}/statements", { account: a }, body), close);
   return (
@@ -214,13 +222,22 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
             onChange={(e) => setOpensWithBalance(e.currentTarget.checked)}
           />
         )}
+        <UnpricedInStatement of={s.unpriced} />
+        {asksOfUnpriced && (
+          <Checkbox
+            label={`Charge nothing for ${count(unpriced, "call")} without a price`}
+            description="To invoice their cost, set the prices and reprice the calls first. If you do that later, their cost is an adjustment in the next statement."
+            checked={acceptsUnpriced}
+            onChange={(e) => setAcceptsUnpriced(e.currentTarget.checked)}
+          />
+        )}
         <InvoiceWarnings of={settings} />
         <Failure error={save.error} />
         <Group justify="end">
           <Button variant="default" onClick={close} data-autofocus>Cancel</Button>
-          <Button loading={save.isPending} disabled={skipsUsage && !opensWithBalance} onClick={() => save.mutate()}>Finalize</Button>
+          <Button loading={save.isPending} disabled={lacksChoice} onClick={() => save.mutate()}>Finalize</Button>
         </Group>
-        <Same cli={`statement finalize ${quote(account)} ${quote(month)}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models, "opening-balance": opensWithBalance })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
+        <Same cli={`statement finalize ${quote(account)} ${quote(month)}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models, "opening-balance": opensWithBalance, "accept-unpriced": acceptsUnpriced })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
       </Stack>
     </Modal>
   );

@@ -45,6 +45,9 @@ function titleOf(g: CreditGrant): string {
 const packName = (g: CreditGrant, capability: string, zone: string) =>
   `the ${quantity(capability, g.amount)} granted on ${date(g.created_at ?? "", zone)}`;
 
+/** Overage that was waived, or that the plan gives for free. */
+const isUncharged = (g: CreditGrant): boolean => !!g.overage_until && g.price !== undefined && Number(g.price) === 0;
+
 const statuses = { active: "Active", depleted: "Used up", expired: "Expired", voided: "Voided" };
 
 type RowProps = {
@@ -65,6 +68,7 @@ export function GrantRow({ grant: g, capability, takenBack = 0n, isForVendor, cu
   const facts = [
     `${show(capability, g.amount)} ${originOf(g, zone)}`,
     showsPrice && `sold for ${priceText(Number(g.price), currency)}`,
+    isForVendor && isUncharged(g) && "not charged",
     debited > 0n && `${show(capability, debited)} taken back`,
     fate(g, capability, zone),
     isForVendor && !isGeneratedID(g.id!) && g.id,
@@ -127,7 +131,10 @@ export function CreditTimeline({ budget: b, may, firstShown = 5, further = [] }:
         isForVendor={!place.root}
         currency={currency}
       >
-        {may && !g.of_plan && debits.data && <GrantActions budget={b} grant={g} takenBack={takenBackOf(g)} />}
+        {may && g.overage_until && <OverageActions budget={b} grant={g} until={g.overage_until} />}
+        {may && !g.of_plan && !g.overage_until && debits.data && (
+          <GrantActions budget={b} grant={g} takenBack={takenBackOf(g)} />
+        )}
       </GrantRow>
     ),
   }));
@@ -171,6 +178,31 @@ function mostToTakeBack(g: CreditGrant, takenBack: bigint): bigint {
 }
 
 type GrantProps = { budget: Balance; grant: CreditGrant };
+
+/** Overage is always spent, so a debit would take from the present period. Waiving it changes only its price. */
+function OverageActions({ budget: b, grant: g, until }: GrantProps & { until: string }) {
+  const { id: account, zone } = useAccount();
+  const currency = useCurrency();
+  const [isWaiving, setWaiving] = useState(false);
+  const at = new Date(Date.parse(until) - 1).toISOString();
+  const name = `the overage of the period that ended on ${date(until, zone)}`;
+  const same = {
+    cli: `entity paid ${quote(account)} ${quote(b.entity)}${flags({ "overage-total": "0", at })}`,
+    call: put(["accounts", account, "entities", b.entity, "plan", "total"], { at, overage_total: 0 }),
+  };
+  return (
+    <>
+      <Actions of={name} items={[{ may: !isUncharged(g), label: "Waive overage", run: () => setWaiving(true) }]} />
+      {isWaiving && (
+        <Confirm calm title={`Waive ${name}?`} action="Waive" close={() => setWaiving(false)} same={same}>
+          The {quantity(b.capability, g.amount)} will count as not charged
+          {g.price !== undefined && `, instead of sold for ${priceText(Number(g.price), currency)}`}. The customer’s
+          balance does not change. If you have already invoiced the overage, also credit it in your billing system.
+        </Confirm>
+      )}
+    </>
+  );
+}
 
 function GrantActions({ budget: b, grant: g, takenBack }: GrantProps & { takenBack: bigint }) {
   const { id: account, zone } = useAccount();

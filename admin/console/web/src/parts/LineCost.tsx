@@ -12,19 +12,22 @@ import { Note } from "./Say";
 
 type Part = Line | Schemas["LedgerPart"];
 
-export function LineCost({ line }: { line: Line }) {
-  const total = line.corrects ? "Difference" : "Total";
+/** `isCostCorrected`: the call has another cost by now, so what was wrong with this one needs no action. */
+export function LineCost({ line, isCostCorrected }: { line: Line; isCostCorrected?: boolean }) {
+  const ownTotal = isCostCorrected ? "Total as first recorded" : "Total";
+  const total = line.corrects ? "Difference" : ownTotal;
+  const shown = <T extends Part>(part: T): T => (isCostCorrected ? { ...part, unpriced: false } : part);
   return (
     <>
-      <Uncertain line={line} />
+      {!isCostCorrected && <Uncertain line={line} />}
       <div className="section"><h3>Usage and cost</h3></div>
       {line.parts?.map((part, i) => (
         <section key={i} className="budget" aria-label={`Part ${i + 1}`}>
           <header><b>{part.model || "No model"}</b></header>
-          <PartCost at={line.at} part={part} total={line.corrects ? total : "Subtotal"} />
+          <PartCost at={line.at} part={shown(part)} total={line.corrects ? total : "Subtotal"} />
         </section>
       ))}
-      {!line.parts ? <div><PartCost at={line.at} part={line} total={total} /></div>
+      {!line.parts ? <div><PartCost at={line.at} part={shown(line)} total={total} /></div>
         : line.usage.usd !== undefined && <dl className="parts total"><div><dt>{total}</dt><dd>{dollars(line.usage.usd)}</dd></div></dl>}
       <Overrun line={line} />
       {line.cost_stated && <Note>The provider reported this cost. It does not come from Bursar’s prices, so the call cannot be repriced.</Note>}

@@ -5,6 +5,7 @@ import { To } from "../address";
 import { costOfCall, decimalsOf, parseAmount, typed } from "../api/amount";
 import { post } from "../api/client";
 import { usePrepaidMetric } from "../api/credits";
+import { kindName } from "../api/lines";
 import { useMe, useOwnCalls, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
@@ -31,14 +32,21 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const entity = useScope("ledger:read");
   const member = useOwnCalls();
   const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id, entity, member }), { refetchInterval: false });
-  const corrections = others.data?.items.filter((l) => l.seq !== line.seq) ?? [];
+  // Two calls may have used one ID, so a call is known by its own line.
+  const callSeq = line.corrects ?? line.seq;
+  const corrections = others.data?.items.filter((l) => l.seq !== line.seq && (l.corrects ?? l.seq) === callSeq) ?? [];
+  const history = [line, ...corrections].toSorted((a, b) => Number(a.seq) - Number(b.seq));
   // A correction's line has the difference.
-  const cost = [line, ...corrections].reduce((sum, l) => sum + BigInt(l.usage.usd ?? 0), 0n);
+  const cost = history.reduce((sum, l) => sum + BigInt(l.usage.usd ?? 0), 0n);
+  const hasCost = history.some((l) => l.usage.usd !== undefined);
+  const isCostCorrected = history.some((l) => l.kind === "void" || (l.corrects && l.usage.usd !== undefined));
+  const present = hasCost || isCostCorrected ? <data value={String(cost)}>{costOfCall(cost)}</data> : "No price";
+  const flagged = isCostCorrected ? { ...line, unpriced: false, uncertain: undefined } : line;
   const metadata = Object.entries(line.metadata).filter(([name]) => !isBursars(name));
   const marks = Object.entries(line.metadata).filter(([name]) => isBursars(name) && name !== overrunMark);
   const prepaid = usePrepaidMetric(me.can("credit:grant"));
   return (
-    <Beside title={<>{line.usage.usd === undefined ? "No price" : <data value={String(line.usage.usd)}>{costOfCall(line.usage.usd)}</data>}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
+    <Beside title={<>{present}<Flags line={flagged} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
       <dl className="parts">
         <Fact name="Who">{whoOf(line).map((e, i) => <span key={e}>{i > 0 && ", "}<To page="budgets" q={{ entity: e }} size="sm"><Name id={e} /></To></span>)}</Fact>
         {line.key && <Fact name="Key"><To page="keys" q={{ key: line.key }} size="sm"><Name id={line.key} /></To></Fact>}
@@ -48,14 +56,9 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         <Fact name={line.requested_model ? "Served model" : "Model"}>{line.model ? <To page="ledger" q={{ model: line.model }} size="sm">{line.model}</To> : "none named"}</Fact>
         {line.reason && <Fact name="Reason">{line.reason}</Fact>}
       </dl>
-      <LineCost line={line} />
+      {corrections.length > 0 && <History lines={history} />}
+      <LineCost line={line} isCostCorrected={isCostCorrected} />
       <Charged line={line} />
-      {corrections.length > 0 && (
-        <>
-          <div className="section"><h3>{line.corrects ? "The event, and its other corrections" : "Corrected"}</h3></div>
-          {corrections.map((c) => <To key={c.seq} plain="above" page="ledger" q={{ event: c.event_id, line: String(c.seq) }}><span>{c.kind}<small>{c.reason || moment(c.settled_at, zone)}</small></span><i /><span>{costOfCall(c.usage.usd ?? 0)}</span></To>)}
-        </>
-      )}
       {metadata.length > 0 && (
         <><div className="section"><h3>Metadata</h3></div><dl className="parts">{metadata.map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}</dl></>
       )}
@@ -81,6 +84,31 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         <Same cli={undefined} call={{ method: "GET", path: `/v1/accounts/${line.account}/ledger?event_id=${encodeURIComponent(line.event_id)}` }} />
       </details>
     </Beside>
+  );
+}
+
+/** A call's first line and its corrections, oldest first. Their amounts add up to the call's present cost. */
+function History({ lines }: { lines: Line[] }) {
+  const { zone } = useAccount();
+  return (
+    <>
+      <div className="section">
+        <h3>History</h3>
+      </div>
+      {lines.map((l) => (
+        <To key={l.seq} plain="above" page="ledger" q={{ event: l.event_id, line: String(l.seq) }}>
+          <span>
+            {kindName(l.kind)}
+            <small>{[moment(l.settled_at, zone), l.reason].filter(Boolean).join(" · ")}</small>
+          </span>
+          <i />
+          <span>
+            {l.corrects && Number(l.usage.usd) > 0 ? "+" : ""}
+            {costOfCall(l.usage.usd ?? 0)}
+          </span>
+        </To>
+      ))}
+    </>
   );
 }
 
@@ -133,7 +161,7 @@ function Correct({ line, cost, close }: { line: Line; cost: bigint; close: () =>
       <Stack gap="xs">
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <Field label="Correct cost" leftSection="$" value={usd} onChange={setUsd} error={amount === undefined ? `Enter an amount with at most ${decimalsOf("usd")} decimals.` : undefined} />}
-        <Field label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={setReason} />
+        <Field label="Reason" placeholder="Recorded in the ledger, and not printed on invoices" value={reason} onChange={setReason} />
         {after && <Text size="sm" role="status">This call will count as {costOfCall(after.usd ?? 0)} instead of {costOfCall(cost)}, and budgets will be updated. Bursar keeps the original record and adds a correction.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>

@@ -19,7 +19,7 @@ import {
   type ModelPrice,
 } from "../../api/prices";
 import { useAccount, useChange } from "../../api/queries";
-import { date, hourMinute, span } from "../../api/time";
+import { date, hourMinute } from "../../api/time";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
 import { quote, Same } from "../../parts/Same";
@@ -34,7 +34,7 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
   const { set } = useAddress();
   const [removing, setRemoving] = useState(false);
   const [repricing, setRepricing] = useState(false);
-  const { id: account, zone } = useAccount();
+  const { id: account } = useAccount();
   const { data, error } = usePrice(model);
   const mayReprice = useMayReprice(model);
   const { own, used } = data ?? {};
@@ -54,7 +54,7 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
       {used && <AllPrices entry={used.prices} />}
       {me.sees("ledger") && <To page="ledger" q={{ model }} size="sm">Show its calls</To>}
       {used && mayReprice && <Button variant="default" w="fit-content" flex="none" onClick={() => setRepricing(true)}>Reprice its calls</Button>}
-      {repricing && <Reprice account={account} model={model} from={span("last_month", zone).from.toISOString()} close={() => setRepricing(false)} />}
+      {repricing && <Reprice account={account} model={model} close={() => setRepricing(false)} />}
       <Same cli={`prices show ${quote(model)}`} call={{ method: "GET", path: `/v1/prices?model=${encodeURIComponent(model)}` }} />
       {removing && own && <Remove of={own} close={() => setRemoving(false)} />}
     </Beside>

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
+import { useOpenMonths } from "../../api/openMonths";
 import { useAccount, useAsk } from "../../api/queries";
 import { between, fromNow, span } from "../../api/time";
 import { count } from "../../api/words";
@@ -14,14 +15,19 @@ import { Reprice } from "./Reprice";
 
 type Row = Schemas["UncertainSum"];
 
-/** The calls since the start of last month whose price is missing or uncertain. */
+/** A time before every call. */
+const beginning = "2020-01-01T00:00:00.000Z";
+
+/** The calls whose price is missing or uncertain: those of last month, and of every month that is still open. */
 export function useMissingPrices() {
   const me = useMe();
-  const { zone } = useAccount();
-  const from = span("last_month", zone).from.toISOString();
+  const { id: account, zone } = useAccount();
+  const open = useOpenMonths(account);
+  const openSince = me.operator ? beginning : (open.since ?? beginning); // an operator sees all accounts
+  const from = new Date(Math.min(Date.parse(openSince), span("last_month", zone).from.getTime())).toISOString();
   const { data, error } = useAsk(["prices", "unpriced", me.operator, from],
     (a) => take(me.operator ? api.GET("/v1/uncertain", { params: { query: { from } } }) : api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account: a }, query: { from } } })),
-    { enabled: me.holds("ledger:read"), refetchInterval: 10_000 });
+    { enabled: me.holds("ledger:read") && open.isKnown, refetchInterval: 10_000 });
   return { data, error, from };
 }
 
@@ -35,7 +41,7 @@ export function Unpriced() {
   const missing = (row: Row) => data?.reasons.flatMap((r) => (r.model === row.model && /^price\.(?!model$|stand_in$)(\w+)$/.exec(r.reason ?? "")?.[1]) || []).join(", ");
   if (!rows.length) return <Failure error={error} />;
   return (
-    <Card title="Called without a price" note={`${me.operator ? "in all accounts, " : ""}since the start of last month. ${me.operates ? "Set a price, then reprice the calls." : "A cluster admin can set prices."}`}>
+    <Card title="Called without a price" note={`${me.operator ? "in all accounts" : "in last month and every open month"}. ${me.operates ? "Set a price, then reprice the calls." : "A cluster admin can set prices."}`}>
       <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models without a price">
         <table>
           <tbody>{rows.map((r) => (
@@ -53,7 +59,7 @@ export function Unpriced() {
           ))}</tbody>
         </table>
       </div>
-      {repricing && <Reprice account={repricing.account} model={repricing.model} from={from} close={() => setRepricing(undefined)} />}
+      {repricing && <Reprice account={repricing.account} model={repricing.model} close={() => setRepricing(undefined)} />}
     </Card>
   );
 }

@@ -52,6 +52,13 @@ export function Invoice() {
         <InvoiceWarnings of={data} />
         <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
         <Check label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(on) => change({ show_cost: on })} />
+        <Check
+          label="Finalize months that have calls without a price"
+          description="The invoice charges nothing for those calls. Otherwise you are asked each month."
+          disabled={!may}
+          checked={!!s.accept_unpriced}
+          onChange={(on) => change({ accept_unpriced: on })}
+        />
         <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
         <Field
           label="Note"

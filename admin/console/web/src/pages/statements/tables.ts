@@ -2,6 +2,8 @@
 import { typed, type Amount } from "../../api/amount";
 import type { Schemas } from "../../api/client";
 import type { Cell } from "../../api/csv";
+import { kindName } from "../../api/lines";
+import { isoDay, monthName } from "../../api/time";
 import { withVendors } from "../../api/top";
 import { groupName } from "../../parts/StatementGroups";
 
@@ -62,10 +64,15 @@ export function detailsOf(s: Statement) {
     who: within(r) + (r.name || r.entity || "Unattributed"),
     what: withVendors(r.model, r, s.layout.merge_models ? "all" : "no model") + rateOf(r),
   }));
+  function describe(a: Statement["adjustments"][number]): string {
+    const month = monthName(isoDay(a.period, s.timezone).slice(0, 7));
+    const model = a.model ?? (s.layout.merge_models ? "all models" : "no model");
+    return `${kindName(a.kind)}, ${month}: ${model}${rateOf(a)}${a.reason ? ` · ${a.reason}` : ""}`;
+  }
   const adjustments = s.adjustments.map((a) => ({
     ...a,
     who: within(a) + (a.name || a.entity || "–"),
-    what: a.kind + (a.reason ? `: ${a.reason}` : "") + rateOf(a),
+    what: describe(a),
   }));
   return { usage, adjustments };
 }
