@@ -92,6 +92,7 @@ export type Alert = {
   "target"?: string;
   "target_name"?: string;
   "threshold"?: Integer;
+  "unallocated"?: boolean;
   "url"?: string;
   "used"?: Integer;
 };
@@ -672,6 +673,7 @@ export type CreditGrant = {
   "granted"?: Integer;
   "id"?: string;
   "of_plan"?: boolean;
+  "overage_until"?: string;
   "price"?: number;
   "priority"?: Integer;
   "reason"?: string;
@@ -992,6 +994,7 @@ export type FieldError = {
 };
 
 export type FinalizeStatement = {
+  "accept_unpriced"?: boolean;
   "layout"?: StatementLayout;
   "month"?: string;
   "number"?: string;
@@ -1224,6 +1227,7 @@ export type Invoice = {
   "derived"?: Array<string> | null;
   "due": string | null;
   "exchange_rate"?: string;
+  "inline_adjustments"?: boolean;
   "number": string | null;
   "payable"?: Payable;
   "seller": Party;
@@ -1240,6 +1244,7 @@ export type InvoiceNumbers = {
 };
 
 export type InvoiceSettings = {
+  "accept_unpriced"?: boolean | null;
   "buyer"?: Party;
   "capability"?: string;
   "close_lag_hours"?: Integer;
@@ -2647,6 +2652,7 @@ export type RejectionCode = "account_unknown" | "capability_unknown" | "id_confl
 export type Repriced = {
   "dry_run": boolean;
   "items": Array<RepricedEvent>;
+  "kept": Integer;
   "looked": Integer;
   "next": string | null;
 };
@@ -2955,6 +2961,7 @@ export type Statement = {
   "timezone": string;
   "to": string;
   "totals": Array<StatementTotal>;
+  "unpriced"?: UnpricedCalls;
   "usage": Array<StatementUsage>;
   "written_off"?: Array<WriteOff> | null;
 };
@@ -2992,6 +2999,7 @@ export type StatementHead = {
   "timezone": string;
   "to": string;
   "totals": Array<StatementTotal>;
+  "unpriced"?: UnpricedCalls;
   "written_off"?: Array<WriteOff> | null;
 };
 
@@ -3350,6 +3358,12 @@ export type UncertainSum = {
   "model": string;
   "reason"?: string;
   "usd": Integer;
+};
+
+export type UnpricedCalls = {
+  "allowed": Integer;
+  "calls": Integer;
+  "models"?: Array<string> | null;
 };
 
 export type UsableModel = {

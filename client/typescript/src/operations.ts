@@ -1705,7 +1705,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "POST", path: "/v1/cluster/backup/report", body, once: true });
   }
 
-  /** Reprice the events of a model and a time range, a page at a time; a dry run shows the differences. */
+  /** Reprice the events of a model and a time range, a page at a time; a cost that was adjusted by hand stays, and a dry run shows the differences. */
   repriceEvents(account: string, body: c.Repricing): Promise<c.Repriced> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/adjustments/reprice", ids: { "account": account }, body, once: true });
   }
@@ -1831,7 +1831,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Recent events whose cost may be wrong, by model and reason, and the models that were called without a price. */
-  sumUncertain(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "from"?: string | Date }): Promise<c.Uncertain> {
+  sumUncertain(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "from"?: string | Date; "to"?: string | Date }): Promise<c.Uncertain> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/uncertain", ids: { "account": account }, query });
   }
 

@@ -1374,7 +1374,7 @@ class Operations(ControlPlane):
         self._send(Operation("POST", "/v1/cluster/backup/report", body=body, repeatable=False))
 
     def reprice_events(self, account: str, body: c.Repricing) -> c.Repriced:
-        """Reprice the events of a model and a time range, a page at a time; a dry run shows the differences."""
+        """Reprice the events of a model and a time range, a page at a time; a cost that was adjusted by hand stays, and a dry run shows the differences."""
         return self._json(Operation("POST", "/v1/accounts/{account}/adjustments/reprice", ids={"account": account}, body=body, repeatable=False))
 
     def reset_password(self, body: c.PasswordReset) -> None:
@@ -1473,9 +1473,9 @@ class Operations(ControlPlane):
         """Count and sum unattributed events, by the unknown entities that they named."""
         return self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None) -> c.Uncertain:
+    def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None) -> c.Uncertain:
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_, "to": to}))
 
     def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
         """Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
@@ -2928,7 +2928,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("POST", "/v1/cluster/backup/report", body=body, repeatable=False))
 
     async def reprice_events(self, account: str, body: c.Repricing) -> c.Repriced:
-        """Reprice the events of a model and a time range, a page at a time; a dry run shows the differences."""
+        """Reprice the events of a model and a time range, a page at a time; a cost that was adjusted by hand stays, and a dry run shows the differences."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/adjustments/reprice", ids={"account": account}, body=body, repeatable=False))
 
     async def reset_password(self, body: c.PasswordReset) -> None:
@@ -3027,9 +3027,9 @@ class AsyncOperations(AsyncControlPlane):
         """Count and sum unattributed events, by the unknown entities that they named."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    async def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None) -> c.Uncertain:
+    async def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None) -> c.Uncertain:
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_, "to": to}))
 
     async def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
         """Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""

@@ -56,6 +56,7 @@ CreditGrant = TypedDict("CreditGrant", {
     "granted": NotRequired[int],
     "id": NotRequired[str],
     "of_plan": NotRequired[bool],
+    "overage_until": NotRequired[str],
     "price": NotRequired[float],
     "priority": NotRequired[int],
     "reason": NotRequired[str],
@@ -401,6 +402,7 @@ Alert = TypedDict("Alert", {
     "target": NotRequired[str],
     "target_name": NotRequired[str],
     "threshold": NotRequired[int],
+    "unallocated": NotRequired[bool],
     "url": NotRequired[str],
     "used": NotRequired[int],
 })
@@ -1426,6 +1428,7 @@ StatementLayout = TypedDict("StatementLayout", {
 })
 
 FinalizeStatement = TypedDict("FinalizeStatement", {
+    "accept_unpriced": NotRequired[bool],
     "layout": NotRequired[StatementLayout],
     "month": NotRequired[str],
     "number": NotRequired[str],
@@ -1661,6 +1664,7 @@ Invoice = TypedDict("Invoice", {
     "derived": NotRequired[list[str] | None],
     "due": str | None,
     "exchange_rate": NotRequired[str],
+    "inline_adjustments": NotRequired[bool],
     "number": str | None,
     "payable": NotRequired[Payable],
     "seller": Party,
@@ -1683,6 +1687,7 @@ Markup = TypedDict("Markup", {
 })
 
 InvoiceSettings = TypedDict("InvoiceSettings", {
+    "accept_unpriced": NotRequired[bool | None],
     "buyer": NotRequired[Party],
     "capability": NotRequired[str],
     "close_lag_hours": NotRequired[int],
@@ -2571,6 +2576,12 @@ StatementTotal = TypedDict("StatementTotal", {
     "usage": int,
 })
 
+UnpricedCalls = TypedDict("UnpricedCalls", {
+    "allowed": int,
+    "calls": int,
+    "models": NotRequired[list[str] | None],
+})
+
 StatementHead = TypedDict("StatementHead", {
     "account": str,
     "after_seq": int,
@@ -2590,6 +2601,7 @@ StatementHead = TypedDict("StatementHead", {
     "timezone": str,
     "to": str,
     "totals": list[StatementTotal],
+    "unpriced": NotRequired[UnpricedCalls],
     "written_off": NotRequired[list[WriteOff] | None],
 })
 
@@ -3130,6 +3142,7 @@ RepricedEvent = TypedDict("RepricedEvent", {
 Repriced = TypedDict("Repriced", {
     "dry_run": bool,
     "items": list[RepricedEvent],
+    "kept": int,
     "looked": int,
     "next": str | None,
 })
@@ -3323,6 +3336,7 @@ Statement = TypedDict("Statement", {
     "timezone": str,
     "to": str,
     "totals": list[StatementTotal],
+    "unpriced": NotRequired[UnpricedCalls],
     "usage": list[StatementUsage],
     "written_off": NotRequired[list[WriteOff] | None],
 })

@@ -96,7 +96,12 @@ function Spend() {
         </div>
       )}
       <Failure error={error} />
-      <UnpricedInSpan span={span} entity={entity} model={query.model} enabled={capability === "usd" && !member && readsLedger} />
+      <UnpricedInSpan
+        span={span}
+        entity={entity}
+        model={query.model}
+        enabled={capability === "usd" && !member && readsLedger}
+      />
       {!data && !error && (
         <section className="card">
           <Waiting rows={12} />
