@@ -32,7 +32,14 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	w.NewMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner keeps that role
 	w.Must("PUT", "/v1/accounts/acme/members/"+former+"/roles", `{"roles":[]}`)
 	everything, _ := json.Marshal(people.Permissions)
+	w.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"initech","type":"customer"}]}`)
+	backend := w.Token(schema.RoleBackend, "acme")
+	ofBackend, _ := json.Marshal(people.OfTokenRole(schema.RoleBackend))
 	callers := map[string]string{
+		"a backend token":               backend,
+		"a backend's view":              w.Call(backend, "POST", "/v1/accounts/acme/embeds", `{"entity":"initech","permissions":`+string(ofBackend)+`}`).JSON["token"].(string),
+		"a narrowed token":              w.Must("POST", "/v1/tokens", `{"name":"x","role":"root","permissions":["provider:read"]}`).JSON["token"].(string),
 		"another account's owner":       w.TokenOf("globex", w.NewMember("globex", people.Grant{Role: people.Owner, Entity: "globex"})),
 		"another account's token":       w.Token(schema.RoleAdmin, "globex"),
 		"another project's admin":       w.TokenOf("acme", admin),
@@ -48,7 +55,7 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	wellFormed := 0
 	for i, op := range operations {
 		for j, who := range slices.Sorted(maps.Keys(callers)) {
-			if !suite.Full() && (i+j)%3 > 0 { // every route still meets a third of the callers
+			if !suite.Full() && (i+j)%3 > 0 && callers[who] != backend { // every route still meets a third of the callers
 				continue
 			}
 			for _, query := range op.Queries {

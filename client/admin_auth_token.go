@@ -12,13 +12,15 @@ import (
 type Token struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
 	Name      string     `json:"name" minLength:"1"`
-	Role      string     `json:"role" enum:"root,admin,auditor,service,backup"`
+	Role      string     `json:"role" enum:"root,admin,auditor,service,backend,backup" doc:"backend: checks and ingests, and manages the customers of one account"`
 	Account   *string    `json:"account" required:"false" doc:"null: all accounts"`
 	ExpiresAt *time.Time `json:"expires_at" required:"false"`
 	Token     string     `json:"token,omitempty" readOnly:"true"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 
-	CreatedBy *Owner `json:"created_by,omitempty" readOnly:"true" doc:"the member who created it, also by another token; absent: an operator's token did. Unless it is a service token, it ends when that member is removed or their keys are revoked"`
+	Permissions []string `json:"permissions,omitempty" nullable:"false" minItems:"1" maxItems:"100" doc:"narrows the role to these permissions of the control plane, such as ledger:read. Absent: all that the role allows"`
+
+	CreatedBy *Owner `json:"created_by,omitempty" readOnly:"true" doc:"the member who created it, also by another token; absent: an operator's token did. Unless it is a service or backend token, it ends when that member is removed or their keys are revoked"`
 }
 
 // CreateToken makes an access token. Only this answer has the secret, in Token.

@@ -29,6 +29,20 @@ func (x *Txn) DeleteTokensOf(account, member string) {
 	}
 }
 
+// Needs implements Versioned. An earlier release would give a narrowed token all that its role allows.
+func (c PutToken) Needs() schema.Version {
+	if c.Token.IsNarrowed() {
+		return schema.Version14
+	}
+	return schema.Version1
+}
+
+// isByBackend reports whether the entry's author is a backend token.
+func (t *txn) isByBackend() bool {
+	k := t.s.tokenIDs[t.cmd.Actor.ID]
+	return k != nil && k.Role == schema.RoleBackend
+}
+
 func (t *txn) applyPutToken(c PutToken) *schema.Error {
 	k := c.Token
 	if err := t.checkToken(&k); err != nil {
@@ -57,12 +71,16 @@ func (t *txn) checkToken(k *schema.Token) *schema.Error {
 	f.Name("name", "access token's name", k.Name)
 	switch {
 	case k.Role == schema.RoleRoot, k.Role == schema.RoleAdmin, k.Role == schema.RoleAuditor, k.Role == schema.RoleService:
+	case k.Role == schema.RoleBackend:
+		if k.Account == "" {
+			f.Add("account", "A backend token manages the customers of one account. Name that account.")
+		}
 	case k.Role == schema.RoleBackup && !t.old(replay.NoBackupRole):
 		if k.Account != "" {
 			f.Add("account", "A backup token copies all accounts, so it cannot be limited to one. Leave the account out.")
 		}
 	default:
-		f.Add("role", "An access token cannot have the role %q. Choose root, admin, auditor, service or backup.", k.Role)
+		f.Add("role", "An access token cannot have the role %q. Choose root, admin, auditor, service, backend or backup.", k.Role)
 	}
 	if k.Account != "" && t.s.liveAccount(k.Account) == nil {
 		f.Add("account", "There is no account %q. Create it first, or leave the account out for a token that covers all accounts.", k.Account)

@@ -10,6 +10,27 @@ import (
 
 var bearer = []byte("bearer ")
 
+var (
+	errNarrowedRoot = newProblem(codeForbidden, "This root token is limited to some permissions of the control plane. Use a service token.")
+	errNoGateway    = newProblem(codeForbidden, "A backend token cannot act as a gateway. Use a service token.")
+)
+
+// prefixGateway begins the paths that gateways use.
+var prefixGateway = []byte("/v1/gateway/")
+
+// admitGateway keeps a backend token from the paths of gateways, which have providers and the usage of any key. A client's
+// Transport needs two of those paths to estimate a call.
+func (s *server) admitGateway(h *fasthttp.RequestHeader, path []byte) *problem {
+	if !bytes.HasPrefix(path, prefixGateway) || string(path) == pathQuotes || string(path) == pathFacts {
+		return nil
+	}
+	t, p := s.token(h)
+	if t.Role == schema.RoleBackend {
+		return errNoGateway
+	}
+	return p
+}
+
 // token returns the token that a request presents, expired or not.
 func (s *server) token(h *fasthttp.RequestHeader) (schema.Token, *problem) {
 	header := h.Peek(fasthttp.HeaderAuthorization)
@@ -55,7 +76,10 @@ func dataPlane(t *schema.Token, now int64) (account string, p *problem) {
 	if t.ExpiresAt != 0 && now >= t.ExpiresAt {
 		return "", newProblem(codeNoToken, "The token has expired. Create a new service token.")
 	}
-	if t.Role != schema.RoleService && t.Role != schema.RoleRoot {
+	if t.Role == schema.RoleRoot && t.IsNarrowed() {
+		return "", errNarrowedRoot
+	}
+	if t.Role != schema.RoleService && t.Role != schema.RoleBackend && t.Role != schema.RoleRoot {
 		return "", newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot make this request. Use a service token.")
 	}
 	return t.Account, nil

@@ -5,8 +5,11 @@ import (
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// MayAllocate implements fsm.AllocationJudge for members, and for the views that they have embedded.
+// MayAllocate implements fsm.AllocationJudge for members and backend tokens, and for the views that they have embedded.
 func (s *State) MayAllocate(v fsm.ModuleView, by schema.Actor, pool *schema.Assignment, approval bool) bool {
+	if t := v.Token(by.ID); t != nil && t.Role == schema.RoleBackend {
+		return IsInCustomer(v, pool.Account, pool.Entity)
+	}
 	m := s.Member(pool.Account, by.ID)
 	if m == nil {
 		return true

@@ -27,7 +27,7 @@
 //
 //	the module and its rows            state.go, signing.go, purge.go, sandbox.go
 //	commands                           command.go
-//	who may do what                    judge.go, allocate.go, own.go, permission*.go, role.go
+//	who may do what                    judge.go, allocate.go, own.go, permission*.go, role.go, backend.go
 //	who belongs to an account          member.go, find.go, invite.go, change_member.go, suspension.go, put_role.go
 //	acting in one's part alone         part.go
 //	a member's team, and moves         team.go, move.go

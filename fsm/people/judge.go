@@ -17,6 +17,9 @@ type Rights struct {
 	Only    []Permission // nil: all that the roles allow
 	Within  string       // an entity: only it and what is below it; empty: the whole account
 	Basis   int64        // as in schema.Actor
+
+	// OfCustomers confines the rights to customers and what is below them.
+	OfCustomers bool
 }
 
 // Judgement says whether somebody may do something to an entity, place and role each by itself.
@@ -81,6 +84,9 @@ func (s *State) judge(v fsm.ModuleView, r *Rights, p Permission, path, from []*s
 		e := path[len(path)-1-i]
 		j.Path = append(j.Path, e.ID)
 		j.Place = j.Place || r.Within == "" || r.Within == e.ID
+	}
+	if r.OfCustomers && !slices.ContainsFunc(path, isCustomer) {
+		j.Place = false
 	}
 	for len(from) > 1 && !s.isTier(r.Account, from[0].Type) {
 		if from[0].Type == TypeTeam && slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Entity == from[0].ID }) && s.holds(v, r, p, from[:1]) {
@@ -169,6 +175,9 @@ func (s *State) Part(v fsm.ModuleView, r *Rights, p Permission) fsm.Subtrees {
 	if r.Within != "" {
 		return fsm.Subtrees{r.Within}
 	}
+	if r.SpansCustomers() && p.IsAmong(r.Only) {
+		return nil // customers may be anywhere
+	}
 	return append(fsm.Subtrees{}, s.Places(v, r, p)...)
 }
 
@@ -182,6 +191,9 @@ func (s *State) Places(v fsm.ModuleView, r *Rights, p Permission) (entities []st
 		if j := judge(v, r, p, r.Within); j.Allowed() {
 			return []string{r.Within}
 		}
+		return nil
+	}
+	if r.SpansCustomers() {
 		return nil
 	}
 	for _, g := range r.Grants {

@@ -179,7 +179,7 @@ func (s *State) ActorBasis(member string) int64 {
 }
 
 // TokenRights returns what an access token of the cluster may use in an account, or nil if it does not
-// cover the account or is for the data plane. It has its role at the account's root.
+// cover the account or is for the data plane. It has its role at the account's root, unless it is narrowed.
 func TokenRights(t *schema.Token, account string, now int64) *Rights {
 	if t == nil || t.Account != "" && t.Account != account || t.ExpiresAt != 0 && t.ExpiresAt <= now {
 		return nil
@@ -191,7 +191,10 @@ func TokenRights(t *schema.Token, account string, now int64) *Rights {
 	case schema.RoleAuditor:
 		role = Auditor
 	}
-	return &Rights{Account: account, ID: t.ID, Grants: []Grant{{Role: role, Entity: account}}}
+	r := &Rights{Account: account, ID: t.ID, Grants: []Grant{{Role: role, Entity: account}}}
+	r.Only = narrowedTo(t)
+	r.OfCustomers = t.Role == schema.RoleBackend
+	return r
 }
 
 // MayHandOut reports whether somebody may give all that an access token with a role does on the control plane.
@@ -202,8 +205,8 @@ func (s *State) MayHandOut(v fsm.ModuleView, by *Rights, role schema.Role) bool 
 	return s.Rules(v, by)
 }
 
-// Backed returns an access token, or nil if a member has made it who could not make it now. A service token
-// stays good, as shared API keys do.
+// Backed returns an access token, or nil if a member has made it who could not make it now. A service or backend
+// token stays good, as shared API keys do.
 func (s *State) Backed(v fsm.ModuleView, t *schema.Token) *schema.Token {
 	if t == nil || !t.EndsWithMaker() {
 		return t
@@ -237,7 +240,9 @@ func (s *State) rights(v fsm.ModuleView, account string, by By) *Rights {
 	if r == nil {
 		r = &Rights{Account: account, ID: by.ID}
 	}
-	r.Only = by.Only
+	if by.Only != nil {
+		r.Only = by.Only
+	}
 	return r
 }
 

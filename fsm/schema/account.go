@@ -49,15 +49,22 @@ type Token struct {
 	CreatedAt int64    `msgpack:"created_at"`
 	// Member is the member who created the token, directly or through another token. It is empty if no member did.
 	Member string `msgpack:"member,omitempty"`
+	// Permissions narrows the role to the listed permissions. Empty means all that the role allows.
+	Permissions []string `msgpack:"permissions,omitempty"`
 }
 
+// IsNarrowed reports whether the token has only some permissions, or has them in only a part of an account.
+func (t *Token) IsNarrowed() bool { return t.Role == RoleBackend || len(t.Permissions) > 0 }
+
 // EndsWithMaker reports whether the token stops working when the member who created the token loses access. A service
-// token keeps working, because an application uses it on behalf of other people, like a shared API key.
-func (t *Token) EndsWithMaker() bool { return t.Member != "" && t.Role != RoleService }
+// or backend token keeps working, because an application uses it on behalf of other people, like a shared API key.
+func (t *Token) EndsWithMaker() bool {
+	return t.Member != "" && t.Role != RoleService && t.Role != RoleBackend
+}
 
 // IsClusterRoot reports whether the token is a root token for all accounts that has not expired at the time now.
 func (t *Token) IsClusterRoot(now int64) bool {
-	return t.Role == RoleRoot && t.Account == "" && (t.ExpiresAt == 0 || t.ExpiresAt > now)
+	return t.Role == RoleRoot && t.Account == "" && !t.IsNarrowed() && (t.ExpiresAt == 0 || t.ExpiresAt > now)
 }
 
 // Role determines which requests an access token may make.
@@ -65,12 +72,13 @@ type Role string
 
 // The roles of access tokens. A root token may use both the control plane and the data plane. An admin token may use
 // the control plane, and an auditor token may only read the control plane. A service token may use the data plane. A
-// backup token may only take backups.
+// backend token may use the data plane, and manage one account's customers. A backup token may only take backups.
 const (
 	RoleRoot    Role = "root"
 	RoleAdmin   Role = "admin"
 	RoleAuditor Role = "auditor"
 	RoleService Role = "service"
+	RoleBackend Role = "backend"
 	RoleBackup  Role = "backup"
 )
 

@@ -181,12 +181,14 @@ type tokenDocument struct {
 	Account   *string `json:"account"`
 	ExpiresAt *string `json:"expires_at"`
 	CreatedAt string  `json:"created_at"`
+
+	Permissions []string `json:"permissions,omitempty"`
 }
 
 // Document returns the token as the audit trail records it. The digest of the secret is omitted, because authentication
 // compares secrets with that digest.
 func (t *Token) Document() any {
-	d := tokenDocument{ID: t.ID, Name: t.Name, Role: t.Role, CreatedAt: Timestamp(t.CreatedAt)}
+	d := tokenDocument{ID: t.ID, Name: t.Name, Role: t.Role, CreatedAt: Timestamp(t.CreatedAt), Permissions: t.Permissions}
 	if t.Account != "" {
 		d.Account = &t.Account
 	}

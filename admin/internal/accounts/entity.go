@@ -28,7 +28,7 @@ func (h *Handlers) entityRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
 		Summary: "Move an entity with its subtree to another parent", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, h.moveEntity)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/sync", ID: "sync-entities", Tag: "entities", MaxBody: maxSyncBytes,
-		Summary: "Make the tree below an entity equal to a list, all or none", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, h.syncEntities)
+		Summary: "Make the tree below an entity equal to a list, all or none; with a plan, also sign the customer up", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, h.syncEntities)
 }
 
 type listEntitiesInput struct {
@@ -120,22 +120,31 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 // the tier that it will hang below.
 func (h *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	fresh := map[string]string{} // parents of new entities
-	var changed, parents []string
+	isCustomer := map[string]bool{}
+	var changed, parents, parentsOfCustomers []string
 	keepsBooks := h.KeepsBooks(ctx, put.Account)
 	h.Machine().View(func(v *fsm.View) {
 		for _, e := range put.Items {
 			stored := v.Entity(put.Account, e.ID)
 			if stored == nil {
 				fresh[e.ID] = cmp.Or(e.Parent, put.Account)
+				isCustomer[e.ID] = e.Type == fsm.TypeCustomer
 			} else if !keepsBooks || !api.KeepsAllButCostCenter(*stored, e) {
 				changed = append(changed, e.ID)
 			}
 		}
 	})
-	for _, parent := range fresh {
-		if _, ok := fresh[parent]; !ok { // what hangs below another new entity is judged with that
+	for id, parent := range fresh {
+		switch _, isNew := fresh[parent]; {
+		case isNew: // what hangs below another new entity is judged with that
+		case isCustomer[id]:
+			parentsOfCustomers = append(parentsOfCustomers, parent)
+		default:
 			parents = append(parents, parent)
 		}
+	}
+	if err := h.AllowCustomerBelow(ctx, put.Account, "entity:write", parentsOfCustomers...); err != nil {
+		return err
 	}
 	if err := h.Allow(ctx, put.Account, "entity:write", changed...); err != nil {
 		return err

@@ -73,7 +73,7 @@ func (h *Handlers) keysByHint(ctx context.Context, account, text string, limit i
 // found finds the entities that the caller may read.
 func (h *Handlers) found(ctx context.Context, account, text string, limit int) []fsm.Found {
 	part := h.PartSeen(ctx, account, "entity:read")
-	if part == nil {
+	if part == nil && !api.Caller(ctx).IsBackend() {
 		return h.Machine().FindEntities(account, nil, text, limit)
 	}
 	all := h.Machine().FindEntities(account, part, text, api.PageMax) // a token's part may reach further than its member's roles

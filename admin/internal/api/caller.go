@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -37,6 +38,9 @@ type Identity struct {
 	closed  []closedAccount  // accounts of the person that take another way to sign in
 	screen  *Screen          // of an embedded view, or of a key that pays in credits; may be nil
 
+	// narrowed is an access token that is judged by its rights, as a member is. The field token is then nil.
+	narrowed *schema.Token
+
 	actor   schema.Actor
 	account string       // in the request's path
 	target  string       // the id in the request's path
@@ -48,8 +52,15 @@ type Identity struct {
 	body []byte        // of that request
 }
 
-// Token returns the caller's access token of the cluster; nil: another caller.
+// Token returns the caller's access token of the cluster, if its role alone decides what the caller may do. It is nil for a
+// narrowed token and for other callers.
 func (i Identity) Token() *schema.Token { return i.token }
+
+// AccessToken is Token, but also returns a narrowed token.
+func (i Identity) AccessToken() *schema.Token { return cmp.Or(i.token, i.narrowed) }
+
+// IsBackend reports whether the caller is a backend token.
+func (i Identity) IsBackend() bool { return i.narrowed != nil && i.narrowed.Role == schema.RoleBackend }
 
 // Person returns who is signed in, or whose token asks; it may be nil.
 func (i Identity) Person() *people.Person { return i.person }
@@ -99,6 +110,9 @@ func (i Identity) MarkJudged() { i.judged.Store(true) }
 func (i Identity) In(account string) *people.Rights {
 	if i.token != nil {
 		return people.TokenRights(i.token, account, Now())
+	}
+	if i.narrowed != nil {
+		return narrowedRights(i.narrowed, account)
 	}
 	at := slices.IndexFunc(i.rights, func(r *people.Rights) bool { return r.Account == account })
 	if at < 0 {

@@ -84,7 +84,16 @@ func byToken(v *fsm.View, t *schema.Token) (who Identity, ok bool) {
 		return who, false
 	}
 	found := *t
-	return Identity{token: &found, actor: schema.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}}, true
+	who.actor = schema.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}
+	if !t.IsNarrowed() {
+		who.token = &found
+		return who, true
+	}
+	who.narrowed = &found
+	if t.Account != "" {
+		who.rights = []*people.Rights{narrowedRights(t, t.Account)}
+	}
+	return who, true
 }
 
 // personalToken recognises a person's own token. It opens one account, for what it names.

@@ -17,6 +17,7 @@
 //	permission.go         at which entities the caller needs the route's permission
 //	permission_binding.go who may end a binding that was set from above
 //	permission_reach.go   which accounts the caller reaches
+//	permission_token.go   backend tokens, and access tokens with only some permissions
 //	permission_sight.go   which amounts and names an answer may have
 //	permission_names.go   the names of ids, as far as the caller may see them
 //	permission_screen.go  the costs and providers that are hidden from an embedded view

@@ -43,6 +43,10 @@ func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) erro
 	in, names, _ := strings.Cut(rt.At, ".")
 	entities := []string{rights.Account}
 	switch in {
+	case "":
+		if rt.Parts && who.IsBackend() {
+			return nil
+		}
 	case "path":
 		entities = []string{r.PathValue(names)}
 	case "body":
@@ -61,6 +65,9 @@ func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) erro
 	for _, id := range entities {
 		isLeftToHandler := rt.AtTop && who.IsView() && id == rights.Within
 		if !isLeftToHandler && !a.may(rights, rt, id) {
+			if who.IsBackend() {
+				return outsideCustomers(id, in == "path")
+			}
 			return MayNot(rt.Needs, id)
 		}
 	}
@@ -183,6 +190,9 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 	}
 	if rt.Parts || a.may(rights, rt, rights.Account) {
 		return nil
+	}
+	if rights.SpansCustomers() {
+		return wrongToken("A backend token reads one customer at a time. Set the filter %q to a customer, or to something within one.", names[0])
 	}
 	var places []string
 	a.machine.View(func(v *fsm.View) {
@@ -340,7 +350,7 @@ func FillPage[T any](ctx context.Context, after string, limit int, read func(aft
 // AccountsSeen returns the ids of the accounts that the caller reaches and a search finds, ascending.
 func (a *API) AccountsSeen(ctx context.Context, search string) []string {
 	who, named := Caller(ctx), NameMatcher(search)
-	if who.token != nil && who.Bound() == "" {
+	if who.AccessToken() != nil && who.Bound() == "" {
 		return a.machine.AccountIDs(func(x *schema.Account) bool { return named(x.ID, x.Name) })
 	}
 	ids := who.Accounts()

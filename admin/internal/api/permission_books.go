@@ -40,7 +40,7 @@ func (a *API) KeepsBooks(ctx context.Context, account string) bool {
 // above. Statements go by the nearest entity, so that would bill another team. e may be new, and so may its parent; below
 // is its nearest ancestor that exists.
 func (a *API) AllowLabels(ctx context.Context, e schema.Entity, below string) error {
-	if a.KeepsBooks(ctx, e.Account) {
+	if a.KeepsBooks(ctx, e.Account) || Caller(ctx).IsBackend() {
 		return nil
 	}
 	rights := *Caller(ctx).In(e.Account)

@@ -30,6 +30,9 @@ const (
 // access token's role before the account, so a 403 says nothing about which accounts exist.
 func (rt *Route) admit(v *fsm.View, who *Identity, account string) error {
 	if who.token == nil {
+		if err := rt.admitNarrowed(who); err != nil {
+			return err
+		}
 		return rt.admitOther(v, who, account)
 	}
 	role := who.token.Role
@@ -38,7 +41,7 @@ func (rt *Route) admit(v *fsm.View, who *Identity, account string) error {
 	case who.Confined() != nil:
 		return who.Confined()
 	case rt.Writes() && role != schema.RoleAdmin && role != schema.RoleRoot:
-		return wrongToken("An access token with the role %s cannot change anything. Use a token with the role admin.", role)
+		return readOnlyToken(role)
 	case rt.Reach == OfAll && who.Bound() != "":
 		return wrongToken("This request is about the whole cluster, but your access token is for one account. Use a token that covers all accounts.")
 	case rt.Reach == OfAccount && who.In(account) == nil:
@@ -77,6 +80,9 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 	who.actor.ID, who.actor.Basis = rights.ID, rights.Basis
 	holdsOthers := rt.orAll(func(p people.Permission) bool { return HoldsSomewhere(v, rights, p) }) || rt.servesOwnerOfKeys(v, rights)
 	if rt.Needs != AnyMember && !HoldsSomewhere(v, rights, rt.Needs) && !holdsOthers && (rt.Own == "" || !HoldsSomewhere(v, rights, rt.Own)) {
+		if who.narrowed != nil {
+			return tokenLacks(rt.Needs)
+		}
 		roles := *rights
 		roles.Only = nil
 		if who.PersonalToken() != nil && HoldsSomewhere(v, &roles, rt.Needs) {
@@ -106,6 +112,9 @@ func OwnsKeys(v *fsm.View, r *people.Rights) bool {
 
 // HoldsSomewhere reports whether rights have a permission at any entity.
 func HoldsSomewhere(v *fsm.View, r *people.Rights, p people.Permission) bool {
+	if r.SpansCustomers() {
+		return p.IsAmong(r.Only)
+	}
 	return len(people.Of(v).Places(v, r, p)) > 0
 }
 
@@ -128,6 +137,8 @@ func (a *API) AccountFilter(ctx context.Context, account string, needs people.Pe
 	switch {
 	case account == "" && who.token != nil:
 		return "", nil
+	case account == "" && who.narrowed != nil:
+		return "", InvalidField("account", "Your access token is limited to some permissions, so it reads one account at a time. Choose one.")
 	case account == "" && len(who.rights) == 0:
 		return "", who.NoAccess("")
 	case account == "":

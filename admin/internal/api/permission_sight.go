@@ -144,6 +144,12 @@ func (s Sight) isBoundWithinCustomer(p *access.Policy) bool {
 
 // mayNot is MayNot for an entity that the request may not have named, such as that of a stored channel.
 func (s Sight) mayNot(needs people.Permission, entity string) error {
+	if s.who.IsBackend() {
+		if !HoldsSomewhere(s.v, s.who.In(s.account), needs) {
+			return tokenLacks(needs)
+		}
+		return errOnlyCustomers
+	}
 	if s.Entity("entity:read", entity) || s.who.hasNamed(entity) {
 		return MayNot(needs, entity)
 	}

@@ -95,8 +95,11 @@ func filtersByPerson(v *fsm.View, account string, query url.Values) bool {
 	return false
 }
 
-// creatorOnly returns the permissions of the personal token that has made a view's token, or nil if none has.
+// creatorOnly returns the permissions of the personal or narrowed token that has made a view's token, or nil if none has.
 func creatorOnly(v *fsm.View, t *embed.Token) []people.Permission {
+	if creator := people.TokenRights(v.Token(t.By), t.Account, Now()); creator != nil {
+		return creator.Only
+	}
 	if t.Personal == nil {
 		return nil
 	}

@@ -72,7 +72,7 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 func (h *Handlers) refusalsNear(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
 	seesAll := false
 	h.Machine().View(func(v *fsm.View) {
-		seesAll = api.Sees(ctx, v, q.Account, "ledger:read") == nil
+		seesAll = api.Sees(ctx, v, q.Account, "ledger:read") == nil || api.Caller(ctx).IsBackend() // its customers are too many to name
 		if seesAll {
 			return
 		}

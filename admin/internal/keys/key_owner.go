@@ -20,10 +20,13 @@ func (h *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key
 		switch {
 		case !x.Own:
 			return "", nil
-		case who.Token() != nil || !who.Is(who.Actor().ID):
+		case who.AccessToken() != nil || !who.Is(who.Actor().ID):
 			return "", api.InvalidField("own", "You cannot create a personal key with this token, because the token does not belong to a member. Sign in, or use a personal token.")
 		}
 		return who.Actor().ID, nil
+	}
+	if who.AccessToken() != nil {
+		return "", api.MayNot("key:write", x.Entity)
 	}
 	h.Machine().View(func(v *fsm.View) {
 		if s, rights := people.Of(v), who.In(account); !s.MayOwnKeyAt(v, rights, x.Entity) {

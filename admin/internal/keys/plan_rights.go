@@ -39,11 +39,17 @@ func (h *Handlers) allowPlans(ctx context.Context, put *fsm.PutPlans) (err error
 			return err
 		}
 	}
+	if api.Caller(ctx).IsBackend() { // it speaks for the vendor, so it ends any customer's plan
+		return nil
+	}
 	return h.allowBindings(ctx, put.Account, changes)
 }
 
 // borrowedPlans returns the plans of a command that the caller may bind but not change.
 func (h *Handlers) borrowedPlans(ctx context.Context, put *fsm.PutPlans) (borrowed []string, _ error) {
+	if api.Caller(ctx).IsBackend() { // its bindings count as the account's
+		return nil, nil
+	}
 	isJudged := map[string]bool{"": true}
 	for _, item := range put.Items {
 		for _, id := range plansOf(&item.Request) {

@@ -40,10 +40,16 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 	if p.Default {
 		return true
 	}
+	if rights.SpansCustomers() && p.Allowance != nil {
+		return api.HoldsSomewhere(v, rights, needs)
+	}
 	for id := range access.Of(v).BindingsNear(v, p.Account, p.ID, people.Of(v).Part(v, rights, needs)) {
 		if meets(id) {
 			return true
 		}
+	}
+	if rights.OfCustomers {
+		return false
 	}
 	meetsHome := len(p.Home) == 0 || slices.ContainsFunc(p.Home, meets)
 	return meetsHome && access.Of(v).AtHome(p)
@@ -220,7 +226,7 @@ func (h *Handlers) author(ctx context.Context, account string) (a *access.Author
 	who := api.Caller(ctx)
 	h.Machine().View(func(v *fsm.View) {
 		switch s := people.Of(v); {
-		case who.Token() != nil:
+		case who.Token() != nil, who.IsBackend():
 			a = &access.Author{Policies: []string{account}}
 		default:
 			a = &access.Author{Policies: s.Places(v, who.In(account), "policy:write"), Budgets: s.Places(v, who.In(account), "assignment:write")}

@@ -85,6 +85,9 @@ func (h *Handlers) refundable(ctx context.Context, account string, x *client.Ref
 	if err != nil || !slices.ContainsFunc(event.Line.Event.Chain, mayGrant) {
 		return nil, api.NotFound("The call %q was not found, or you do not have permission to refund it. Check the call's ID. If the ID is correct, ask an owner to make the refund.", api.Shown(x.EventID))
 	}
+	if api.Caller(ctx).IsBackend() { // a customer's call also counts in the vendor's budgets above it
+		return event, nil
+	}
 	if err := h.Allow(ctx, account, people.CreditGrant, event.Budgets...); err != nil {
 		return nil, err
 	}

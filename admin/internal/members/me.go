@@ -49,8 +49,8 @@ func (h *Handlers) getMe(ctx context.Context, _ *struct{}) (*api.Response[client
 	}
 	var err error
 	out.Index, err = h.View(func(v *fsm.View) error {
-		if who.Token() != nil {
-			out.Body.Token = new(wireToken(v, who.Token()))
+		if who.AccessToken() != nil {
+			out.Body.Token = new(wireToken(v, who.AccessToken()))
 		}
 		out.Body.Operator = who.Operates(v)
 		out.Body.ClosedAccounts = who.ClosedAccounts(v)

@@ -96,6 +96,14 @@ func (h *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response
 		}
 		slices.Reverse(path)
 		out.Body = explainToken(token, in.Account, q.Action, path)
+		if rights := people.TokenRights(token, in.Account, api.Now()); rights != nil && token.IsNarrowed() && out.Body.Place.OK {
+			j := people.Of(v).Judge(v, rights, people.Permission(q.Action), q.Entity)
+			out.Body.Allowed = j.Allowed()
+			out.Body.Role.OK = j.Role
+			if out.Body.Place.OK = j.Place; !j.Place {
+				out.Body.DecidedBy = "place"
+			}
+		}
 		if people.Of(v).Backed(v, token) == nil {
 			out.Body.Allowed, out.Body.Role.OK, out.Body.Role.Held = false, false, []client.HeldRole{}
 		}

@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -13,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
+	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
 func (h *Handlers) tokenRoutes() {
@@ -61,6 +63,10 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	if err := h.mayHandOut(ctx, &token); err != nil {
 		return nil, err
 	}
+	if err := checkPermissions(token.Role, x.Permissions); err != nil {
+		return nil, err
+	}
+	token.Permissions = slices.Compact(sorting.Collect(slices.Values(x.Permissions)))
 	if x.ExpiresAt != nil {
 		token.ExpiresAt = x.ExpiresAt.UnixMilli()
 	}
@@ -77,8 +83,8 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	}
 	secret, digest := api.NewToken()
 	token.Digest = digest
-	if who := api.Caller(ctx); who.Token() != nil {
-		token.Member = who.Token().Member
+	if who := api.Caller(ctx); who.AccessToken() != nil {
+		token.Member = who.AccessToken().Member
 	} else if who.Person() != nil {
 		token.Member = who.In(token.Account).ID
 	}
@@ -99,11 +105,28 @@ func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	return &out, err
 }
 
+// checkPermissions refuses a list that does not narrow a role.
+func checkPermissions(role schema.Role, permissions []string) error {
+	ofRole := people.OfTokenRole(role)
+	for i, name := range permissions {
+		field := schema.ItemField("permissions", i)
+		switch p := people.Permission(name); {
+		case ofRole == nil:
+			return api.InvalidField("permissions", "A %s token has one job, and no permissions to choose from. Leave the permissions out.", role)
+		case !p.Valid():
+			return api.InvalidField(field, "There is no permission %q. Write a resource and an action, such as key:write or ledger:read.", api.Shown(name))
+		case !slices.Contains(ofRole, p):
+			return api.InvalidField(field, "The role %s does not have the permission %s. Leave the permission out, or choose another role.", role, name)
+		}
+	}
+	return nil
+}
+
 // mayHandOut refuses to make or revoke a token that may do more than the caller.
 func (h *Handlers) mayHandOut(ctx context.Context, t *schema.Token) error {
 	who := api.Caller(ctx)
-	if who.Token() != nil && api.TokenPower(t.Role) > api.TokenPower(who.Token().Role) {
-		return api.Forbidden("Your access token has the role %s, so it cannot create or revoke tokens with the higher role %s. Use a token that has at least that role.", who.Token().Role, t.Role)
+	if own := who.AccessToken(); own != nil && api.TokenPower(t.Role) > api.TokenPower(own.Role) {
+		return api.Forbidden("Your access token has the role %s, so it cannot create or revoke tokens with the higher role %s. Use a token that has at least that role.", own.Role, t.Role)
 	}
 	rights := who.In(t.Account)
 	switch {
@@ -148,7 +171,7 @@ func (h *Handlers) deleteToken(ctx context.Context, in *tokenInput) (*api.Done, 
 // tokenSeen returns a token by id among those of the accounts that the caller reaches.
 func (h *Handlers) tokenSeen(ctx context.Context, id string) (*schema.Token, error) {
 	who := api.Caller(ctx)
-	if who.Token() != nil {
+	if who.AccessToken() != nil {
 		return h.findToken(who.Bound(), id)
 	}
 	for _, account := range who.Accounts() {
@@ -182,6 +205,6 @@ func wireToken(v *fsm.View, x *schema.Token) client.Token {
 	return client.Token{
 		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: api.OrNull(x.Account),
 		ExpiresAt: api.MomentOrNull(x.ExpiresAt), CreatedAt: api.MomentOrNull(x.CreatedAt),
-		CreatedBy: api.WireOwner(v, x.Account, x.Member),
+		CreatedBy: api.WireOwner(v, x.Account, x.Member), Permissions: x.Permissions,
 	}
 }

@@ -77,6 +77,8 @@ func (h *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
 		return err
 	case who.Confined() != nil:
 		return who.Confined()
+	case who.Token() == nil && who.AccessToken() != nil:
+		return api.Forbidden("A backend token, or a token with only some permissions, cannot open the console. Sign in with your email address, or use an admin or auditor token.")
 	case who.Token() == nil || r.Header.Get("Authorization") == "":
 		return api.Forbidden("This sign-in needs an access token. To sign in as a member, use your email and password.")
 	}

@@ -60,7 +60,7 @@ func writesAll(ctx context.Context, s *cli.Conn, account string) bool {
 	if token := me.Token; token != nil {
 		isWriter := token.Role == string(schema.RoleRoot) || token.Role == string(schema.RoleAdmin)
 		covers := token.Account == nil || *token.Account == account
-		return isWriter && covers
+		return isWriter && covers && len(token.Permissions) == 0
 	}
 	return slices.ContainsFunc(me.Accounts, func(a client.MyAccount) bool {
 		lacks := func(p people.Permission) bool { return !slices.Contains(a.Permissions[account], string(p)) }

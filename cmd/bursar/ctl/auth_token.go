@@ -43,13 +43,15 @@ var tokenColumns = []cli.Column[client.Token]{
 		}
 		return t.CreatedBy.Email
 	}},
+	{Title: "MAY", Optional: true, Cell: func(t client.Token) string { return strings.Join(t.Permissions, ",") }},
 }
 
 var secretColumn = cli.Column[client.Token]{Title: "SECRET (shown once)", Cell: func(t client.Token) string { return t.Token }}
 
 type tokenCreateCmd struct {
 	Name        string        `arg:"" help:"Name that says what the token is for."`
-	Role        string        `required:"" enum:"root,admin,auditor,service,backup" help:"What the token may do: root (everything), admin (read and change settings), auditor (read-only), service (check budgets and report usage) or backup (backups only)." placeholder:"ROLE"`
+	Role        string        `required:"" enum:"root,admin,auditor,service,backend,backup" help:"What the token may do: root (everything), admin (read and change settings), auditor (read-only), service (check budgets and report usage), backend (like service, and manage the customers of one account) or backup (backups only)." placeholder:"ROLE"`
+	May         []string      `env:"-" help:"Limit the token to this permission, such as ledger:read; repeatable. Default: all that the role allows." placeholder:"PERMISSION"`
 	Account     string        `xor:"scope" help:"Limit the token to this account."`
 	AllAccounts bool          `xor:"scope" env:"-" help:"Give the token access to all accounts. If you use bursar login or a saved context, you must give either this flag or --account. A backup token needs neither."`
 	ExpiresAt   cli.Moment    `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
@@ -71,7 +73,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	return c.With(k, func(s *cli.Conn) error {
 		columns := append([]cli.Column[client.Token]{secretColumn}, tokenColumns...)
-		return cli.Table(s, columns).One(s.CreateToken(ctx, client.Token{Name: c.Name, Role: c.Role, Account: cli.NonEmpty(c.Account), ExpiresAt: expires}))
+		return cli.Table(s, columns).One(s.CreateToken(ctx, client.Token{Name: c.Name, Role: c.Role, Account: cli.NonEmpty(c.Account), ExpiresAt: expires, Permissions: c.May}))
 	})
 }
 
@@ -114,7 +116,7 @@ func (c *tokenDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 func accessTokensOf(ctx context.Context, s *cli.Conn, member string) string {
 	var names []string
 	for t, err := range s.Tokens(ctx) {
-		if err == nil && t.CreatedBy != nil && t.CreatedBy.ID == member && t.Role != "service" {
+		if err == nil && t.CreatedBy != nil && t.CreatedBy.ID == member && t.Role != "service" && t.Role != "backend" {
 			names = append(names, fmt.Sprintf("%q", t.Name))
 		}
 	}
