@@ -33,7 +33,7 @@ func newSubjects(a *api.API, c Config) subjects {
 	b, l, m := budgets.New(a, c), ledger.New(a, c), members.New(a)
 	k := keys.New(a, c, b, l)
 	s := subjects{portal: portal.New(a, c, b, k, l), signin: signin.New(a, c, m)}
-	s.all = append(s.all, accounts.New(a, c, b), b, k, l, m, ops.New(a, c), s.portal, providers.New(a, c), s.signin)
+	s.all = append(s.all, accounts.New(a, c, b, k), b, k, l, m, ops.New(a, c), s.portal, providers.New(a, c), s.signin)
 	return s
 }
 

@@ -61,6 +61,9 @@ func (p *entityPut) storeAll() {
 
 // field names a field of item i.
 func (p *entityPut) field(i int, name string) string {
+	if p.first == rowOfCustomer {
+		return name
+	}
 	return schema.ItemField("entities", p.first+i) + "." + name
 }
 

@@ -22,7 +22,14 @@ type SyncEntities struct {
 	Archive []string   `msgpack:"archive,omitempty"` // after the steps, each with what is then below it
 	Read    uint64     `msgpack:"read"`              // the syncDigest of the tree that the steps were made for
 	DryRun  bool       `msgpack:"dry_run,omitempty"` // only check
+
+	// Plan is the first plan of Under, which the first step may create. Borrowed is as in PutPlans.
+	Plan     *PlanPut `msgpack:"plan,omitempty"`
+	Borrowed []string `msgpack:"borrowed,omitempty"`
 }
+
+// rowOfCustomer is the SyncStep.Row of the customer that a sign-up creates, which is in no list.
+const rowOfCustomer = -1
 
 // SyncStep gives an entity a parent, a name and metadata. It creates or restores the entity if need be.
 type SyncStep struct {
@@ -32,13 +39,24 @@ type SyncStep struct {
 
 func (SyncEntities) kind() kind { return kindSyncEntities }
 
+// Needs implements Versioned.
+func (c SyncEntities) Needs() schema.Version {
+	if c.Plan != nil {
+		return schema.Version14
+	}
+	return schema.Version1
+}
+
 func (t *txn) applySyncEntities(c SyncEntities) *schema.Error {
 	tn, err := t.account(c.Account)
 	if err != nil {
 		return err
 	}
-	if _, err := tn.entity(c.Under); err != nil {
+	if _, err := tn.entity(c.Under); err != nil && c.Plan == nil {
 		return err
+	}
+	if c.Plan != nil && tn.entities[c.Under].planRecord() != nil { // another write has given the first plan
+		return staleSince(t.index)
 	}
 	if tn.syncDigest(&c) != c.Read {
 		return staleSince(t.index)
@@ -62,6 +80,9 @@ func (t *txn) applySyncEntities(c SyncEntities) *schema.Error {
 	for _, id := range trial.arrivals {
 		t.guaranteeNewPools(tn, id)
 	}
+	if c.Plan != nil {
+		t.putPlan(tn, c.Plan, c.Borrowed)
+	}
 	return nil
 }
 
@@ -76,6 +97,14 @@ func (tn *accountState) takenBy(c *SyncEntities) (ids []string) {
 	return ids
 }
 
+// topsOf returns the existing entities whose subtrees a sync concerns.
+func (tn *accountState) topsOf(c *SyncEntities) []string {
+	if tn.entities[c.Under] == nil {
+		return tn.takenBy(c)
+	}
+	return append(tn.takenBy(c), c.Under)
+}
+
 // syncDigest sums up the entities that a sync concerns. It leaves out keys, which come and go without changing a sync.
 func (tn *accountState) syncDigest(c *SyncEntities) uint64 {
 	hash := fnv.New64a()
@@ -85,7 +114,7 @@ func (tn *accountState) syncDigest(c *SyncEntities) uint64 {
 			line = append(append(line, text...), 0)
 		}
 	}
-	for _, top := range append(tn.takenBy(c), c.Under) {
+	for _, top := range tn.topsOf(c) {
 		tn.walk(top, func(e *schema.Entity, _ int) bool {
 			if e.Type == schema.TypeKey {
 				return true
@@ -143,7 +172,23 @@ func (s *syncTrial) run(c *SyncEntities) *schema.Error {
 			return err
 		}
 	}
-	return nil
+	if c.Plan == nil {
+		return nil
+	}
+	return s.checkFirstPlan(c.Plan)
+}
+
+// checkFirstPlan makes the checks of PutPlans for a customer without a plan, and gives the plan its terms.
+func (s *syncTrial) checkFirstPlan(put *PlanPut) *schema.Error {
+	if _, err := s.tn.entity(put.Entity); err != nil {
+		return err
+	}
+	var f schema.Faults
+	s.t.checkPlanPut(&f, "", s.tn, put)
+	if err := f.Err(); err != nil {
+		return err
+	}
+	return s.t.checkTakesPlan(s.tn, put)
 }
 
 // suppose changes an entity in memory, until run ends.

@@ -21,6 +21,11 @@ type Sync struct {
 	ArchiveMissing  bool
 	RestoreArchived bool
 	TakeFromOthers  bool
+
+	// Plan makes the sync a sign-up of Under. If Under does not exist, it becomes a customer with Name and Parent.
+	Plan   string
+	Name   string
+	Parent string
 }
 
 // SyncRow is one entity of a Sync. An entity keeps what its row leaves empty.
@@ -41,10 +46,15 @@ type SyncPlan struct {
 	Moved    []string
 	Restored []string
 	Missing  []string // neither listed nor archived; Command archives them if that was asked for
+
+	// Newcomer is the customer of a sign-up if it has never had a plan, or nil. The caller then sets Command.Plan.
+	Newcomer *schema.Entity
 }
 
 // ChangesNothing reports whether the command need not be proposed.
-func (p *SyncPlan) ChangesNothing() bool { return len(p.Command.Steps)+len(p.Command.Archive) == 0 }
+func (p *SyncPlan) ChangesNothing() bool {
+	return len(p.Command.Steps)+len(p.Command.Archive) == 0 && p.Newcomer == nil
+}
 
 // syncPlanner compares a Sync with the tree.
 type syncPlanner struct {
@@ -52,6 +62,8 @@ type syncPlanner struct {
 	v    *View
 	tn   *accountState
 	next map[string]*schema.Entity // the listed entities, as they are to be
+
+	created *schema.Entity // Under, if a sign-up creates it
 }
 
 // PlanSync returns what a Sync changes, or why it is refused. It reads only the subtree, and what is to be taken into it.
@@ -59,11 +71,16 @@ type syncPlanner struct {
 func (v *View) PlanSync(s Sync) (SyncPlan, *schema.Error) {
 	p := &syncPlanner{Sync: s, v: v, tn: v.s.liveAccount(s.Account), next: make(map[string]*schema.Entity, len(s.Rows))}
 	switch top := v.Entity(s.Account, s.Under); {
+	case top == nil && s.Plan != "" && p.tn != nil:
+		p.created = &schema.Entity{Account: s.Account, ID: s.Under, Type: TypeCustomer, Name: s.Name, Parent: cmp.Or(s.Parent, s.Account)}
 	case top == nil:
 		return SyncPlan{}, schema.NotFound("There is no team or customer with the ID %[2]q.", s.Account, s.Under)
 	case top.Archived:
 		return SyncPlan{}, schema.Conflict("%s is archived, so nothing under it can be synced. Restore it first.",
 			message.Entity(s.Under))
+	}
+	if err := p.checkSignUp(); err != nil {
+		return SyncPlan{}, err
 	}
 	if err := p.readRows(); err != nil {
 		return SyncPlan{}, err
@@ -77,21 +94,60 @@ func (v *View) PlanSync(s Sync) (SyncPlan, *schema.Error) {
 		return SyncPlan{}, err
 	}
 	p.order(plan.Command.Steps)
+	p.signUp(&plan)
 	p.findMissing(&plan)
 	plan.Command.Read = p.tn.syncDigest(&plan.Command)
 	return plan, nil
 }
 
+// checkSignUp checks the plan and the customer of a sign-up. It also checks them in a repeat, which changes neither.
+func (p *syncPlanner) checkSignUp() *schema.Error {
+	if p.Plan == "" {
+		return nil
+	}
+	top := p.afterwards(p.Under)
+	switch {
+	case p.v.s.allowances(p.Account)(p.Plan) == nil:
+		return schema.Invalid("plan", "There is no plan named %q. Check the name, or create a policy with that ID and an allowance.", p.Plan)
+	case p.created != nil && p.stored(top.Parent) == nil:
+		return schema.Invalid("parent", "The customer's parent %q does not exist. Create it first, or leave the parent out.", top.Parent)
+	case p.created == nil && (top.ID == p.Account || !p.v.MayBeCustomer(top)):
+		return schema.Conflict("The ID %q already exists with the type %q, so it cannot be signed up as a customer. Choose another ID.", top.ID, top.Type)
+	}
+	return nil
+}
+
+// signUp adds the creation of the customer before all other steps, and notes whether the customer gets its first plan.
+func (p *syncPlanner) signUp(plan *SyncPlan) {
+	if p.created != nil {
+		plan.Command.Steps = slices.Insert(plan.Command.Steps, 0, SyncStep{Row: rowOfCustomer, Entity: *p.created})
+		plan.Created = append(plan.Created, p.Under)
+		sorting.Strings(plan.Created)
+	}
+	if p.Plan != "" && p.v.PlanOf(p.Account, p.Under) == nil {
+		plan.Newcomer = new(*p.afterwards(p.Under))
+	}
+}
+
+// isAbove reports whether an existing entity is above Under.
+func (p *syncPlanner) isAbove(id string) bool { return p.tn.within(p.afterwards(p.Under).Parent, id) }
+
 // stored returns an entity as it is, or nil.
 func (p *syncPlanner) stored(id string) *schema.Entity { return p.v.Entity(p.Account, id) }
 
 // afterwards returns an entity as the sync leaves it, or nil.
-func (p *syncPlanner) afterwards(id string) *schema.Entity { return cmp.Or(p.next[id], p.stored(id)) }
+func (p *syncPlanner) afterwards(id string) *schema.Entity {
+	if id == p.Under {
+		return cmp.Or(p.created, p.stored(id))
+	}
+	return cmp.Or(p.next[id], p.stored(id))
+}
 
 // readRows completes each row from its stored entity.
 func (p *syncPlanner) readRows() *schema.Error {
 	var f schema.Faults
-	if len(p.Rows) == 0 {
+	isBareSignUp := p.Plan != "" && !p.ArchiveMissing
+	if len(p.Rows) == 0 && !isBareSignUp {
 		f.Add("entities", "The list is empty. List everything that belongs under %s.", message.Entity(p.Under))
 	}
 	f.Repeats("entities", len(p.Rows), func(i int) string { return p.Rows[i].ID })
@@ -103,10 +159,10 @@ func (p *syncPlanner) readRows() *schema.Error {
 		switch {
 		case old.Type == schema.TypeKey:
 			f.Add(schema.ItemField("entities", i)+".id", "%s is an API key, so it cannot be synced. Remove it from the list. Keys are moved and archived along with their team or customer.", message.Entity(row.ID))
-		case old.ID == p.Under && old.ID != "":
+		case row.ID == p.Under:
 			f.Add(schema.ItemField("entities", i)+".id",
 				"Remove %[1]s from the list. This sync can change only what is under %[1]s.", message.Entity(p.Under))
-		case p.tn.within(p.Under, old.ID) && old.ID != "":
+		case old.ID != "" && p.isAbove(old.ID):
 			f.Add(schema.ItemField("entities", i)+".id", "%q is not under %s, so this sync cannot change it. Leave it out of the list.", row.ID, message.Entity(p.Under))
 		case row.Type == "" && old.ID == "":
 			f.Add(schema.ItemField("entities", i)+".type",
@@ -266,7 +322,7 @@ func (p *syncPlanner) order(steps []SyncStep) {
 
 // findMissing looks for what the list lacks, also below the entities that it takes.
 func (p *syncPlanner) findMissing(plan *SyncPlan) {
-	for _, top := range append(p.tn.takenBy(&plan.Command), p.Under) {
+	for _, top := range p.tn.topsOf(&plan.Command) {
 		p.tn.walk(top, func(e *schema.Entity, level int) bool {
 			isMissing := level > 0 && p.next[e.ID] == nil
 			if isMissing && !e.Archived && e.Type != schema.TypeKey {

@@ -41,6 +41,10 @@ func (h *Handlers) trySync(ctx context.Context, in *syncEntitiesInput) (*api.Res
 	if err := h.allowSync(ctx, &plan); err != nil {
 		return nil, err
 	}
+	first, err := h.addFirstPlan(ctx, in, &plan)
+	if err != nil {
+		return nil, err
+	}
 	plan.Command.DryRun = in.Body.DryRun
 	if !plan.ChangesNothing() {
 		if err := h.Propose(ctx, plan.Command); err != nil {
@@ -57,6 +61,11 @@ func (h *Handlers) trySync(ctx context.Context, in *syncEntitiesInput) (*api.Res
 	} else {
 		changes.Missing = plan.Missing
 	}
+	if in.Body.Plan != "" {
+		if err := h.reportPlan(ctx, in, first, &changes); err != nil {
+			return nil, err
+		}
+	}
 	return &api.Response[client.SyncChanges]{Index: h.Applied(), Body: changes}, nil
 }
 
@@ -67,6 +76,9 @@ func (h *Handlers) planSync(in *syncEntitiesInput) (plan fsm.SyncPlan, err error
 		ArchiveMissing:  in.Body.ArchiveMissing,
 		RestoreArchived: in.Body.RestoreArchived,
 		TakeFromOthers:  in.Body.TakeFromOthers,
+		Plan:            in.Body.Plan,
+		Name:            in.Body.Name,
+		Parent:          in.Body.Parent,
 	}
 	for _, row := range in.Body.Entities {
 		sync.Rows = append(sync.Rows, fsm.SyncRow(row))
@@ -85,7 +97,7 @@ func (h *Handlers) planSync(in *syncEntitiesInput) (plan fsm.SyncPlan, err error
 // allowRows judges the subtree, and the rows that are outside of it. It comes before the comparison, whose errors say
 // what those entities are.
 func (h *Handlers) allowRows(ctx context.Context, in *syncEntitiesInput) error {
-	if err := h.AllowBelow(ctx, in.Account, "entity:write", in.ID); err != nil {
+	if err := h.allowTop(ctx, in); err != nil {
 		return err
 	}
 	var outside []string
@@ -152,7 +164,11 @@ func (h *Handlers) backfillSynced(ctx context.Context, plan *fsm.SyncPlan) {
 	for _, step := range plan.Command.Steps {
 		placed[step.Entity.ID] = true
 	}
-	for _, top := range plan.Moved {
+	tops := plan.Moved
+	if plan.Newcomer != nil { // the budgets below follow its billing day
+		tops = append([]string{plan.Newcomer.ID}, tops...)
+	}
+	for _, top := range tops {
 		for _, id := range h.Machine().Subtree(plan.Command.Account, top) {
 			placed[id] = true
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
+	"github.com/bursar-dev/bursar/admin/internal/keys"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm/lease"
 )
@@ -14,14 +15,15 @@ import (
 type Handlers struct {
 	*api.API
 	budgets *budgets.Handlers
+	keys    *keys.Handlers
 
 	purgeAfter time.Duration
 	refusals   func(context.Context, enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
 }
 
 // New returns the handlers. They serve nothing before Register.
-func New(a *api.API, c api.Config, b *budgets.Handlers) *Handlers {
-	return &Handlers{API: a, budgets: b, purgeAfter: c.PurgeAfter, refusals: c.Refusals}
+func New(a *api.API, c api.Config, b *budgets.Handlers, k *keys.Handlers) *Handlers {
+	return &Handlers{API: a, budgets: b, keys: k, purgeAfter: c.PurgeAfter, refusals: c.Refusals}
 }
 
 // Register adds the routes to the API.

@@ -244,7 +244,7 @@ def test_overage_is_invoiced_once() -> None:
     assert not customer.final_plan().get("overage_limit")
     customer.permit_overage()
     customer.update()
-    with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
+    with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["BACKEND_TOKEN"], timeout=60) as client:
         price = {"credits": 2300 * CREDIT}
         advisor = {"type": "advisor_message", "model": "demo", "input_tokens": 900_000}
         with client.reserve(account="acme", entities=[customer.id], model="demo", usage=price) as reservation:
@@ -321,7 +321,7 @@ def test_paused_collection_withholds_only_an_unpaid_period(status: str) -> None:
     customer.draft_renewal("in_3")
     customer.invoice("in_3", status)
     assert customer.final_plan()["status"] == "paused"
-    with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
+    with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["BACKEND_TOKEN"], timeout=60) as client:
         refusal = client.check(account="acme", entities=[customer.id], usage={"credits": CREDIT}, wait_ms=9000)
     assert "The plan is paused" in refusal["message"]
     customer.invoice("in_4", "paid")

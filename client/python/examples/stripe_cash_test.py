@@ -146,7 +146,7 @@ class Life(Customer):
         plan = self.final_plan()
         ADMIN.put_entity_plan("acme", self.id, {"plan": "pro", "quantity": self.seats, "overage_limit": 1000 * CREDIT})
         usage = {"credits": max(0, plan["balance"]) + self.random.randrange(CREDIT, 900 * CREDIT)}
-        with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
+        with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["BACKEND_TOKEN"], timeout=60) as client:
             client.ingest([{"id": bursar.new_event_id(), "account": "acme", "entities": [self.id], "usage": usage}])
         self.restart()  # which writes the row at once
 
@@ -175,7 +175,7 @@ class Life(Customer):
 
 
 def present_month() -> str:
-    return ADMIN.get_credit_revenue("acme")["month"]
+    return ADMIN.get_credit_revenue("acme", entity="globex")["month"]
 
 
 def test_the_books_equal_the_cash() -> None:

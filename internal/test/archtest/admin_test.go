@@ -22,7 +22,7 @@ var adminSiblings = map[string][]string{
 	"members":   {"api"},
 	"preview":   {"api"},
 	"providers": {"api", "budgets"},
-	"accounts":  {"api", "budgets"},
+	"accounts":  {"api", "budgets", "keys"},
 	"keys":      {"api", "budgets", "ledger"},
 	"ops":       {"api", "ledger"},
 	"signin":    {"api", "members"},

@@ -10,6 +10,7 @@ var bugs = slices.Concat(
 	sellerBugs,
 	priceMeaningBugs,
 	carrierBugs,
+	backendBugs,
 	vendorErrorBugs,
 	bookingBugs,
 	cliffBugs,

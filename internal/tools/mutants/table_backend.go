@@ -1,0 +1,23 @@
+package main
+
+// backendBugs break a sign-up, or widen a backend token.
+var backendBugs = []bug{
+	{
+		name:   "backend: the token reaches the company's own teams",
+		breaks: "a vendor's service reads and changes what is outside customers",
+		file:   "fsm/people/judge.go",
+		old:    "if r.OfCustomers && !slices.ContainsFunc(path, isCustomer) {",
+		new:    "if false {",
+		test:   "TestABackendTokenManagesCustomersAndNothingElse",
+		in:     "admin/internal/routetest",
+	},
+	{
+		name:   "backend: a sign-up gives no plan",
+		breaks: "a new customer has no limit",
+		file:   "fsm/entity_sync.go",
+		old:    "t.putPlan(tn, c.Plan, c.Borrowed)",
+		new:    "_ = c.Borrowed",
+		test:   "TestASignUpIsOneCallThatIsSafeToRepeat",
+		in:     "admin/internal/routetest",
+	},
+}
