@@ -49,7 +49,7 @@ const CodeProviderFailed Code = "provider_failed"
 const CodeLeaseUnreachable Code = "lease_unreachable"
 
 // CheckRequest is the body of POST /v1/check: may this call be made?
-// It names Account and Entities, or the end user's Key.
+// It names Account and Entities, or the end user's Key. With a token of one account, Account may be empty.
 type CheckRequest struct {
 	Account      string   `json:"account,omitempty"`
 	Entities     []string `json:"entities,omitempty"`

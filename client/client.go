@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,8 +25,16 @@ type Client struct {
 }
 
 // New returns a client for o. It does not connect. The first call finds out whether an endpoint is
-// down.
+// down. Without o.Endpoints, it reads BURSAR_ENDPOINT, and BURSAR_TOKEN unless o has a token.
 func New(o Options) (*Client, error) {
+	if len(o.Endpoints) == 0 {
+		endpoints, token, err := fromEnvironment(envEndpoint, o.Token == "" && o.TokenSource == nil)
+		if err != nil {
+			return nil, err
+		}
+		o.Endpoints = endpoints
+		o.Token = cmp.Or(o.Token, token)
+	}
 	o = o.withDefaults()
 	if o.TokenSource != nil && o.Token != "" {
 		return nil, errors.New("set Token or TokenSource, but not both")

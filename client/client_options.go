@@ -27,9 +27,9 @@ const (
 // Options configures a Client. A zero field means the default, which its comment gives.
 type Options struct {
 	// Endpoints are the base URLs of the data plane, such as "http://10.0.0.1:7070": several nodes,
-	// or one load balancer. Required.
+	// or one load balancer. Default: the comma-separated list in BURSAR_ENDPOINT.
 	Endpoints []string
-	// Token is a service token ("bt_…"). It or TokenSource is required.
+	// Token is a service token ("bt_…"). It or TokenSource is required, but without Endpoints the default is BURSAR_TOKEN.
 	Token string
 	// TokenSource returns the present token, for one that is renewed while the program runs. It is asked at the first
 	// request, and after a 401 at most once a second. With a new token the request is repeated, and queued usage is sent.

@@ -541,6 +541,7 @@ func TestErrorsKeepTheTokenToThemselves(t *testing.T) {
 }
 
 func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
+	t.Setenv("BURSAR_ENDPOINT", "")
 	for name, o := range map[string]client.Options{
 		"no endpoint":   {Token: "t"},
 		"no scheme":     {Endpoints: []string{"localhost:7070"}, Token: "t"},

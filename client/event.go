@@ -12,7 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelcall/pricename"
 )
 
-// Event is what a call used. (Account, ID) makes it exactly-once.
+// Event is what a call used. (Account, ID) makes it exactly-once. With a token of one account, Account may be empty.
 type Event struct {
 	ID          string            `json:"id"`
 	Account     string            `json:"account,omitempty"`
