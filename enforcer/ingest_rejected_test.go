@@ -52,8 +52,8 @@ func TestRejectedEventsAreKeptByAccount(t *testing.T) {
 		t.Errorf("an account that does not exist has a place of its own: %+v", got)
 	}
 	// What a token of one account sends without naming it is that account's.
-	n.do("POST", "/v1/ingest", tokenAcme, `{"events":[{"id":"mine","entities":["alice"]}]}`, "Content-Type", typeJSON)
-	if got := n.e.rejections.of("acme").ids(); !strings.HasPrefix(got, "mine invalid_account") {
+	n.do("POST", "/v1/ingest", tokenAcme, `{"events":[{"id":"mine"}]}`, "Content-Type", typeJSON)
+	if got := n.e.rejections.of("acme").ids(); !strings.HasPrefix(got, "mine invalid_entities") {
 		t.Errorf("acme: %s", got)
 	}
 }

@@ -355,13 +355,13 @@ components:
   schemas:
     Check:
       type: object
-      description: A call to be decided. It needs `key`, or `account` and `entities`.
+      description: A call to be decided. It needs `key` or `entities`.
       additionalProperties: false
       anyOf: &caller
         - required: [key]
-        - required: [account, entities]
+        - required: [entities]
       properties:
-        account: &account {type: string, minLength: 1, maxLength: ${idBytes}, description: The account's id.}
+        account: &account {type: string, minLength: 1, maxLength: ${idBytes}, description: "The account's id. Default: that of the API key or of the token. So a token of all accounts needs it, unless `key` is an API key."}
         entities: &entities
           type: array
           minItems: 1
@@ -721,7 +721,7 @@ components:
 
     Event:
       type: object
-      description: What one call used. It needs `key`, or `account` and `entities`.
+      description: What one call used. It needs `key` or `entities`.
       additionalProperties: false
       required: [id]
       anyOf: *caller
@@ -729,7 +729,7 @@ components:
         id: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'Your id for the event, unique in its account. The same id with the same content is a duplicate.'}
         account: *account
         entities: *entities
-        key: {type: string, description: 'An API key (bk_…), or its id (key_…) together with `account`.'}
+        key: {type: string, description: 'An API key (bk_…), or its id (key_…) in the event''s account.'}
         usage: {$ref: '#/components/schemas/Usage', description: 'What the call used. Default: one request.'}
         raw_usage:
           type: object

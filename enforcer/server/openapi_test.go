@@ -259,7 +259,7 @@ func TestParsersAndDocumentAgreeAtEveryLimit(t *testing.T) {
 		compare := func(what string, body object) (accepted bool) {
 			text, err := json.Marshal(body)
 			mustDo(t, err)
-			wrong, err := o.read(new(requestParser), body), schema.VisitJSON(decoded(t, text))
+			wrong, err := o.read(&requestParser{account: "acme"}, body), schema.VisitJSON(decoded(t, text))
 			if (wrong == nil) != (err == nil) {
 				t.Errorf("%s %.100s: the parser says %q, the document %.200v", name, what, wrong, err)
 			}

@@ -25,7 +25,7 @@ type requestParser struct {
 	largeTree *fastjson.Parser // nil: the body has none
 	values    int              // of the body
 	trees     *bodies.Pool     // the memory for all trees; nil: there is no bound
-	account   string           // whose share of it the request uses
+	account   string           // of the token, whose share of that memory the request uses; empty: it covers all
 	memory    bodies.Lease     // of the tree
 
 	calls    []enforcer.Call
@@ -35,6 +35,7 @@ type requestParser struct {
 	subjects []byte              // of all calls, in order
 	subject  schema.Subjects     // scratch: those of one call
 	number   []byte              // scratch
+	implied  []byte              // the token's account, for the calls that name none
 
 	independent bool     // of a list of checks
 	checkIDs    [][]byte // one for each of its checks, or none
@@ -97,6 +98,7 @@ func releaseParser(p *requestParser) {
 func (p *requestParser) reset() {
 	p.forgetCalls()
 	p.trees = nil
+	p.account = ""
 	p.problems, p.place, p.inner = nil, place{}, place{}
 	p.quoting, p.oddTier, p.missing = false, nil, enforcer.Missing{}
 	p.statedCost = nil

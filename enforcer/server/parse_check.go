@@ -127,13 +127,23 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	if c.OutputLimit > 0 && !c.EstimatesOutput() {
 		p.problem("output_limit", "To use the field %s, set usage.output_tokens to an estimate above 0, and leave out both usage.usd and usage.tokens.")
 	}
+	p.implyAccount(c)
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity
 	case len(c.Account) == 0:
-		p.problem("account", "The field %s is required, unless key is set.")
+		p.problem("account", "The field %s is required, unless key is set or the token is of one account.")
 	case len(c.Entities) == 0:
 		p.problem("entities", "The field %s is required, unless key is set. Name 1 to %d entities.", schema.MaxCallEntities)
 	}
+}
+
+// implyAccount gives the token's account to a call that has neither an account nor a key.
+func (p *requestParser) implyAccount(c *enforcer.Call) {
+	if len(c.Account) > 0 || len(c.Key) > 0 || p.account == "" {
+		return
+	}
+	p.implied = append(p.implied[:0], p.account...) // the earlier calls of a list share these bytes, which stay the same
+	c.Account = p.implied
 }
 
 func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {

@@ -146,12 +146,15 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 			p.eventField(&it, bit, f)
 		}
 	})
+	if ev.Account == "" && !it.Keyed { // before the hash, so that a repeat may name the account
+		ev.Account = p.account
+	}
 	switch {
 	case ev.ID == "":
 		it.Reject(enforcer.RejectID, "The field id is required. Send a string of 1 to %d bytes.", schema.MaxIDBytes)
 	case it.Keyed: // a key has an account and an entity
 	case ev.Account == "":
-		it.Reject(enforcer.RejectAccount, "The field account is required, unless key is set.")
+		it.Reject(enforcer.RejectAccount, "The field account is required, unless key is set or the token is of one account.")
 	case len(ev.Entities) == 0 && ev.Key == "":
 		it.Reject(enforcer.RejectEntities, "The field entities is required, unless key is set. Name 1 to %d entities.", schema.MaxCallEntities)
 	}

@@ -40,8 +40,9 @@ func (p *requestParser) plainCall(s *plainScanner, c *enforcer.Call) bool {
 	if c.Quiet && c.ReserveTTL != 0 {
 		return false
 	}
-	const who = checkAccount | checkEntities
-	return s.take('}') && (seen&who == who || seen&checkKey != 0)
+	p.implyAccount(c)
+	namesEntities := len(c.Account) > 0 && seen&checkEntities != 0
+	return s.take('}') && (namesEntities || seen&checkKey != 0)
 }
 
 // maxFieldBytes is longer than any field name.
