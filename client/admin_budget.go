@@ -22,7 +22,7 @@ type Capability struct {
 	FeatureRates *map[string]string `json:"feature_rates,omitempty" omitted:"stays" replace:"keeps" label:"price of" required:"false" doc:"the price of one unit of each feature, by its capability: a decimal such as 10 or 0.5, or empty for none. A call with such a feature is charged that, and not for its cost. If omitted, they stay as they are"`
 
 	// Warnings is a pointer so that Capability stays comparable.
-	Warnings *[]string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
+	Warnings *[]string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared, and the accounts that it affects"`
 }
 
 // FromCost derives a capability from cost. The zero value ends that.

@@ -65,7 +65,7 @@ type ChangeWords struct {
 
 // WriteWarning is a consequence of a write.
 type WriteWarning struct {
-	Code     string `json:"code" doc:"cleared, unbound, matches_nothing, second_budget, other_zone, other_limit_applies, stops_callers, frees_callers, starts_at_zero, small_amount, price_lost, needs_price, takes_models, no_spare, no_effect, lifts_limit, lifts_rule, changes_models, goes_on, stops_sign_ins, discounts_multiply or advice; later versions may add others"`
+	Code     string `json:"code" doc:"cleared, unbound, matches_nothing, second_budget, other_zone, other_limit_applies, stops_callers, frees_callers, starts_at_zero, small_amount, price_lost, needs_price, takes_models, no_spare, no_effect, lifts_limit, lifts_rule, changes_models, goes_on, stops_sign_ins, discounts_multiply, affects_accounts or advice; later versions may add others"`
 	Detail   string `json:"detail"`
 	Keepable bool   `json:"keepable,omitempty" doc:"it follows from what the body leaves out, so only would prevent it"`
 	Expected bool   `json:"expected,omitempty" doc:"it is what such a write is usually for, and needs no confirmation"`

@@ -38,7 +38,7 @@ type StoredPrices struct {
 
 	WithoutPrice []string `json:"without_price,omitempty" doc:"up to 100 models whose entry in the map has no price, and so hides any built-in one; first those that had a price"`
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write: what it has cleared, and the accounts that it affects"`
 }
 
 // IgnoredPrice is a field of a price map that no usage is charged by.
@@ -90,6 +90,9 @@ type PriceDiscount struct {
 	Name    string `json:"name,omitempty" readOnly:"true" doc:"SELLER or SELLER/MODEL, such as anthropic or bedrock/claude-opus-*"`
 	Percent string `json:"percent" doc:"a decimal above 0 and below 100, such as 12.5"`
 	Models  int    `json:"models" required:"false" readOnly:"true" doc:"how many entries of the price book it applies to"`
+
+	// Warnings is a pointer so that PriceDiscount stays comparable.
+	Warnings *[]string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: the accounts that it affects"`
 }
 
 // PriceRefresh says where the leader gets newer prices once a day.
@@ -126,7 +129,7 @@ type PriceOverride struct {
 	CreatedAt   time.Time       `json:"created_at"`
 	Prices      json.RawMessage `json:"prices"` // its object in a price map, in USD for one unit
 
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a PUT: what it has cleared"`
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write: what it has cleared, and the accounts that it affects"`
 }
 
 // PriceTerm is one product of a ledger line's cost: Quantity / 10^Decimals units

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -101,8 +102,12 @@ func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 		}
 		put.Items[i] = schema.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals), FromCost: from, Features: features} // 0 to 18, by the schema
 	}
+	before := map[string]client.Capability{}
 	h.Machine().View(func(v *fsm.View) {
 		for _, c := range put.Items {
+			if stored := v.Capability(c.ID); stored != nil {
+				before[c.ID] = wireCapability(stored)
+			}
 			api.Replaces(ctx, c.ID, api.WireOrNil(v.Capability(c.ID), wireCapability))
 		}
 	})
@@ -121,7 +126,19 @@ func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 		}
 		return nil
 	})
+	for i, c := range out.Body.Capabilities {
+		if stored, existed := before[c.ID]; !existed || hasSameRates(stored, c) {
+			continue
+		}
+		if warnings := h.RateWarnings(ctx, c.ID); warnings != nil {
+			out.Body.Capabilities[i].Warnings = &warnings
+		}
+	}
 	return &out, err
+}
+
+func hasSameRates(a, b client.Capability) bool {
+	return reflect.DeepEqual(a.FromCost, b.FromCost) && reflect.DeepEqual(a.FeatureRates, b.FeatureRates)
 }
 
 func wireEntityType(x *schema.EntityType) client.EntityType {

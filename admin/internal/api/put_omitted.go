@@ -101,6 +101,9 @@ func addWarnings(field reflect.Value, sentences []string) {
 	switch {
 	case len(sentences) == 0:
 	case field.Kind() == reflect.Pointer:
+		if earlier := field.Interface().(*[]string); earlier != nil {
+			sentences = append(sentences, *earlier...)
+		}
 		field.Set(reflect.ValueOf(&sentences))
 	default:
 		field.Set(reflect.AppendSlice(field, reflect.ValueOf(sentences)))

@@ -27,4 +27,5 @@
 //	warn_routes.go       models that change or lose their provider
 //	warn_prices.go       prices that are lost or missing, and discounts that match nothing
 //	warn_discounts.go    discounts that multiply
+//	warn_shared.go       the accounts that share a rate or a price
 package preview

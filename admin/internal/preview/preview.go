@@ -175,6 +175,7 @@ func (p *run) try(ctx context.Context) error {
 			p.warnOfTerms(ctx, before[w.id], after[w.id], w.given)
 			p.warnOfNames(ctx, after[w.id])
 			p.warnOfSelfHosted(after[w.id])
+			p.warnOfRates(ctx, w.id, before[w.id], after[w.id])
 		}
 	}
 	if displaced != nil {

@@ -35,6 +35,7 @@ const (
 	kindPlan      = "entity_plan"
 	kindGuardrail = "guardrail"
 	kindProvider  = "provider"
+	kindMetric    = "capability"
 )
 
 // roots are the collections below /v1 whose writes change only the replicated state.

@@ -48,6 +48,7 @@ func (p *run) tryPrices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.warnOfAccounts(p.real.PriceWarnings(ctx, before, after))
 	var losing []string
 	for _, model := range p.repricedModels(before, after) {
 		if model == p.id && isDiscounted(before, model) && !isDiscounted(after, model) {

@@ -127,6 +127,7 @@ func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge b
 	if len(dropped) > 0 {
 		out.Body.Warnings = []string{"These models lose their imported prices, because they were left out: " + change.Some(dropped) + "."}
 	}
+	out.Body.Warnings = append(out.Body.Warnings, h.PriceWarnings(ctx, before, book)...)
 	for _, name := range dropped {
 		out.Body.Dropped++
 		if m := priceOf(book, name); m == nil || !m.Entry().Priced() {

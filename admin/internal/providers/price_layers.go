@@ -148,6 +148,10 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 		latest := v.LatestPriceOverride(in.Model)
 		api.Exists(ctx, latest != nil && latest.Override != nil, entry.Name)
 	})
+	before, err := h.BookAt(effectiveAt(in.EffectiveAt))
+	if err != nil {
+		return nil, err
+	}
 	had := priceOf(book, in.Model)
 	put := fsm.PutPriceOverride{Entry: entry, EffectiveAt: effectiveAt(in.EffectiveAt), First: !entry.Glob() && (had == nil || !had.Entry().Priced())}
 	if err := h.Propose(ctx, put); err != nil {
@@ -170,7 +174,15 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 			out.Body.Warnings = []string{in.Model + " loses the prices " + change.Some(lost) + ", because they were left out."}
 		}
 	}
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	after, err := h.BookAt(put.EffectiveAt)
+	if err != nil {
+		return nil, err
+	}
+	out.Body.Warnings = append(out.Body.Warnings, h.PriceWarnings(ctx, before, after)...)
+	return out, nil
 }
 
 func (h *Handlers) deletePriceOverride(ctx context.Context, in *overrideInput) (*api.Done, error) {

@@ -42,11 +42,22 @@ func (h *Handlers) putPriceDiscount(ctx context.Context, in *putDiscountInput) (
 		isSame := func(other price.Discount) bool { return other.Name == d.Name }
 		api.Exists(ctx, slices.ContainsFunc(v.PriceDiscounts(), isSame), d.Name)
 	})
+	before, err := h.BookAt(0)
+	if err != nil {
+		return nil, err
+	}
 	if err := h.Propose(ctx, fsm.PutPriceSetting{Discount: &d}); err != nil {
 		return nil, err
 	}
 	book, err := h.BookAt(0)
-	return &api.Response[client.PriceDiscount]{Index: h.Applied(), Body: wireDiscount(book, d)}, err
+	if err != nil {
+		return nil, err
+	}
+	out := &api.Response[client.PriceDiscount]{Index: h.Applied(), Body: wireDiscount(book, d)}
+	if warnings := h.PriceWarnings(ctx, before, book); warnings != nil {
+		out.Body.Warnings = &warnings
+	}
+	return out, nil
 }
 
 func (h *Handlers) deletePriceDiscount(ctx context.Context, in *discountInput) (*api.Done, error) {

@@ -6,6 +6,7 @@ import { explain } from "../../api/problems";
 import { useChange } from "../../api/queries";
 import { count } from "../../api/words";
 import { quote, Same } from "../../parts/Same";
+import { Warnings } from "../../parts/Say";
 
 const maxFileBytes = 32 << 20; // the node's limit; a browser reports a larger upload as a lost connection
 const maxIgnoredShown = 5;
@@ -39,6 +40,7 @@ export function Import({ close }: { close: () => void }) {
             {data.ignored.length > 0 && ` Bursar ignores ${count(data.ignored.length, "price field")} in the file: ${data.ignored.slice(0, maxIgnoredShown).map((i) => i.field).join(", ")}${data.ignored.length > maxIgnoredShown ? ", …" : "."}`}
           </Alert>
         )}
+        <Warnings of={data?.warnings} />
         {data?.without_price && (
           <Alert color="yellow" variant="light" p="sm" title="Some models in the file have no price">
             {data.without_price.slice(0, maxIgnoredShown).join(", ")}{data.without_price.length > maxIgnoredShown && ", …"}:
