@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 const { chromium } = createRequire(new URL("../../admin/console/web/", import.meta.url))("@playwright/test");
 const { BURSAR_ADMIN: admin = "http://127.0.0.1:7080", BURSAR_TOKEN: token, CHROMIUM: executablePath = "/usr/bin/chromium-headless-shell" } = process.env;
 const { BURSAR_ENDPOINT: data = "http://127.0.0.1:7070" } = process.env;
-if (!token) throw new Error("set BURSAR_TOKEN to the token that `bursar dev` prints");
+if (!token) throw new Error("set BURSAR_TOKEN to the root token, which is in the console link that `bursar dev` prints");
 
 /** Each file's page, the row of its table to open, and how many rows to expand. */
 const pictures = {

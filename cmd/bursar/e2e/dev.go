@@ -45,7 +45,7 @@ func LaunchDev(t *testing.T, dir string, port, nodes int, flags ...string) *Proc
 		if !p.Running() {
 			t.Fatalf("ended with code %d\n%s", p.Cmd.ProcessState.ExitCode(), p.Tail())
 		}
-		if !strings.Contains(p.Stdout.String(), "export BURSAR_TOKEN=") {
+		if !strings.Contains(p.Stdout.String(), "export BURSAR_TOKEN_FILE=") {
 			return fmt.Errorf("no welcome yet: %s\n%s", p.Stdout, p.Tail())
 		}
 		return nil
@@ -59,11 +59,21 @@ func FreeDevPorts(t *testing.T) int {
 	return FreePorts(t, DevPorts-DevGatewayOffset) - DevGatewayOffset
 }
 
-// PastedLines returns the lines of the welcome that a reader would paste into a shell.
+// OwnCodeVariables returns the variables that the welcome prints for a program, each as NAME=value.
+func OwnCodeVariables(welcome string) []string {
+	for line := range strings.Lines(welcome) {
+		if strings.Contains(line, "export BURSAR_ENDPOINT=") {
+			return strings.Fields(line)[1:]
+		}
+	}
+	return nil
+}
+
+// PastedLines returns the lines of the welcome that a reader would paste into a shell, and the root token.
 func PastedLines(welcome string) (curls []string, token string) {
 	for line := range strings.Lines(welcome) {
 		line = strings.TrimSpace(line)
-		if after, ok := strings.CutPrefix(line, "export BURSAR_TOKEN="); ok {
+		if _, after, ok := strings.Cut(line, "/console/#token="); ok {
 			token = after
 		}
 		if strings.HasPrefix(line, "curl ") {

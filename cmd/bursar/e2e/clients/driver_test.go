@@ -30,32 +30,45 @@ func startDrivers(t *testing.T) []driver {
 // startScripts starts a script of each other language. It leaves out one whose tools are missing, with a skipped subtest.
 func startScripts(t *testing.T, script string) (drivers []driver) {
 	t.Run("python", func(sub *testing.T) {
-		python := os.Getenv("BURSAR_CLIENT_PYTHON")
-		if python == "" {
-			e2e.NotInstalled(sub, "BURSAR_CLIENT_PYTHON does not name a Python with httpx")
-		}
-		dir := sources(sub, "client/python", "src", "tests")
-		env := []string{"PYTHONPATH=" + filepath.Join(dir, "src"), "PYTHONDONTWRITEBYTECODE=1"}
+		python, env := pythonClient(sub)
+		dir := sources(sub, "client/python", "tests")
 		for _, kind := range []string{"sync", "async"} {
 			drivers = append(drivers, launch(t, "python-"+kind, env, python, filepath.Join(dir, "tests", script+".py"), kind))
 		}
 	})
 	t.Run("typescript", func(sub *testing.T) {
-		dir, out := sources(sub, "client/typescript", "src", "test"), t.TempDir()
-		tsc := filepath.Join(dir, "node_modules/typescript/bin/tsc")
-		node, err := exec.LookPath("node")
-		if _, missing := os.Stat(tsc); err != nil || missing != nil {
-			e2e.NotInstalled(sub, "Node is missing, or `npm ci` has not run in client/typescript")
-		}
-		if text, err := exec.Command(node, tsc, "-p", dir, "--noCheck", "--outDir", out).CombinedOutput(); err != nil {
-			sub.Fatalf("tsc: %v\n%s", err, text)
-		}
+		dir, out := sources(sub, "client/typescript", "test"), t.TempDir()
+		node := compileTypeScriptClient(sub, out)
 		if err := os.WriteFile(filepath.Join(out, "package.json"), []byte(`{"type":"module"}`), 0o644); err != nil {
 			sub.Fatal(err)
 		}
 		drivers = append(drivers, launch(t, "typescript", nil, node, filepath.Join(dir, "test", script+".js"), filepath.Join(out, "index.js")))
 	})
 	return drivers
+}
+
+// pythonClient returns a Python, and the variables with which it finds the client.
+func pythonClient(t *testing.T) (python string, env []string) {
+	python = os.Getenv("BURSAR_CLIENT_PYTHON")
+	if python == "" {
+		e2e.NotInstalled(t, "BURSAR_CLIENT_PYTHON does not name a Python with httpx")
+	}
+	dir := sources(t, "client/python", "src")
+	return python, []string{"PYTHONPATH=" + filepath.Join(dir, "src"), "PYTHONDONTWRITEBYTECODE=1"}
+}
+
+// compileTypeScriptClient writes the client's JavaScript to a folder, and returns the path of Node.js.
+func compileTypeScriptClient(t *testing.T, out string) (node string) {
+	dir := sources(t, "client/typescript", "src")
+	tsc := filepath.Join(dir, "node_modules/typescript/bin/tsc")
+	node, err := exec.LookPath("node")
+	if _, missing := os.Stat(tsc); err != nil || missing != nil {
+		e2e.NotInstalled(t, "Node is missing, or `npm ci` has not run in client/typescript")
+	}
+	if text, err := exec.Command(node, tsc, "-p", dir, "--noCheck", "--outDir", out).CombinedOutput(); err != nil {
+		t.Fatalf("tsc: %v\n%s", err, text)
+	}
+	return node
 }
 
 // sources returns a client's directory. It looks at the files in folders, so that `go test` uses no

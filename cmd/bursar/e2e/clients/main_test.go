@@ -10,6 +10,7 @@
 //	cost_test.go       the benchmark: what an operation costs each client's caller
 //	sharing_test.go    the benchmark of what Go's callers gain by sharing requests
 //	outside_test.go    package bursartest, from another module
+//	quickstart_test.go the first programs, against the demo
 //	admin_test.go      the generated clients of the control plane
 //	types_test.go      the clients' types against the API's
 //	java_test.go       the JDK's HttpClient, which streams its bodies

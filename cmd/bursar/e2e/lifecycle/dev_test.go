@@ -113,6 +113,9 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 	}
 	tourStep(t, dir, "mask", "Refund [CARD]")
 	_, second := e2e.PastedLines(again.Stdout.String())
+	if before, after := e2e.OwnCodeVariables(dev.Stdout.String()), e2e.OwnCodeVariables(again.Stdout.String()); len(before) != 3 || !slices.Equal(before, after) {
+		t.Errorf("the variables for one's own code were %q, and are %q after a restart", before, after)
+	}
 	if second != token {
 		t.Errorf("after a restart the token is another one")
 	}

@@ -183,7 +183,9 @@ func applicationSource(t *testing.T) (source string) {
 		t.Fatal(err)
 	}
 	for _, file := range files {
-		source += read(t, "../client/example/"+file.Name())
+		if !file.IsDir() {
+			source += read(t, "../client/example/"+file.Name())
+		}
 	}
 	return source
 }
