@@ -102,7 +102,7 @@ func TestALongLedgerAddsUpToTheLastNanoDollar(t *testing.T) {
 	}
 	l.verifies(t)
 	l.checkBalances(got)
-	l.checkStatement(months[0], got, l.Must("POST", "/v1/accounts/"+longAccount+"/statements", `{"month":"`+months[0]+`","layout":{"depth":0}}`))
+	l.checkStatement(months[0], got, l.Must("POST", "/v1/accounts/"+longAccount+"/statements", `{"month":"`+months[0]+`","layout":{"depth":0},"accept_unpriced":true}`))
 	l.checkStatement(months[1], got, l.Must("GET", "/v1/accounts/"+longAccount+"/statements/preview?depth=0&month="+months[1], ""))
 	l.exports(t)
 	l.size(t)

@@ -2369,6 +2369,7 @@ export type PriceDiscount = {
   "models"?: Integer;
   "name"?: string;
   "percent": string;
+  "warnings"?: Array<string>;
 };
 
 export type PriceLayers = {
@@ -3116,9 +3117,13 @@ export type SummarySubscription = {
 };
 
 export type Sync = {
+  "anchor"?: string;
   "archive_missing"?: boolean;
   "dry_run"?: boolean;
-  "entities": Array<SyncEntity>;
+  "entities"?: Array<SyncEntity>;
+  "name"?: string;
+  "parent"?: string;
+  "plan"?: string;
   "restore_archived"?: boolean;
   "take_from_others"?: boolean;
 };
@@ -3128,6 +3133,7 @@ export type SyncChanges = {
   "created": Array<string>;
   "missing": Array<string>;
   "moved": Array<string>;
+  "plan"?: string;
   "restored": Array<string>;
   "updated": Array<string>;
   "warnings"?: Array<string> | null;
@@ -3200,7 +3206,8 @@ export type Token = {
   "expires_at"?: string | null;
   "id"?: string;
   "name": string;
-  "role": "root" | "admin" | "auditor" | "service" | "backup";
+  "permissions"?: Array<string>;
+  "role": "root" | "admin" | "auditor" | "service" | "backend" | "backup";
   "token"?: string;
 };
 

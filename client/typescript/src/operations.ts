@@ -1845,7 +1845,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/suspend", ids: { "account": account, "id": id }, once: true });
   }
 
-  /** Make the tree below an entity equal to a list, all or none. */
+  /** Make the tree below an entity equal to a list, all or none; with a plan, also sign the customer up. */
   syncEntities(account: string, id: string, body: c.Sync): Promise<c.SyncChanges> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/entities/{id}/sync", ids: { "account": account, "id": id }, body, once: true });
   }

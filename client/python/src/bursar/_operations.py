@@ -1486,7 +1486,7 @@ class Operations(ControlPlane):
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/suspend", ids={"account": account, "id": id}, repeatable=False))
 
     def sync_entities(self, account: str, id: str, body: c.Sync) -> c.SyncChanges:
-        """Make the tree below an entity equal to a list, all or none."""
+        """Make the tree below an entity equal to a list, all or none; with a plan, also sign the customer up."""
         return self._json(Operation("POST", "/v1/accounts/{account}/entities/{id}/sync", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     def test_account_mcp_server(self, account: str, id: str, body: c.MCPServerTrial) -> c.ServiceTest:
@@ -3040,7 +3040,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/suspend", ids={"account": account, "id": id}, repeatable=False))
 
     async def sync_entities(self, account: str, id: str, body: c.Sync) -> c.SyncChanges:
-        """Make the tree below an entity equal to a list, all or none."""
+        """Make the tree below an entity equal to a list, all or none; with a plan, also sign the customer up."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/entities/{id}/sync", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     async def test_account_mcp_server(self, account: str, id: str, body: c.MCPServerTrial) -> c.ServiceTest:

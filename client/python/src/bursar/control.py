@@ -2672,7 +2672,8 @@ Token = TypedDict("Token", {
     "expires_at": NotRequired[str | None],
     "id": NotRequired[str],
     "name": str,
-    "role": Literal["root", "admin", "auditor", "service", "backup"],
+    "permissions": NotRequired[list[str]],
+    "role": Literal["root", "admin", "auditor", "service", "backend", "backup"],
     "token": NotRequired[str],
 })
 
@@ -2982,6 +2983,7 @@ PriceDiscount = TypedDict("PriceDiscount", {
     "models": NotRequired[int],
     "name": NotRequired[str],
     "percent": str,
+    "warnings": NotRequired[list[str]],
 })
 
 PriceVersion = TypedDict("PriceVersion", {
@@ -3368,9 +3370,13 @@ SyncEntity = TypedDict("SyncEntity", {
 })
 
 Sync = TypedDict("Sync", {
+    "anchor": NotRequired[str],
     "archive_missing": NotRequired[bool],
     "dry_run": NotRequired[bool],
-    "entities": list[SyncEntity],
+    "entities": NotRequired[list[SyncEntity]],
+    "name": NotRequired[str],
+    "parent": NotRequired[str],
+    "plan": NotRequired[str],
     "restore_archived": NotRequired[bool],
     "take_from_others": NotRequired[bool],
 })
@@ -3380,6 +3386,7 @@ SyncChanges = TypedDict("SyncChanges", {
     "created": list[str],
     "missing": list[str],
     "moved": list[str],
+    "plan": NotRequired[str],
     "restored": list[str],
     "updated": list[str],
     "warnings": NotRequired[list[str] | None],

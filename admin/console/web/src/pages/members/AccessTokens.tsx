@@ -11,7 +11,9 @@ export function EndingTokens({ of: member }: { of: Schemas["Member"] }) {
   const tokens = useAsk(["tokens", "of members"], (account) => get("/v1/tokens", undefined, { account, limit: 1000 }), {
     enabled,
   });
-  const made = tokens.data?.items.filter((t) => t.created_by?.id === member.id && t.role !== "service" && t.role !== "backend") ?? [];
+  const made =
+    tokens.data?.items.filter((t) => t.created_by?.id === member.id && t.role !== "service" && t.role !== "backend") ??
+    [];
   if (!made.length) return null;
   return (
     <Box mt="sm">
