@@ -37,7 +37,7 @@ func (h *Handlers) warnOfEarlierUsage(ctx context.Context, account string, befor
 	if len(ranges) == 0 {
 		return
 	}
-	sums, err := report.RangeSums(ctx, h.Machine(), account, ranges)
+	sums, err := report.RangeSums(ctx, h.ClusterMachine(), account, ranges) // the sandbox of a preview has no ledger
 	if err != nil {
 		h.Log().Warn("the usage before a first plan could not be read", "account", account, "error", err)
 		return

@@ -143,6 +143,15 @@ func TestAFirstPlanChargesNoEarlierUsageAndSaysSo(t *testing.T) {
 			earlier := 100 + dice.Int64N(900)
 			s.customer(id)
 			s.useAt(time.Now().Add(-3*oneDay), earlier, id+"-ada")
+			// The CLI prints the warnings of the preview, and not those of the write.
+			write := object{"method": "PUT", "path": sellerPath + "/entities/" + id + "/plan", "body": plan}
+			preview := decoded[client.Preview](s.do("POST /v1/preview", write))
+			namesEarlier := func(w client.WriteWarning) bool {
+				return !w.Expected && strings.Contains(w.Detail, fmt.Sprint(" used ", earlier, " "))
+			}
+			if !slices.ContainsFunc(preview.Warnings, namesEarlier) {
+				t.Errorf("%s: no warning of %d in the preview: %+v", id, earlier, preview.Warnings)
+			}
 			if reply := s.put("/entities/"+id+"/plan", plan); !warnsOf(reply, fmt.Sprint(earlier, " ")) {
 				t.Errorf("%s: no warning of %d in %s", id, earlier, reply.body)
 			}
