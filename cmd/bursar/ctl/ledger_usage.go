@@ -93,10 +93,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		f.Bucket = c.Every
 		if c.Output == cli.OutputCSV {
-			if f.Period == "" { // only the node knows when a period begins
-				c.warnOfUnpriced(ctx, s, f.From, f.To)
-			}
-			return s.ExportUsage(ctx, c.Account, f, s.Out)
+			return c.export(ctx, s, f)
 		}
 		hasRange := !f.From.IsZero() || !f.To.IsZero()
 		if c.Output != cli.OutputJSON && hasRange && c.Every != "minute" {
@@ -104,6 +101,26 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return c.print(ctx, s, f)
 	})
+}
+
+// export writes the sums as CSV.
+func (c *usageCmd) export(ctx context.Context, s *cli.Conn, f client.UsageFilter) error {
+	if err := s.ExportUsage(ctx, c.Account, f, s.Out); err != nil {
+		return err
+	}
+	if f.Period == "" {
+		c.warnOfUnpriced(ctx, s, f.From, f.To)
+		return nil
+	}
+	// Only the node knows when a billing period begins.
+	ofPeriod := client.UsageFilter{Entity: f.Entity, Period: f.Period, Bucket: "month"}
+	for page, err := range s.UsagePages(ctx, c.Account, ofPeriod) {
+		if err == nil && page.Period != nil {
+			c.warnOfUnpriced(ctx, s, page.Period.Start, page.Period.End)
+		}
+		break
+	}
+	return nil
 }
 
 // print writes the sums, and what is in no group: in a table as rows without one, and in JSON as a field.
