@@ -50,10 +50,16 @@ func revenueColumns(report *client.CreditRevenue) []cli.Column[client.RevenueRow
 			return exact.FloatString(2)
 		}}
 	}
+	group := func(r row) string {
+		if report.By == revenue.ByPlan && r.ID == revenue.Revalued { // it is no plan
+			return r.Name
+		}
+		return cmp.Or(r.ID, r.Name)
+	}
 	earned := money("EARNED", func(r row) json.Number { return r.Earned })
 	columns := []cli.Column[row]{
 		{Title: "CUSTOMER", Optional: true, Cell: func(r row) string { return r.Customer }},
-		{Title: strings.ToUpper(report.By), Cell: func(r row) string { return cmp.Or(r.ID, r.Name) }},
+		{Title: strings.ToUpper(report.By), Cell: group},
 	}
 	if revenue.OfGrants(report.By) {
 		columns = append(columns,
