@@ -50,7 +50,7 @@ func (d *draft) checkPriced(head *schema.StatementHead) error {
 		return nil
 	}
 	calls := u.Calls - u.Allowed
-	refusal := schema.Conflict("%s cannot be finalized yet, because its invoice would charge nothing for calls without a price: %d of %s. "+
+	refusal := schema.Conflict("%s cannot be finalized yet, because its invoice would charge nothing for calls without a price (calls: %d; models: %s). "+
 		"Set the prices and reprice those calls. To invoice the month without their cost, finalize with --accept-unpriced (accept_unpriced in the API), "+
 		"or store that choice in the invoice settings.", message.Month(head.ID), calls, strings.Join(u.Models, ", "))
 	return refusal.WithNumbers(map[string]int64{"unpriced_calls": calls})

@@ -182,7 +182,8 @@ func (b *billing) finalize(month time.Time, storesChoice bool) {
 	body := object{"month": id}
 	if want.Calls > want.Allowed {
 		refusal := b.send(httpCall{method: "POST", target: billedAccount + "/statements", body: body})
-		if refusal.status != http.StatusConflict || !strings.Contains(string(refusal.body), "without a price") {
+		reason := fmt.Sprintf("without a price (calls: %d; models: ", want.Calls-want.Allowed)
+		if refusal.status != http.StatusConflict || !strings.Contains(string(refusal.body), reason) {
 			b.t.Fatalf("%s has unpriced calls, %+v, and finalizing it gets %d %s", id, want, refusal.status, refusal.body)
 		}
 		body["accept_unpriced"] = !storesChoice

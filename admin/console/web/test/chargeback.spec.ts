@@ -121,3 +121,19 @@ test("finance skips a trial only by choice, and gets as HTML what the PDF cannot
   await page.getByRole("button", { name: "Download as HTML" }).click();
   expect((await download).suggestedFilename()).toMatch(/\.html$/);
 });
+
+test("a statement names the models only of the unpriced calls that no policy allows", async ({ page }) => {
+  const account = await emptyAccount("unpriced");
+  await ingest({ account, id: "call", entities: [account], usage: { usd: 1_000_000_000 } });
+  await expect.poll(() => ask(`/v1/accounts/${account}/ledger`)).toMatchObject({ items: [{}] });
+  // Real unpriced calls would show on the operator's page of prices, which other tests read.
+  await page.route(/\/statements\/preview/, async (route) => {
+    const draft = (await (await route.fetch()).json()) as object;
+    await route.fulfill({ json: { ...draft, unpriced: { calls: 3, allowed: 2, models: ["newbie"] } } });
+  });
+  await join(page, account, `${unique("finance")}@acme.test`, { role: "finance", entity: account });
+  await page.goto(`${url}/console/#/${account}/statements`);
+  const notice = "1 call that had no price (newbie), and of 2 calls that a policy allows without a price.";
+  await expect(page.getByText(notice)).toBeVisible();
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+});

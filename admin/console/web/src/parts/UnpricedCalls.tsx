@@ -19,12 +19,15 @@ function Notice({ children }: { children: ReactNode }) {
 
 export function UnpricedInStatement({ of: unpriced }: { of?: Schemas["UnpricedCalls"] }) {
   if (!unpriced) return null;
+  // The statement names no models of the calls that a policy has allowed.
+  const allowed = Number(unpriced.allowed ?? 0);
+  const others = Number(unpriced.calls) - allowed;
   const models = unpriced.models?.length ? ` (${unpriced.models.join(", ")})` : "";
-  return (
-    <Notice>
-      These amounts lack the cost of {count(Number(unpriced.calls), "call")} that had no price{models}.
-    </Notice>
-  );
+  const groups = [
+    others > 0 && `${count(others, "call")} that had no price${models}`,
+    allowed > 0 && `${count(allowed, "call")} that a policy allows without a price`,
+  ];
+  return <Notice>These amounts lack the cost of {groups.filter(Boolean).join(", and of ")}.</Notice>;
 }
 
 type Props = { span: Span; entity?: string; model?: string; enabled: boolean };
