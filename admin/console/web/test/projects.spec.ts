@@ -174,7 +174,7 @@ test("a project's admin is offered for a guest only what they may do", async ({ 
   await dialog.getByRole("button", { name: "Suspend" }).click();
   const reinstate = page.getByRole("button", { name: "Reinstate" });
   await expect(reinstate).toBeVisible();
-  const stored = await ask(`/v1/accounts/${account}/members/${id}`);
+  const stored: unknown = await ask(`/v1/accounts/${account}/members/${id}`);
   expect(stored).toMatchObject({ status: "active", suspended_in: ["search"] });
   await reinstate.click();
   await expect(reinstate).toHaveCount(0);
