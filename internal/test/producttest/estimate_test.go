@@ -60,7 +60,10 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 					in.do("POST "+account+"/adjustments", object{"id": fmt.Sprint(id, cost), "event_id": id, "kind": "adjust", "usage": object{"usd": 1000 * cost}})
 					expect("an adjustment", min(want, cost))
 				}
-				expect("an adjustment and a repricing", reprice())
+				want = reprice()
+				expect("an adjustment and a repricing of its model", 1)
+				in.do("POST "+account+"/adjustments", object{"id": id + "-again", "event_id": id, "kind": "reprice"})
+				expect("an adjustment and a repricing of the call", want)
 			}
 			in.do("POST "+account+"/refunds", object{"event_id": id})
 			reprice()

@@ -23,7 +23,7 @@ func (o *orchard) judgeFigures(all []client.EntityRow) {
 	for i := range all {
 		r := &all[i]
 		if i == 0 || all[i-1].ID != r.ID {
-			report = decoded[client.ListUsageSum](o.do("GET "+orchardPath+"/usage?period=current&bucket=month&entity="+r.ID, nil))
+			report = o.usageInPeriod(r.ID)
 			plan = decoded[client.EntityPlan](o.do("GET "+orchardPath+"/entities/"+r.ID+"/plan", nil))
 		}
 		if !r.PeriodStart.Equal(report.Period.Start) {
@@ -43,6 +43,20 @@ func (o *orchard) judgeFigures(all []client.EntityRow) {
 			}
 		}
 	}
+}
+
+// usageInPeriod returns an entity's usage report for its billing period, or else for the account's month.
+func (o *orchard) usageInPeriod(entity string) client.ListUsageSum {
+	target := orchardPath + "/usage?bucket=month&entity=" + entity
+	if reply := o.send(httpCall{method: "GET", target: target + "&period=current"}); reply.ok() {
+		return decoded[client.ListUsageSum](reply)
+	}
+	zone := must(time.LoadLocation(decoded[struct{ Timezone string }](o.do("GET "+orchardPath, nil)).Timezone))
+	year, month, _ := time.Now().In(zone).Date()
+	start := time.Date(year, month, 1, 0, 0, 0, 0, zone)
+	report := decoded[client.ListUsageSum](o.do("GET "+target+"&from="+start.UTC().Format(time.RFC3339), nil))
+	report.Period = &client.UsagePeriod{Start: start, End: start.AddDate(0, 1, 0)}
+	return report
 }
 
 func (o *orchard) judgePlansRow(r *client.EntityRow, plan *client.EntityPlan) {
