@@ -280,7 +280,7 @@ func TestARequiredFieldSaysWhatItWants(t *testing.T) {
 	p := admintest.NewPlane(t)
 	for _, c := range []struct{ path, field, message string }{
 		{"/v1/cluster/nodes/n2/forfeit", "charge", `The field "charge" is required (true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent).`},
-		{"/v1/tokens", "role", `The field "role" is required, and must be one of root, admin, auditor, service, backup.`},
+		{"/v1/tokens", "role", `The field "role" is required, and must be one of root, admin, auditor, service, backend, backup.`},
 		{"/v1/accounts/acme/entities/team-a/move", "parent", `The field "parent" is required (the new parent).`},
 		{"/v1/tokens", "name", `The field "name" is required.`},
 	} {

@@ -34,7 +34,7 @@ func (c PutToken) Needs() schema.Version {
 	if c.Token.IsNarrowed() {
 		return schema.Version14
 	}
-	return schema.Version1
+	return 0
 }
 
 // isByBackend reports whether the entry's author is a backend token.

@@ -44,7 +44,7 @@ func (c SyncEntities) Needs() schema.Version {
 	if c.Plan != nil {
 		return schema.Version14
 	}
-	return schema.Version1
+	return 0
 }
 
 func (t *txn) applySyncEntities(c SyncEntities) *schema.Error {
