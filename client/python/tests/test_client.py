@@ -749,7 +749,6 @@ BAD_EVENTS = {
     "not_found": {"account": "other"},
     "invalid_request": {"at": object()},
     "too_large": {"metadata": {"note": "x" * (2 << 20)}},
-    "invalid_id": {"id": ""},
     "invalid_time": {"at": "10000-01-01T00:00:00Z"},
 }
 
@@ -783,10 +782,20 @@ def test_ingest_splits_its_events_and_bad_ones_fail_alone(seed):
     assert (response["accepted"], response["durability"]) == (len(recorded), "node")
 
 
-def test_ingest_takes_no_events_and_things_that_are_none():
+def test_ingest_takes_no_events():
     cluster = Cluster()
     assert cluster.client().ingest([])["rejected"] == []
-    assert [why["index"] for why in cluster.client().ingest([None, "e"])["rejected"]] == [0, 1]
+    assert cluster.seen == []
+
+
+@pytest.mark.parametrize("bad", [CALL, {**CALL, "id": ""}, {**CALL, "id": None}, {**CALL, "id": 7}, None, "e"])
+def test_ingest_raises_for_an_event_without_an_id_and_sends_none(bad):
+    cluster = Cluster()
+    events = [*({**CALL, "id": str(i)} for i in range(1500)), bad]
+    with pytest.raises(ValueError, match=r"^events\[1500\] needs an id"):
+        cluster.client().ingest(events)
+    with pytest.raises(ValueError, match=r"^events\[1500\] needs an id"):
+        asyncio.run(cluster.async_client().ingest(events))
     assert cluster.seen == []
 
 

@@ -12,8 +12,9 @@ import httpx
 
 from ._backlog import encode
 from ._connections import AsyncConnections, Connections
+from ._environment import nodes_of
 from ._nodes import Nodes, Request, Steps, TimeLimit
-from ._token import Token, TokenSource
+from ._token import TokenSource
 from .errors import UnavailableError
 
 
@@ -64,10 +65,10 @@ def _cut_off(error: httpx.RequestError) -> UnavailableError:
 
 
 class _Base:
-    def __init__(self, endpoints: str | Sequence[str], token: Token, timeout: float) -> None:
+    def __init__(self, nodes: Nodes, timeout: float) -> None:
         if not (isinstance(timeout, int | float) and timeout > 0):
             raise ValueError("timeout must be a number above 0")
-        self._nodes, self._timeout = Nodes(endpoints, token, control_plane=True), timeout
+        self._nodes, self._timeout = nodes, timeout
 
     def _json_steps(self, operation: Operation) -> Steps[Any]:
         return self._nodes.send(operation.request(), httpx.Response.json, TimeLimit(self._timeout))
@@ -80,14 +81,14 @@ class _Base:
 class ControlPlane(_Base):
     def __init__(
         self,
-        endpoints: str | Sequence[str],
+        endpoints: str | Sequence[str] | None = None,
         token: str | None = None,
         *,
         token_source: TokenSource | None = None,
         timeout: float = 60,
         http: httpx.Client | None = None,
     ) -> None:
-        super().__init__(endpoints, Token(token, token_source), timeout)
+        super().__init__(nodes_of(endpoints, token, token_source, control_plane=True), timeout)
         self._connections = Connections(http)
 
     def close(self) -> None:
@@ -127,14 +128,14 @@ class ControlPlane(_Base):
 class AsyncControlPlane(_Base):
     def __init__(
         self,
-        endpoints: str | Sequence[str],
+        endpoints: str | Sequence[str] | None = None,
         token: str | None = None,
         *,
         token_source: TokenSource | None = None,
         timeout: float = 60,
         http: httpx.AsyncClient | None = None,
     ) -> None:
-        super().__init__(endpoints, Token(token, token_source), timeout)
+        super().__init__(nodes_of(endpoints, token, token_source, control_plane=True), timeout)
         self._connections = AsyncConnections(http)
 
     async def close(self) -> None:

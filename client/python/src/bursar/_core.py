@@ -20,9 +20,10 @@ from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict
 from . import _ingest
 from ._backlog import Backlog, Entry, Estimate, encode, new_event_id, now
 from ._decision import cause_of, degraded_decision, new_decision
-from ._nodes import Home, Nodes, Request, Sharing, Steps, TimeLimit, backoff, reader
+from ._environment import nodes_of
+from ._nodes import Home, Request, Sharing, Steps, TimeLimit, backoff, reader
 from ._offers import Offers
-from ._token import ASK_EVERY_SECONDS, Token, TokenSource, require_function
+from ._token import ASK_EVERY_SECONDS, TokenSource, require_function
 from .errors import ESTIMATE_CHARGED, DeniedError, ProblemError, UnavailableError, UnsentError
 from .wire import CheckRequest, Decision, Event, IngestResponse, Rejection
 
@@ -139,7 +140,9 @@ class Owner(Protocol):
 class Core:
     """Invariant: while a core has an open reservation, an offer or something queued, it is in _unfinished."""
 
-    def __init__(self, endpoints: str | Sequence[str], token: str | None, options: Options, owner: Owner) -> None:
+    def __init__(
+        self, endpoints: str | Sequence[str] | None, token: str | None, options: Options, owner: Owner
+    ) -> None:
         for name, value in options.items():
             if name not in Options.__annotations__:
                 raise TypeError(f"{name} is not an option; the options are {', '.join(Options.__annotations__)}")
@@ -149,7 +152,7 @@ class Core:
                 require_function(name, value)
             if name in NUMBER_OPTIONS and not (isinstance(value, int | float) and value > 0):
                 raise ValueError(f"{name} must be a number above 0")
-        self.nodes = Nodes(endpoints, Token(token, options.get("token_source")))
+        self.nodes = nodes_of(endpoints, token, options.get("token_source"))
         self.backlog = Backlog(options.get("max_events", 10_000), options.get("max_bytes", 16 << 20))
         self.timeout = options.get("timeout", 3.0)
         self.ingest_timeout = options.get("ingest_timeout", 10.0)
@@ -342,8 +345,7 @@ class Core:
     def ingest(self, events: Sequence[Event]) -> Steps[IngestResponse]:
         response = yield from _ingest.ingest(self.nodes, self.offers, events, self.ingest_timeout)
         for why in response["rejected"]:
-            event = events[why["index"]]
-            log_rejection(event if isinstance(event, Mapping) else {"usage": {}}, why)
+            log_rejection(events[why["index"]], why)
         return response
 
     def record(self, event: Event) -> str:

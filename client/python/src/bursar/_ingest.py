@@ -41,10 +41,10 @@ def ingest(nodes: Nodes, offers: Offers, events: Sequence[Event], timeout: float
 
 
 def encode_event(event: object, index: int) -> bytes | Rejection:
+    """A missing id raises ValueError, because it is a mistake of the program and not of its data."""
     event_id = event.get("id") if isinstance(event, Mapping) else None
     if not (event_id and isinstance(event_id, str)):
-        detail = "each event needs an id, so that a retry counts once; use new_event_id()"
-        return {"index": index, "id": "", "code": "invalid_id", "detail": detail}
+        raise ValueError(f"events[{index}] needs an id, so that a retry counts once; use bursar.new_event_id()")
     try:
         body = encode(event)
     except (TypeError, ValueError, RecursionError) as error:

@@ -134,6 +134,10 @@ def backoff(low: float, high: float, n: int) -> float:
     return min(high, low * 2.0 ** min(n, 30)) * random.uniform(0.5, 1)
 
 
+def is_endpoint(url: str) -> bool:
+    return bool(re.fullmatch(r"https?://([\w.-]+|\[[\w:.%]+\])(:[0-9]{1,5})?(/[^\s?#]*)?", url))
+
+
 class Nodes:
     """The endpoints of a client. Safe for threads."""
 
@@ -142,7 +146,7 @@ class Nodes:
         if not urls:
             raise ValueError("endpoints: give at least one, such as http://127.0.0.1:7070")
         for i, url in enumerate(urls, 1):
-            if not re.fullmatch(r"https?://([\w.-]+|\[[\w:.%]+\])(:[0-9]{1,5})?(/[^\s?#]*)?", url):
+            if not is_endpoint(url):
                 raise ValueError(f"endpoints: number {i} must be like http://host:port, without a user or a query")
         self.token = token
         self._nodes = [_Node(url.rstrip("/"), control_plane) for url in urls]

@@ -26,7 +26,7 @@ def require_function(name: str, value: object) -> None:
         raise TypeError(f"{name} must be a function, and not an async one")
 
 
-def _is_token(value: object) -> bool:
+def is_token(value: object) -> bool:
     return isinstance(value, str) and bool(re.fullmatch(r"[!-~]+", value))
 
 
@@ -38,7 +38,7 @@ class Token:
             require_function("token_source", source)
             if fixed is not None:
                 raise ValueError("token and token_source: give only one of them")
-        elif not _is_token(fixed):
+        elif not is_token(fixed):
             raise ValueError("token: give a token (bt_…), without spaces or line breaks, or a token_source")
         self.renewable = source is not None
         self._source = source
@@ -100,7 +100,7 @@ class Token:
         except Exception as error:
             raise BursarError(f"token_source has failed: {type(error).__name__}: {error}") from error
         token = value.strip() if isinstance(value, str) else value  # a file ends with a line break
-        if not _is_token(token):
+        if not is_token(token):
             raise BursarError("token_source has returned no token (bt_…)")
         return token
 

@@ -10,6 +10,8 @@ class Admin(Operations):
     with all its tries. Reads, puts and deletes are retried. Other writes are retried only if no node can have acted on
     them; otherwise they raise UnavailableError with outcome_unknown.
 
+    Without endpoints it reads BURSAR_ADMIN, and then also BURSAR_TOKEN unless it is given a token.
+
     A put replaces its object, but for the fields that stay if omitted; None clears those. With create_only it raises
     AlreadyExistsError if the object exists, and is retried like other writes.
     """

@@ -23,7 +23,7 @@ class AsyncClient:
 
     def __init__(
         self,
-        endpoints: str | Sequence[str],
+        endpoints: str | Sequence[str] | None = None,
         token: str | None = None,
         *,
         http: httpx.AsyncClient | None = None,
@@ -50,6 +50,7 @@ class AsyncClient:
         """Records events and waits for the acknowledgement. After an error, send the same events again.
 
         Their number has no limit. A bad event is in the response's rejected, and the others are recorded.
+        An event without an id raises ValueError, and then none is sent.
         """
         return await self._run(self._core.ingest(events))
 

@@ -34,11 +34,14 @@ class Client:
 
     endpoints are the base URLs of several nodes or of one load balancer. http replaces the default HTTP client,
     for a private CA or a proxy; closing it is up to you.
+
+    Without endpoints it reads BURSAR_ENDPOINT, and then also BURSAR_TOKEN unless it is given a token.
+    With a token of one account, checks and events may leave out account.
     """
 
     def __init__(
         self,
-        endpoints: str | Sequence[str],
+        endpoints: str | Sequence[str] | None = None,
         token: str | None = None,
         *,
         http: httpx.Client | None = None,
@@ -70,6 +73,7 @@ class Client:
         """Records events and waits for the acknowledgement. After an error, send the same events again.
 
         Their number has no limit. A bad event is in the response's rejected, and the others are recorded.
+        An event without an id raises ValueError, and then none is sent.
         """
         return self._run(self._core.ingest(events))
 

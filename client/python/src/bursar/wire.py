@@ -31,7 +31,7 @@ class Part(Pricing, total=False):
 
 
 class Caller(TypedDict, total=False):
-    """Whose call it is: an account with entities, or an API key."""
+    """Whose call it is: an account with entities, or an API key. A token of one account implies the account."""
 
     account: str
     entities: list[str]
