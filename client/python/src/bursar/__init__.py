@@ -17,9 +17,11 @@ Make one Client or AsyncClient for the process, and close it before the process 
     _usage.py, _fixed_price.py   what is sent of a provider's usage; the caller's own metrics beside it
     _nodes.py                    the choice of a node, and retries
     _token.py                    the token, and its renewal
+    _environment.py              the variables that stand in for endpoints and a token
     _backlog.py                  the recorder's queue
     wire.py, errors.py           the data plane's JSON; exceptions
     litellm.py, _litellm_call.py the callback for a LiteLLM proxy; whose a request is, and what it may cost
+    testing.py                   a real node for a test
     control.py                   the control plane's JSON, generated from its OpenAPI document
     _operations.py, problems.py  its methods, and an exception for each error code, generated likewise
 """
