@@ -1,16 +1,17 @@
 import { Core } from "./core.js";
+import { accessOf } from "./environment.js";
 import { ingest } from "./ingest.js";
 import { stringifyJSON } from "./json.js";
 import { Nodes } from "./nodes.js";
 import { describeRejection, newEventID } from "./recorder.js";
 import { inBlock, reserve, type Reservation, type ReserveOptions } from "./reservation.js";
-import { Token, type TokenSource } from "./token.js";
+import type { TokenSource } from "./token.js";
 import type { CheckRequest, Decision, DecisionReport, IngestResponse, Rejection, UsageEvent } from "./wire.js";
 
 export interface Options {
-  /** Base URLs of the data plane: several nodes, or one load balancer. */
-  endpoints: string | readonly string[];
-  /** A service token. */
+  /** Base URLs of the data plane: several nodes, or one load balancer. Default: BURSAR_ENDPOINT. */
+  endpoints?: string | readonly string[];
+  /** A service or backend token. Default, only without `endpoints`: BURSAR_TOKEN. */
   token?: string;
   /** In place of `token`, for one that changes. It is asked at the first request, and again after a 401. */
   tokenSource?: TokenSource;
@@ -44,7 +45,7 @@ export class Client {
   readonly #core: Core;
   readonly #ingestTimeoutMs: number;
 
-  constructor(options: Options) {
+  constructor(options: Options = {}) {
     const { timeoutMs = 3000, ingestTimeoutMs = 10_000, maxEvents = 10_000, maxBytes = 16 * 2 ** 20 } = options;
     for (const [name, value] of Object.entries({ timeoutMs, ingestTimeoutMs, maxEvents, maxBytes })) {
       if (!(value > 0 && value < 2 ** 31)) throw new RangeError(`${name} must be a number above 0 and below 2^31`);
@@ -54,7 +55,8 @@ export class Client {
       log = (message: string) => console.warn(`bursar: ${message}`),
       onRejected = (event: UsageEvent, why: Rejection) => log(describeRejection(event, why)),
     } = options;
-    const nodes = new Nodes(options.endpoints, new Token(options.token, options.tokenSource), options.fetch, "data");
+    const { endpoints, token } = accessOf(options, "BURSAR_ENDPOINT");
+    const nodes = new Nodes(endpoints, token, options.fetch, "data");
     const failOpen = options.failOpen === true;
     this.#core = new Core(nodes, { timeoutMs, ingestTimeoutMs, maxEvents, maxBytes, failOpen, onRejected, onDecision, log });
     this.#ingestTimeoutMs = ingestTimeoutMs;
@@ -90,7 +92,7 @@ export class Client {
 
   /**
    * Records any number of events and waits for the acknowledgement. A bad event fails alone, in `rejected`. After an
-   * error, send the same events again.
+   * error, send the same events again. If an event has no id, it throws TypeError and sends nothing.
    */
   async ingest(events: readonly (UsageEvent & { id: string })[]): Promise<IngestResponse> {
     const given = [...events];

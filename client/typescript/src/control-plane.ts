@@ -1,11 +1,13 @@
+import { accessOf } from "./environment.js";
 import { UnavailableError } from "./errors.js";
 import { parseJSON, stringifyJSON } from "./json.js";
 import { Nodes, type Request } from "./nodes.js";
-import { Token, type TokenSource } from "./token.js";
+import type { TokenSource } from "./token.js";
 
 export interface AdminOptions {
-  /** Base URLs of the control plane, such as http://127.0.0.1:7080. */
-  endpoints: string | readonly string[];
+  /** Base URLs of the control plane, such as http://127.0.0.1:7080. Default: BURSAR_ADMIN. */
+  endpoints?: string | readonly string[];
+  /** Default, only without `endpoints`: BURSAR_TOKEN. */
   token?: string;
   /** In place of `token`, for one that changes. It is asked at the first request, and again after a 401. */
   tokenSource?: TokenSource;
@@ -51,9 +53,11 @@ export class ControlPlane {
   readonly #nodes: Nodes;
   readonly #timeoutMs: number;
 
-  constructor({ endpoints, token, tokenSource, timeoutMs = 60_000, fetch }: AdminOptions) {
+  constructor(options: AdminOptions = {}) {
+    const { timeoutMs = 60_000, fetch } = options;
     if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError("timeoutMs must be a number above 0 and below 2^31");
-    this.#nodes = new Nodes(endpoints, new Token(token, tokenSource), fetch, "control");
+    const { endpoints, token } = accessOf(options, "BURSAR_ADMIN");
+    this.#nodes = new Nodes(endpoints, token, fetch, "control");
     this.#timeoutMs = timeoutMs;
   }
 

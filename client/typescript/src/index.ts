@@ -1,6 +1,7 @@
 // Check AI calls against Bursar's budgets, and record what they cost.
 //
 //   client.ts            Client and its options
+//   environment.ts       the endpoints and the token that a client is not given
 //   core.ts, exit.ts     checks, and what closing or exiting has to finish
 //   reservation.ts       a reservation, from its check to its event
 //   renewal.ts           its renewal while its block runs
@@ -19,6 +20,7 @@
 //   control.ts           the control plane's JSON, generated from its OpenAPI document
 //   operations.ts        its methods, generated likewise, as is problems.ts: an error class for each code
 //   admin.ts             Admin, which has those methods; control-plane.ts sends their requests
+//   testing.ts           a real node for a test; an entry point of its own
 
 export { Admin } from "./admin.js";
 export { Client, type Options, type Stats } from "./client.js";

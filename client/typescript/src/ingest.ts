@@ -60,16 +60,12 @@ export function nextBatch<T extends Encoded>(events: readonly T[], start: number
   return events.slice(start, start + maxEvents).filter((event) => (size += event.bytes) <= maxBatchBytes);
 }
 
-/** Sends any number of events in batches, one after another. An event that cannot be sent is rejected alone. */
+/** Sends any number of events in batches, one after another. An event that cannot be encoded is rejected alone. */
 export async function ingest(nodes: Nodes, events: readonly UsageEvent[], sending: Sending): Promise<IngestResponse> {
   const total = emptyResponse();
   const good: (Encoded & { index: number })[] = [];
   for (const [index, event] of events.entries()) {
-    if (!event?.id) {
-      const detail = "each event needs an id, so that a retry counts once: use newEventID()";
-      total.rejected.push({ index, id: "", code: "invalid_id", detail });
-      continue;
-    }
+    if (!event?.id) throw new TypeError(`events[${index}] needs an id, so that a retry counts once: use newEventID()`);
     try {
       const { text, bytes } = measure(stringifyJSON(event));
       good.push({ text, bytes, index });

@@ -98,6 +98,9 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
+/** Reports whether a URL can be a node's: it is HTTP or HTTPS, and has no user, query or fragment. */
+export const isEndpoint = (url: string): boolean => /^https?:\/\/[^/@?#]+(\/[^?#]*)?$/.test(url) && URL.canParse(url);
+
 export const isRefusedToken = (error: unknown) => error instanceof ProblemError && error.status === 401;
 
 /** Reports whether something in front of Bursar, such as a firewall, has refused a request. */
@@ -116,7 +119,7 @@ export class Nodes {
     if (urls.length === 0) throw new TypeError("endpoints: give at least one, such as http://127.0.0.1:7070");
     if (custom && typeof custom !== "function") throw new WrongFetchError();
     this.#nodes = urls.map((url, i) => {
-      if (!/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/.test(url) || !URL.canParse(url)) {
+      if (!isEndpoint(url)) {
         throw new TypeError(`endpoints: number ${i + 1} must be like http://host:port, without a user or a query`);
       }
       const base = url.replace(/\/+$/, "");

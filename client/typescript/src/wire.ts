@@ -37,7 +37,7 @@ export interface Part extends Pricing {
   usage?: Usage;
 }
 
-/** Whose call it is: an account with entities, or an API key. */
+/** Whose call it is: an account with entities, or an API key. With a token of one account, `account` may be left out. */
 export interface Caller {
   account?: string;
   entities?: string[];

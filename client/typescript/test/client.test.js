@@ -378,7 +378,7 @@ test("each bad event of a large ingest fails alone, under its own index", async 
   const circular = {};
   circular.itself = circular;
   const flaws = [
-    [{ id: undefined }, "invalid_id"],
+    [{ at: "yesterday" }, "invalid_time"],
     [{ account: "other" }, "not_found"],
     [{ account: 1n, typo: 1 }, "invalid_request"],
     [{ metadata: circular }, "invalid_request"],
@@ -408,6 +408,15 @@ test("each bad event of a large ingest fails alone, under its own index", async 
     assert.equal(response.accepted + response.rejected.length, size);
     assert.equal(response.durability, size > 0 ? "node" : "quorum");
   }
+});
+
+test("an event without an id is a mistake of the program, and nothing is sent", async () => {
+  const { client, seen } = setUp();
+  const good = Array.from({ length: 1500 }, (_, i) => ({ ...call, id: `e${i}` }));
+  for (const bad of [call, { ...call, id: "" }, { ...call, id: null }, undefined]) {
+    await assert.rejects(client.ingest([...good, bad]), /^TypeError: events\[1500\] needs an id/);
+  }
+  assert.deepEqual(seen, []);
 });
 
 test("what is no event's fault fails the whole ingest", async () => {
