@@ -119,14 +119,30 @@ async def home(request: Request) -> Response:
     return templates.TemplateResponse(request, "signup.html")
 
 
-@app.post("/signup")
-async def sign_up(services: Shared, company: Annotated[str, Form(pattern=r"^\P{Cc}{1,50}$")]) -> Response:
-    """Creates a customer with its plan and its first user, all or nothing. With the same ids, it is safe to repeat."""
+def new_owner() -> User:
     customer = f"cus-{secrets.token_hex(8)}"
-    user = User(customer, f"{customer}-owner")  # ids are unique in the account
-    await services.admin.sync_entities(
-        ACCOUNT, customer, {"name": company, "plan": PLAN, "entities": [{"id": user.id, "type": "user"}]}
-    )
+    return User(customer, f"{customer}-owner")  # ids are unique in the account
+
+
+@app.post("/signup")
+async def sign_up(
+    services: Shared, company: Annotated[str, Form(max_length=50)], session: Annotated[str, Cookie()] = ""
+) -> Response:
+    """Creates a customer with its plan and its first user, all or nothing.
+
+    A user who is signed in repeats the call with the same ids, which grants no new credits.
+    """
+    user = services.store.sessions.get(session) or new_owner()
+    try:
+        await services.admin.sync_entities(
+            ACCOUNT, user.customer, {"name": company, "plan": PLAN, "entities": [{"id": user.id, "type": "user"}]}
+        )
+    except bursar.ProblemError as error:
+        for invalid in error.problem.get("errors", []):
+            if invalid["field"] == "name":
+                raise HTTPException(422, invalid["message"]) from None
+        raise
+    services.store.sessions.pop(session, None)
     session = secrets.token_urlsafe()
     services.store.sessions[session] = user
     response = RedirectResponse("/usage", 303)

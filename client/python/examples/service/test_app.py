@@ -130,6 +130,14 @@ def test_a_customer_is_charged_what_the_provider_reports_and_sees_only_its_own_t
     assert globex.rows() == [["Globex", "0.00", "2.00", "2.00"], [f"{globex.id}-owner", "0.00", "No limit", "2.00"]]
 
 
+def test_a_repeated_sign_up_keeps_the_customer_and_grants_no_credits(service: Service) -> None:
+    customer = Customer(service)
+    customer.ask()
+    rows = customer.rows()
+    assert customer.browser.post("/signup", data={"company": "Initech"}).status_code == 303
+    assert customer.rows() == rows
+
+
 def test_a_call_that_might_not_fit_never_reaches_the_provider(service: Service, provider: Provider) -> None:
     customer = Customer(service)
     responses = [customer.ask() for _ in range(4)]  # each reserves 1 of the 2 credits, and uses 0.40
@@ -172,7 +180,7 @@ def test_bad_requests_reach_no_provider(service: Service, provider: Provider) ->
     stranger = service.browser()
     assert stranger.post("/ask", data={"prompt": "Hi"}).status_code == 401
     assert stranger.get("/usage", headers={"Cookie": "session=other"}).status_code == 401
-    for name in ("", "x" * 51, "a\nb"):
+    for name in ("", "x" * 51, "a\nb", "a\x00b", "a\u202eb", "a\u2066b"):
         assert stranger.post("/signup", data={"company": name}).status_code == 422
     assert Customer(service).ask("").status_code == 422
     assert provider.prompts == []
