@@ -28,6 +28,7 @@ log = logging.getLogger(__name__)
 ACCOUNT = "quill"  # your own; your customers are entities in it
 PLAN = "trial"
 CREDIT = 100  # one credit in the API's amounts, since the metric has two decimals
+MODEL_TIMEOUT_SECONDS = 60
 DEMO_MODEL_URL = "http://127.0.0.1:7061/v1"  # the mock provider of `bursar dev`
 
 # What a customer reads of an alert about its credits. Other alerts may tell of your costs.
@@ -72,7 +73,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, Services]]:
     provider = openai.AsyncOpenAI(
         base_url=os.environ.get("MODEL_URL", DEMO_MODEL_URL),
         api_key=os.environ.get("MODEL_API_KEY", "demo"),
-        timeout=60,
+        timeout=MODEL_TIMEOUT_SECONDS,
         max_retries=0,  # the provider could bill a retry twice
     )
     async with bursar.AsyncClient() as budgets, bursar.AsyncAdmin() as admin, provider:

@@ -9,6 +9,7 @@ import logging
 from collections.abc import AsyncIterator
 from contextlib import suppress
 
+import httpx2
 import openai
 
 import bursar
@@ -16,6 +17,7 @@ import bursar
 log = logging.getLogger(__name__)
 
 MAX_OUTPUT_TOKENS = 1000
+RESERVATION_SECONDS = 60  # it is renewed while the call runs, and charged in full if this process dies
 FRAMING_TOKENS = 20  # for what the provider adds around a message
 
 
@@ -53,15 +55,23 @@ class GovernedModel:
     async def _call(self, prompt: str, pieces: asyncio.Queue[str]) -> None:
         max_input_tokens = len(prompt.encode()) + FRAMING_TOKENS  # a token has at least one byte
         most = {"requests": 1, "input_tokens": max_input_tokens, "output_tokens": MAX_OUTPUT_TOKENS}
-        async with self._budgets.reserve(entities=self._entities, model=self._model, usage=most) as reservation:
-            # An error here ends the block without a report, which charges nothing.
-            chunks = await self._provider.chat.completions.create(
-                model=self._model,
-                messages=[{"role": "user", "content": prompt}],
-                max_completion_tokens=MAX_OUTPUT_TOKENS,
-                stream=True,
-                stream_options={"include_usage": True},
-            )
+        async with self._budgets.reserve(
+            entities=self._entities, model=self._model, usage=most, ttl=RESERVATION_SECONDS, charge_on_expiry=True
+        ) as reservation:
+            # An error that ends the block without a report charges nothing.
+            try:
+                chunks = await self._provider.chat.completions.create(
+                    model=self._model,
+                    messages=[{"role": "user", "content": prompt}],
+                    max_completion_tokens=MAX_OUTPUT_TOKENS,
+                    stream=True,
+                    stream_options={"include_usage": True},
+                )
+            except openai.APITimeoutError as error:
+                provider_has_the_request = isinstance(error.__cause__, httpx2.ReadTimeout)
+                if provider_has_the_request:
+                    reservation.report(None)
+                raise
             reservation.report(None)  # a stream that breaks before its usage is charged what was reserved
             pieces.put_nowait("")
             async with chunks:

@@ -7,7 +7,7 @@ from typing import Any
 
 
 class Provider(ThreadingHTTPServer):
-    """Streams "Hello world", for 8 tokens of input and 400 of output. The prompts "refuse" and "break" fail."""
+    """Streams "Hello world", for 8 tokens of input and 400 of output. "refuse", "hang" and "break" fail."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), ProviderHandler)
@@ -25,6 +25,9 @@ class ProviderHandler(BaseHTTPRequestHandler):
         self.server.prompts.append(prompt)
         if prompt == "refuse":
             self.send_error(500)
+            return
+        if prompt == "hang":
+            self.rfile.read()  # until the caller gives up
             return
         self.send_response(200)
         self.send_header("Content-Type", "text/event-stream")

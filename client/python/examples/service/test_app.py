@@ -4,12 +4,15 @@ import html
 import json
 import re
 import socket
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import httpx
 import pytest
@@ -167,6 +170,41 @@ def test_a_stream_that_breaks_is_cut_off_and_charged_what_was_reserved(service: 
     customer = Customer(service)
     with pytest.raises(httpx.RemoteProtocolError):
         customer.ask("break")
+    assert node.used(customer.id)["output_tokens"] == MAX_OUTPUT_TOKENS
+
+
+@pytest.fixture
+def short_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("app.MODEL_TIMEOUT_SECONDS", 1)
+
+
+@pytest.mark.usefixtures("short_timeout")
+def test_a_call_to_a_silent_provider_is_charged_what_was_reserved(service: Service, node: Node) -> None:
+    customer = Customer(service)
+    assert customer.ask("hang").status_code == 502
+    assert node.used(customer.id)["output_tokens"] == MAX_OUTPUT_TOKENS
+
+
+# This makes a call for the customer that its argument names, and dies once the provider has accepted the call.
+DYING_PROCESS = """
+import asyncio, os, sys, bursar, governed, openai
+governed.RESERVATION_SECONDS = 1
+provider = openai.AsyncOpenAI(base_url=os.environ["MODEL_URL"], api_key="test")
+async def main():
+    await governed.GovernedModel(bursar.AsyncClient(), provider, "test", sys.argv[1], "user").stream("Hi")
+    os._exit(0)
+asyncio.run(main())
+"""
+
+
+def test_a_call_whose_process_dies_is_charged_what_was_reserved(
+    service: Service, provider: Provider, node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    customer = Customer(service)
+    provider.may_finish.clear()
+    monkeypatch.setenv("PYTHONPATH", str(Path(bursar.__file__).parent.parent))
+    subprocess.run([sys.executable, "-c", DYING_PROCESS, customer.id], cwd=Path(__file__).parent, check=True)
+    wait_until(lambda: node.used(customer.id))
     assert node.used(customer.id)["output_tokens"] == MAX_OUTPUT_TOKENS
 
 
