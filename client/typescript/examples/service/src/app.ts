@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 
 import type { LanguageModelV4 } from "@ai-sdk/provider";
 import { BursarError, DeniedError, type Admin, type Client } from "@bursar-dev/client";
+import type { TreeRow } from "@bursar-dev/client/control";
 import { RetryError, streamText, wrapLanguageModel, type TextStreamPart, type ToolSet } from "ai";
 import { Hono, type Context } from "hono";
 import { bodyLimit } from "hono/body-limit";
@@ -14,15 +15,18 @@ import { Sessions } from "./sessions.ts";
 import { Alerts } from "./webhook.ts";
 
 const maxBodyBytes = 64 * 1024;
-const maxNameLength = 100;
-const maxPromptLength = 10_000;
+const maxNameBytes = 256;
+const maxPromptBytes = 10_000;
 const maxOutputTokens = 500;
 const modelTimeoutMs = 120_000;
+const embedTokenTTLMs = 60_000;
 
 export interface Config {
   /** Both clients have the same backend token, and all requests share them. */
   bursar: Client;
   admin: Admin;
+  /** Returns a client of the same cluster that has another token. */
+  adminWith: (token: string) => Admin;
   /** The vendor's own account, and the plan that a new customer gets. */
   account: string;
   plan: string;
@@ -31,18 +35,26 @@ export interface Config {
   webhookSecret?: string;
 }
 
-export function createApp({ bursar, admin, account, plan, model, webhookSecret }: Config): Hono {
+export function createApp({ bursar, admin, adminWith, account, plan, model, webhookSecret }: Config): Hono {
   const sessions = new Sessions();
   const alerts = webhookSecret ? new Alerts(webhookSecret) : undefined;
   const app = new Hono();
   app.use(bodyLimit({ maxSize: maxBodyBytes }));
 
+  /** Reads a customer's tree with an embed token. With the backend token, `spendable` could show the vendor's own budgets. */
+  async function readTree(customer: string): Promise<TreeRow[]> {
+    const capabilities = ["credits"];
+    const permissions = ["entity:read", "assignment:read", "usage:read"];
+    const { token } = await admin.createEmbed(account, { entity: customer, capabilities, permissions, ttl_ms: embedTokenTTLMs });
+    return Array.fromAsync(adminWith(token).iterTree(account, { rows: "entities", subtree: customer, capabilities }));
+  }
+
   app.get("/", (c) => c.html(signUpPage()));
 
   // One call creates the customer, its plan and its user, or nothing. A repeat leaves the plan and its balance alone.
   app.post("/signup", async (c) => {
-    const company = await field(c, "company", maxNameLength);
-    const name = await field(c, "name", maxNameLength);
+    const company = await nameField(c, "company");
+    const name = await nameField(c, "name");
     const member = sessions.find(c) ?? { customer: `customer-${randomUUID()}`, user: `user-${randomUUID()}` };
     await admin.syncEntities(account, member.customer, { plan, name: company, entities: [{ id: member.user, type: "user", name }] });
     sessions.start(c, member);
@@ -53,7 +65,7 @@ export function createApp({ bursar, admin, account, plan, model, webhookSecret }
     const { customer, user } = sessions.require(c);
     const result = streamText({
       model: wrapLanguageModel({ model, middleware: budgetMiddleware(bursar, { entities: [customer, user] }) }),
-      prompt: await field(c, "prompt", maxPromptLength),
+      prompt: await field(c, "prompt", maxPromptBytes),
       maxOutputTokens,
       // The request's own signal is not passed on: a call that is aborted reports no usage, and costs all that it has reserved.
       abortSignal: AbortSignal.timeout(modelTimeoutMs),
@@ -71,7 +83,7 @@ export function createApp({ bursar, admin, account, plan, model, webhookSecret }
 
   app.get("/usage", async (c) => {
     const { customer } = sessions.require(c);
-    const rows = await Array.fromAsync(admin.iterTree(account, { rows: "entities", subtree: customer, capabilities: ["credits"] }));
+    const rows = await readTree(customer);
     return c.html(usagePage(rows, alerts?.latest(customer)));
   });
 
@@ -94,11 +106,19 @@ export function createApp({ bursar, admin, account, plan, model, webhookSecret }
 }
 
 /** Returns a field of the request's form, or responds with 400. */
-async function field(c: Context, name: string, maxLength: number): Promise<string> {
-  const value = (await c.req.parseBody())[name];
+async function field(c: Context, name: string, maxBytes: number): Promise<string> {
+  const form = await c.req.parseBody().catch(() => undefined);
+  const value = form?.[name];
   const text = typeof value === "string" ? value.trim() : "";
-  if (text.length > 0 && text.length <= maxLength) return text;
-  throw new HTTPException(400, { message: `Give a ${name} of 1 to ${maxLength} characters.\n` });
+  if (text.length > 0 && Buffer.byteLength(text) <= maxBytes) return text;
+  throw new HTTPException(400, { message: `Give a ${name} of 1 to ${maxBytes} bytes.\n` });
+}
+
+/** Returns a field that Bursar accepts as an entity's name, or responds with 400. */
+async function nameField(c: Context, name: string): Promise<string> {
+  const text = await field(c, name, maxNameBytes);
+  if (/\p{Cc}/u.test(text)) throw new HTTPException(400, { message: `Give a ${name} without control characters.\n` });
+  return text;
 }
 
 /** Yields a response's text, and throws its errors. The AI SDK's textStream would leave the errors out. */

@@ -10,11 +10,12 @@ const { PORT = "8000", PLAN = "trial", OPENAI_MODEL, WEBHOOK_SECRET } = process.
 
 const bursar = new Client();
 const admin = new Admin();
+const adminWith = (token: string): Admin => new Admin({ token });
 const account = (await admin.getMe()).token?.account;
 if (!account) throw new Error("BURSAR_TOKEN must be a backend token, which belongs to one account.");
 
 const model = OPENAI_MODEL ? openai(OPENAI_MODEL) : stubModel;
-const app = createApp({ bursar, admin, account, plan: PLAN, model, webhookSecret: WEBHOOK_SECRET });
+const app = createApp({ bursar, admin, adminWith, account, plan: PLAN, model, webhookSecret: WEBHOOK_SECRET });
 const server = serve({ fetch: app.fetch, hostname: "127.0.0.1", port: Number(PORT) }, ({ port }) => {
   console.log(`Sign up at http://127.0.0.1:${port}/`);
 });

@@ -2,7 +2,7 @@
 import type { Alert } from "@bursar-dev/client/control";
 import { Webhook, WebhookVerificationError } from "standardwebhooks";
 
-/** Alerts keeps each customer's latest alert about its budgets. Your own service would store it, or mail the customer. */
+/** Alerts keeps each customer's latest alert about its credits. Your own service would store it, or mail the customer. */
 export class Alerts {
   readonly #webhook: Webhook;
   readonly #latest = new Map<string, Alert>();
@@ -20,8 +20,9 @@ export class Alerts {
       if (error instanceof WebhookVerificationError) return false;
       throw error;
     }
-    // Other alerts, such as spikes, may show the vendor's costs.
-    if (!alert.customer || !alert.event.startsWith("budget.")) return true;
+    // Other alerts, such as spikes and those of budgets in dollars, are about the vendor's costs.
+    const isAboutCredits = alert.event.startsWith("budget.") && alert.capability === "credits";
+    if (!alert.customer || !isAboutCredits) return true;
     const isNewer = alert.seq > (this.#latest.get(alert.customer)?.seq ?? 0);
     if (isNewer) this.#latest.set(alert.customer, alert);
     return true;

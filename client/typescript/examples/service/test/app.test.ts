@@ -32,6 +32,7 @@ const provider = new Provider();
 const app = createApp({
   bursar: node.client({ timeoutMs: 10_000 }),
   admin: new Admin({ endpoints: node.adminURL, token: node.token }),
+  adminWith: (token) => new Admin({ endpoints: node.adminURL, token }),
   account,
   plan: "trial",
   model: await provider.start(),
@@ -66,6 +67,19 @@ async function usagePage(cookie: string): Promise<string> {
 async function usage(cookie: string): Promise<string[][]> {
   const rows = (await usagePage(cookie)).matchAll(/<th scope="row">(.*?)<\/th><td>(.*?)<\/td><td>(.*?)<\/td>/g);
   return Array.from(rows, (row) => row.slice(1));
+}
+
+/** Returns the headers that a node would send with a webhook's body. */
+function signed(body: string, at = new Date()): Record<string, string> {
+  return {
+    "webhook-id": "1",
+    "webhook-timestamp": String(Math.floor(at.getTime() / 1000)),
+    "webhook-signature": new Webhook(webhookSecret).sign("1", at, body),
+  };
+}
+
+async function deliver(body: string, headers: Record<string, string>): Promise<number> {
+  return (await fetch(`${url}/webhook`, { method: "POST", body, headers })).status;
 }
 
 test("a customer is served until its credits are spent, and signing up again gives it no more", async () => {
@@ -107,6 +121,27 @@ test("the usage page has only the customer's own tree, with names as text", asyn
   assert.deepEqual(names, ["&lt;b&gt;R&amp;D&lt;/b&gt;", "&quot;Dan&quot;"]);
 });
 
+test("the usage page does not show the vendor's own budget", async (t) => {
+  const limitVendor = (limit: number | null) =>
+    node.admin.putAssignments(account, { assignments: [{ entity: account, capability: "credits", limit, cadence: "never" }] });
+  const ida = await signUp("Wonka", "Ida");
+  t.after(() => limitVendor(null));
+  await limitVendor(77);
+  const vendorsView = await Array.fromAsync(node.admin.iterTree(account, { rows: "entities", capabilities: ["credits"] }));
+  assert.equal(vendorsView.find(({ name }) => name === "Wonka")?.spendable, 77);
+  assert.deepEqual(await usage(ida), [["Wonka", "0.00", "1.00"], ["Ida", "0.00", "1.00"]]);
+});
+
+test("a name that Bursar would refuse, or a broken form, gets a 400", async () => {
+  for (const name of ["a\0b", "two\nlines", "\u0085x", "漢".repeat(86), "x".repeat(257)]) {
+    assert.equal((await post("/signup", { company: name, name: "Ada" })).status, 400, name);
+    assert.equal((await post("/signup", { company: "Initech", name })).status, 400, name);
+  }
+  await signUp("漢".repeat(85), "Zoë");
+  const headers = { "Content-Type": "multipart/form-data" };
+  assert.equal((await fetch(`${url}/signup`, { method: "POST", body: "no form", headers })).status, 400);
+});
+
 test("a request without a session or a field is refused", async () => {
   assert.match(await ask("session=unknown"), /^401 /);
   assert.equal((await fetch(`${url}/usage`)).status, 401);
@@ -123,14 +158,21 @@ test("a node's webhook reaches the page of its customer alone", async () => {
 
 test("a webhook that is unsigned, altered or old is refused", async () => {
   const body = JSON.stringify({ data: { seq: 1, event: "budget.exhausted", customer: "nobody" } });
-  const signed = (at: Date): Record<string, string> => ({
-    "webhook-id": "1",
-    "webhook-timestamp": String(Math.floor(at.getTime() / 1000)),
-    "webhook-signature": new Webhook(webhookSecret).sign("1", at, body),
-  });
-  const deliver = async (body: string, headers: Record<string, string>) => (await fetch(`${url}/webhook`, { method: "POST", body, headers })).status;
-  assert.equal(await deliver(body, signed(new Date())), 204);
+  assert.equal(await deliver(body, signed(body)), 204);
   assert.equal(await deliver(body, {}), 401);
-  assert.equal(await deliver(body.replace("nobody", "somebody"), signed(new Date())), 401);
-  assert.equal(await deliver(body, signed(new Date(Date.now() - 3_600_000))), 401);
+  assert.equal(await deliver(body.replace("nobody", "somebody"), signed(body)), 401);
+  assert.equal(await deliver(body, signed(body, new Date(Date.now() - 3_600_000))), 401);
+});
+
+test("an alert about the vendor's costs for a customer stays off that customer's page", async () => {
+  const joy = await signUp("Cyberdyne", "Joy");
+  const entities = await Array.fromAsync(node.admin.iterEntities(account));
+  const customer = entities.find(({ name }) => name === "Cyberdyne")?.id;
+  async function pageAfterAlert(capability: string): Promise<string> {
+    const body = JSON.stringify({ data: { seq: 1, event: "budget.exhausted", customer, entity: customer, capability } });
+    assert.equal(await deliver(body, signed(body)), 204);
+    return usagePage(joy);
+  }
+  assert.doesNotMatch(await pageAfterAlert("usd"), /Latest alert/);
+  assert.match(await pageAfterAlert("credits"), /Latest alert/);
 });
