@@ -32,6 +32,7 @@
 // Map of the files:
 //
 //	load.go          a load: account, loop, counting
+//	load_costless.go checks that budgets of dollars or credits allow without counting them
 //	workload.go      what calls do; skew.go: who makes them; ladder.go: the tree
 //	everyday.go      ordinary callers with small budgets, credits or rate limits
 //	checks_file.go   the user's own checks; settlement.go: settling reservations, and timing that

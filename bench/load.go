@@ -133,6 +133,9 @@ type loadRun struct {
 	errors atomic.Int64
 	sent   atomic.Int64 // events
 
+	// withoutRemaining counts, for each of Callers or Checks, the allowed checks whose decision lists no remaining amount.
+	withoutRemaining []atomic.Int64
+
 	nextSample atomic.Int64 // when a settlement is timed next, in nanoseconds from begin
 }
 
@@ -194,6 +197,11 @@ func (l *Load) run(ctx context.Context, callers []string) (*LoadReport, error) {
 			rep.Local = &local
 		}
 	}
+	err = r.countCostless(ctx, rep)
+	rep.Warnings = r.warnings(rep)
+	if err != nil {
+		rep.Warnings = append(rep.Warnings, err.Error())
+	}
 	return rep, nil
 }
 
@@ -252,6 +260,7 @@ func (l *Load) newRun(callers []string) (*loadRun, error) {
 		Load: l, id: ulid.Make().String(), stats: map[Kind]*kindStats{}, second: NewLatency(),
 		record: l.Data.NewRecorder(client.RecorderOptions{NodeAck: true}),
 	}
+	r.withoutRemaining = make([]atomic.Int64, len(l.Callers)+len(l.Checks))
 	var err error
 	if r.sender, err = newSender(l, callers); err != nil {
 		return nil, err
@@ -306,6 +315,9 @@ func (r *loadRun) call(ctx context.Context, worker, i int, intended time.Time, a
 	}
 	if !intended.Before(r.begin) {
 		r.count(kind, out, retried, took)
+		if out.lacksRemaining && r.usesOwnSetup() {
+			r.withoutRemaining[w.call.caller].Add(1)
+		}
 		r.second.Record(took)
 		r.sent.Add(int64(out.events))
 	}

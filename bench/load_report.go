@@ -29,7 +29,7 @@ type LoadReport struct {
 	Generator Generator    `json:"generator"`
 	SLO       []Verdict    `json:"slo,omitempty"`
 
-	Ungoverned int64       `json:"ungoverned"`           // checks that met no budget
+	Ungoverned int64       `json:"ungoverned"`           // checks that no budget has counted
 	Settlement *KindReport `json:"settlement,omitempty"` // those that were timed; their failures are among Errors
 	Warnings   []string    `json:"warnings,omitempty"`   // why the figures may not be those of real calls
 
@@ -104,10 +104,6 @@ func (r *loadRun) report(elapsed time.Duration, seconds []Second, g Generator) *
 		rep.Settlement = &settled
 	}
 	rep.PerSecond = float64(rep.Calls) / elapsed.Seconds()
-	rep.Warnings = r.warnings(rep)
-	if r.sender.sawUnpriced.Load() {
-		rep.Warnings = append(rep.Warnings, "a model of the checks has no price, so its calls cost no dollars or credits: check its name")
-	}
 	return rep
 }
 
@@ -117,18 +113,21 @@ func (s *kindStats) report(k Kind, elapsed time.Duration) KindReport {
 	return KindReport{Kind: k, PerSecond: perSecond, Decided: s.decided, Latency: q, Curve: s.latency.Curve()}
 }
 
-func (l *Load) warnings(r *LoadReport) (all []string) {
-	if r.Errors > 0 {
-		all = append(all, fmt.Sprintf("%d requests failed. A 429 says that the cluster was overloaded. Otherwise check the endpoints, the token and the account. For a 400, send one of the checks by hand to see why", r.Errors))
+func (r *loadRun) warnings(rep *LoadReport) (all []string) {
+	if rep.Errors > 0 {
+		all = append(all, fmt.Sprintf("%d requests failed. A 429 says that the cluster was overloaded. Otherwise check the endpoints, the token and the account. For a 400, send one of the checks by hand to see why", rep.Errors))
 	}
-	if r.Ungoverned > 0 {
-		all = append(all, fmt.Sprintf("%d of %d calls were ungoverned: no budget applies to their entities and usage. For dollars or credits, give a model and its tokens with --checks", r.Ungoverned, r.Calls))
+	if rep.Ungoverned > 0 {
+		all = append(all, fmt.Sprintf("%d of %d calls were ungoverned: no budget of their entities counts their usage. For dollars or credits, give a model and its tokens with --checks", rep.Ungoverned, rep.Calls))
 	}
-	if r.Refused > 0 {
-		all = append(all, fmt.Sprintf("%d of %d calls were refused, and the latencies include them", r.Refused, r.Calls))
+	if rep.Refused > 0 {
+		all = append(all, fmt.Sprintf("%d of %d calls were refused, and the latencies include them", rep.Refused, rep.Calls))
 	}
-	if l.isDryRun() {
+	if r.isDryRun() {
 		all = append(all, "without --spend, reservations, rate limits and concurrency limits are not measured")
+	}
+	if r.sender.sawUnpriced.Load() {
+		all = append(all, "a model of the checks has no price, so its calls cost no dollars or credits: check its name")
 	}
 	return all
 }

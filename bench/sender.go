@@ -42,6 +42,8 @@ type outcome struct {
 	code        string // of the decision; "accepted", "rejected"; "http_<status>" or "error": none
 	reservation string
 	events      int // acknowledged
+
+	lacksRemaining bool // the decision is ok, and lists no remaining amount
 }
 
 // The codes of calls that were not decided begin with httpStatus, or are noAnswer.
@@ -177,11 +179,14 @@ func (s *sender) send(c *call, kind Kind, turn int) outcome {
 	if bytes.Contains(resp.Body(), unpricedCode) {
 		s.sawUnpriced.Store(true)
 	}
-	return s.read(kind, resp.Body())
+	out := s.read(kind, resp.Body())
+	out.lacksRemaining = out.code == "ok" && bytes.Contains(resp.Body(), noRemaining)
+	return out
 }
 
 var (
 	okCode       = []byte(`"code":"ok"`)
+	noRemaining  = []byte(`"remaining":{}`)
 	unpricedCode = []byte(`"code":"model_unpriced"`)
 )
 
