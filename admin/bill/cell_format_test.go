@@ -25,3 +25,18 @@ func TestACellsFormatHasItsCurrency(t *testing.T) {
 		t.Errorf("with a rate: %s", got)
 	}
 }
+
+func TestAWorkbooksCellsAreShownWithoutMarkers(t *testing.T) {
+	for _, value := range []string{"50", "1.125"} {
+		euros := workbookOf(strings.Replace(sheetXML, `<c r="E3"><v>1.125`, `<c r="E3" s="1"><v>`+value, 1))
+		if got := understood(euros, options()); !strings.Contains(got, `The value "`+value+`" cannot be used`) {
+			t.Errorf("%s euros: %s", value, got)
+		}
+	}
+	sheet := &reader{epoch: 1}
+	for cell, want := range map[string]string{"50¤EUR": "50 EUR", "1.5e0¤THB": "1.5 THB", "1.5e0": "1.5", " a¤b ": "a¤b"} {
+		if got := sheet.shownText(cell); got != want {
+			t.Errorf("%q is shown as %q, want %q", cell, got, want)
+		}
+	}
+}

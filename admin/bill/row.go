@@ -11,7 +11,8 @@ import (
 
 // wrong returns the error for one field.
 func (r *reader) wrong(column int, format string, args ...any) error {
-	why := fmt.Sprintf("The value %s cannot be used. %s", shown(r.field(column)), fmt.Sprintf(format, args...))
+	value, _ := r.unmarked(r.field(column))
+	why := fmt.Sprintf("The value %s cannot be used. %s", shown(value), fmt.Sprintf(format, args...))
 	return &FormatError{Line: r.line, Column: shown(r.h.names[column]), Why: why}
 }
 

@@ -165,14 +165,26 @@ func (r TableRow) Cell(column int) string {
 	return r.Cells[column]
 }
 
-// shownText returns a cell as a spreadsheet shows it.
+// shownText returns a cell as a spreadsheet shows it. An amount keeps its currency, so that it is not taken for dollars.
 func (r *reader) shownText(cell string) string {
+	value, currency := r.unmarked(cell)
+	return strings.TrimSpace(value + " " + currency)
+}
+
+// unmarked returns a cell without the markers that a workbook's numbers get, and the currency of its format.
+func (r *reader) unmarked(cell string) (value, currency string) {
+	if r.epoch == 0 { // not a workbook
+		return cell, ""
+	}
+	if number, code, ok := strings.Cut(cell, cellCurrency); ok && isoCode.MatchString(code) {
+		cell, currency = number, code
+	}
 	number, isMarked := strings.CutSuffix(cell, cellExponent)
 	isFraction := strings.Trim(number, "-0123456789") == "."
-	if r.epoch != 0 && isMarked && isFraction {
-		return number
+	if isMarked && isFraction {
+		return number, currency
 	}
-	return strings.TrimSpace(cell)
+	return cell, currency
 }
 
 // hasKey refuses a row that is not the header.
