@@ -13,6 +13,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/signer"
+
+	"github.com/bursar-dev/bursar/internal/awshost"
 )
 
 const s3Scheme = "s3://"
@@ -49,7 +51,7 @@ type bucket struct {
 func openBucket(location string, o S3Options) (*bucket, error) {
 	b := &bucket{partBytes: partBytes}
 	b.name, b.prefix, _ = strings.Cut(strings.TrimRight(location, "/")+"/", "/")
-	endpoint, err := url.Parse(cmp.Or(strings.TrimRight(o.S3Endpoint, "/"), "https://s3."+o.S3Region+".amazonaws.com"))
+	endpoint, err := url.Parse(cmp.Or(strings.TrimRight(o.S3Endpoint, "/"), awshost.URL("s3", o.S3Region)))
 	switch {
 	case !bucketForm.MatchString(b.name) || !prefixForm.MatchString(b.prefix) || len(b.prefix) > 500:
 		return nil, errors.New("write a bucket as s3://bucket/prefix, with a prefix of at most 500 letters, digits and - _ . /")

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/bursar-dev/bursar/internal/awshost"
 )
 
 // credentialsWait bounds one request for a role's credentials.
@@ -28,7 +31,7 @@ func findCredentials(o S3Options) (*credentials.Credentials, error) {
 	case os.Getenv("AWS_ACCESS_KEY_ID") != "" && os.Getenv("AWS_SECRET_ACCESS_KEY") != "":
 		return credentials.NewStaticV4(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN")), nil
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		return role("AWS_WEB_IDENTITY_TOKEN_FILE", os.Getenv("AWS_ENDPOINT_URL_STS"), true), nil
+		return role("AWS_WEB_IDENTITY_TOKEN_FILE", cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), awshost.URL("sts", o.S3Region)), true), nil
 	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
 		return role("the container's role", "", false), nil
 	case o.S3InstanceRole && os.Getenv("AWS_EC2_METADATA_DISABLED") != "true":

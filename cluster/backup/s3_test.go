@@ -232,6 +232,8 @@ func TestLocationsBecomeURLsOrSayWhatIsWrong(t *testing.T) {
 	for _, c := range [][4]string{
 		{"s3://acme", "", "eu-west-1", "https://acme.s3.eu-west-1.amazonaws.com/x"},
 		{"s3://acme", "", "xx-future-1", "https://acme.s3.xx-future-1.amazonaws.com/x"},
+		{"s3://acme", "", "cn-north-1", "https://acme.s3.cn-north-1.amazonaws.com.cn/x"},
+		{"s3://acme", "", "eusc-de-east-1", "https://acme.s3.eusc-de-east-1.amazonaws.eu/x"},
 		{"s3://acme.test/a/", "", "eu-west-1", "https://s3.eu-west-1.amazonaws.com/acme.test/a/x"},
 		{"s3://acme/a/b", "http://127.0.0.1:9000/", "auto", "http://127.0.0.1:9000/acme/a/b/x"},
 		{"s3://", "", "auto", "s3://bucket/prefix"}, {"s3://acme/../b", "", "auto", "s3://bucket/prefix"}, {"s3://key:secret@acme", "", "auto", "s3://bucket/prefix"},

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/awshost"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -99,7 +100,7 @@ func profileCandidates(all []Provider, e *provider.Endpoint, model string) (foun
 func (bedrockKind) billsUnread() {}
 
 func (bedrockKind) address(h hop) (string, string) {
-	root := h.to.root("https://bedrock-runtime." + h.to.Region + ".amazonaws.com")
+	root := h.to.root(awshost.URL("bedrock-runtime", h.to.Region))
 	if h.toOpenAI() {
 		return root + "/openai" + h.path(), query(h.in)
 	}

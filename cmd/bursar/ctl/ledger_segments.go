@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/cli"
+	"github.com/bursar-dev/bursar/internal/awshost"
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
@@ -107,5 +108,5 @@ func (c *LedgerSQLCmd) Run(k *kong.Context) error {
 
 // BucketURL returns the URL of a path that begins with a bucket's name. An empty endpoint is Amazon S3.
 func BucketURL(endpoint, region, path string) string {
-	return cmp.Or(strings.TrimRight(endpoint, "/"), "https://s3."+region+".amazonaws.com") + "/" + path
+	return cmp.Or(strings.TrimRight(endpoint, "/"), awshost.URL("s3", region)) + "/" + path
 }

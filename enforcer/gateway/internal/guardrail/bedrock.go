@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/enforcer/gateway/credential"
+	"github.com/bursar-dev/bursar/internal/awshost"
 )
 
 // maxBedrockBytes bounds the text of one request. AWS's quota depends on the region and the account; LiteLLM falls back
@@ -111,7 +112,7 @@ func (s *scan) applyGuardrail(ctx context.Context, b batch) (verdict, error) {
 	if !credential.IsStructured(g.Credential) {
 		header.Set("Authorization", "Bearer "+g.Credential)
 	}
-	root := cmp.Or(strings.TrimSuffix(g.URL, "/"), "https://bedrock-runtime."+g.Region+".amazonaws.com")
+	root := cmp.Or(strings.TrimSuffix(g.URL, "/"), awshost.URL("bedrock-runtime", g.Region))
 	var response bedrockResponse
 	if err := s.post(ctx, root+"/guardrail/"+url.QueryEscape(g.GuardrailID)+"/version/"+g.GuardrailVersion+"/apply", header, request, &response); err != nil {
 		return verdict{}, err
