@@ -64,7 +64,7 @@ class Billing:
                 self.state_totals(customer)
             case stripe.PaymentIntent(status="succeeded") as payment:
                 self.grant_pack(payment, payment.id, payment.amount_received)
-            case stripe.Refund(status="succeeded" | "failed") | stripe.Dispute(status="lost") as reversal:
+            case stripe.Refund(status="succeeded" | "failed") | stripe.Dispute(status="lost" | "won") as reversal:
                 self.take_back(reversal)
 
     def set_plan(self, customer: str, as_of: str) -> None:
@@ -176,11 +176,26 @@ class Billing:
         if amount := credits_for(payment, reversal.amount):
             self.grant_pack(payment, payment.id, payment.amount_received)  # its own event may still be under way
             budget = self.budget_of(payment)
-            self.admin.put_credit_debit(self.account, budget, reversal.id, {"amount": amount, "grant": payment.id})
-            if reversal.status == "failed":  # a refund can fail after it has succeeded
+            if reversal.status != "won":
+                self.admin.put_credit_debit(self.account, budget, reversal.id, {"amount": amount, "grant": payment.id})
+            if self.is_undone(reversal, budget):
                 self.grant_pack(payment, reversal.id, reversal.amount)
         elif isinstance(payment.customer, str):
             self.state_totals(payment.customer)
+
+    def is_undone(self, reversal: stripe.Refund | stripe.Dispute, budget: str) -> bool:
+        """Tells whether the money has come back after a reversal's debit."""
+        if isinstance(reversal, stripe.Refund):  # a refund can fail after it has succeeded
+            return reversal.status == "failed"
+        # A lost dispute can become a late win, whose event may come first:
+        # https://docs.stripe.com/disputes/how-disputes-work
+        if self.payments.v1.disputes.retrieve(reversal.id).status != "won":
+            return False
+        try:
+            self.admin.get_credit_debit(self.account, budget, reversal.id)
+        except bursar.NotFoundError:
+            return False
+        return True
 
     def budget_of(self, payment: stripe.PaymentIntent) -> str:
         return self.admin.get_entity_plan(self.account, str(payment.customer))["assignment"]

@@ -230,6 +230,16 @@ def test_packs_and_their_refunds_count_once(seed: int) -> None:
     assert summary(customer.final_plan()) == ("free", "active", 500 + 8000 + 100, None)
 
 
+@in_any_order
+def test_a_late_win_returns_a_packs_credits(seed: int) -> None:
+    customer = Customer("latewin", seed)
+    customer.pay("pi_1", credits="100")
+    dispute = {"payment_intent": "pi_1", "amount": 5000}
+    customer.emit("charge.dispute.closed", stripe.Dispute, "dp_1", status="lost", **dispute)
+    customer.emit("charge.dispute.funds_reinstated", stripe.Dispute, "dp_1", status="won", **dispute)
+    assert summary(customer.final_plan()) == ("free", "active", 500 + 100, None)
+
+
 def test_a_handler_is_overtaken_within_one_second() -> None:
     customer = Customer("overtaken")
     customer.subscribe()
