@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
@@ -52,7 +53,7 @@ func refusedBy(req *http.Request, d provider.Dialect, why *CheckResponse, wasCut
 func waitAfter(why *CheckResponse) time.Duration {
 	stated := time.Duration(why.RetryAfterMS) * time.Millisecond
 	switch {
-	case lackedWaitingPlace(why), why.Detail == stillReservedAhead:
+	case lackedWaitingPlace(why), why.Detail == stillReservedAhead, why.Detail == meter.LargeToolResults:
 		return time.Second
 	case fitsAfterOthers(why):
 		return reservedRetryAfter

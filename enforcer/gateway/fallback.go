@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/internal/modelcall/attempt"
+	"github.com/bursar-dev/bursar/internal/modelcall/meter"
 )
 
 // maxFallbacks bounds the further models that one call tries.
@@ -48,9 +49,14 @@ func (c *call) fallBack(refusal error) bool {
 }
 
 // metHolds reports whether a refused call has waited in vain for the holds of running calls. Most of those come back, so the
-// call needs neither a cheaper model nor more money.
+// call needs neither a cheaper model nor more money. The same is true if only the guess of its tools' results has refused
+// it after the wait.
 func metHolds(refusal error) bool {
-	by := decisionOf(refusal).DeniedBy
+	d := decisionOf(refusal)
+	if d.Detail == meter.LargeToolResults {
+		return true
+	}
+	by := d.DeniedBy
 	return by != nil && by.OnlyRunningCalls()
 }
 

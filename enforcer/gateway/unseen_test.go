@@ -197,3 +197,50 @@ func TestSearchesKeepTheirReservationWhenRoomIsShort(t *testing.T) {
 		})
 	}
 }
+
+func TestTheUsualInputOfSearchesRefusesNoCallForGood(t *testing.T) {
+	t.Parallel()
+	const (
+		usual  = 250_000
+		calls  = 4
+		search = `{"model":"m","max_tokens":99,"tools":[{"type":"web_search_20250305","name":"web_search"}],` + hello + `}`
+		found  = `{"content":[{}],"usage":{"input_tokens":%d,"output_tokens":9,"server_tool_use":{"web_search_requests":5}}}`
+	)
+	// The guess, or its half, fits before the first call of the burst has ended, and not afterwards.
+	for _, c := range []struct{ room, brought, served int64 }{
+		{260_000, 15_000, calls},
+		{140_000, 15_000, calls},
+		{300_000, usual, 1},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newRigOn(t, on, usual+c.room, demo.Options{}, nil)
+			var brought, served atomic.Int64
+			url := on.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+				lasts(q, 2*time.Second)
+				fmt.Fprintf(w, found, brought.Load())
+			}))
+			r.open(t.TempDir(), Fixed{{ID: "claude", Kind: KindAnthropic, BaseURL: url}})
+			brought.Store(usual)
+			r.post(messagesPath, search)
+			r.node.lines(t, 1)
+
+			brought.Store(c.brought)
+			var burst sync.WaitGroup
+			for range calls {
+				burst.Go(func() {
+					status, header, body := r.post(messagesPath, search)
+					isFinal := header.Get("X-Should-Retry") == "false" || header.Get("Retry-After") == ""
+					if status == http.StatusOK {
+						served.Add(1)
+					} else if isFinal {
+						t.Errorf("%+v: a search is refused for good: %d %s", c, status, body)
+					}
+				})
+			}
+			burst.Wait()
+			if got := served.Load(); got != c.served {
+				t.Errorf("%+v: %d searches were served", c, got)
+			}
+		})
+	}
+}

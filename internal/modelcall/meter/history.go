@@ -89,6 +89,7 @@ type Guess struct {
 	inputRatio      float64
 	textRatio       float64 // see modelHistory
 	toolInput       int64   // the most that hosted tools have lately brought into a call
+	latestToolInput int64   // what they have brought into the latest call
 	half            int64   // half of the calls take less
 	output          int64   // nine of ten calls take less
 	whole           int64   // nearly all calls take less
@@ -121,6 +122,7 @@ func (h *History) of(key historyKey) Guess {
 	g.files, g.fileMargin = m.files, inputMargin
 	g.text = m.text
 	g.toolInput = slices.Max(m.toolInputs[:])
+	g.latestToolInput = m.toolInputs[0]
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !g.hidesOutput && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)

@@ -109,19 +109,32 @@ func (c *Call) WithUsualTools() (m Amount, more bool) {
 	return m, c.usualTools > 0
 }
 
-// HalveUsualTools lowers what WithUsualTools has added, for a budget that cannot cover it even for one call. It reports
-// false if nothing was left.
+// HalveUsualTools lowers what WithUsualTools has added, for a budget that cannot cover it even for one call.
 //
 // The tools may not run at all, so such a call is admitted. But the first amount that fits is over half of what remains,
 // so no second call runs beside it: with $0.60 left, a search that usually takes $1.10 reserves about $0.55.
-func (c *Call) HalveUsualTools() bool {
+func (c *Call) HalveUsualTools() {
 	const leastTokens = 1_000
-	before := c.usualTools
 	c.usualTools /= 2
 	if c.usualTools < leastTokens {
 		c.usualTools = 0
 	}
-	return before > 0
+}
+
+// LargeToolResults is the detail of a refusal that only the usual input of hosted tools has caused. A retry halves that input.
+const LargeToolResults = "This request's estimate includes the input that hosted tools have added to recent requests. Retry the request."
+
+// HasUsualTools reports whether the call's offers include anything that WithUsualTools has added.
+func (c *Call) HasUsualTools() bool { return c.usualTools > 0 }
+
+// MayReserveLess reports whether a new reservation could be smaller than the present one, because that includes a guess.
+func (c *Call) MayReserveLess() bool { return c.LimitReserved > 0 || c.HasUsualTools() }
+
+// LatestCallConfirmsUsualTools reports whether hosted tools have brought at least half of their usual input into the
+// latest call that has ended. It reads the history anew, for a call that has waited.
+func (c *Call) LatestCallConfirmsUsualTools() bool {
+	now := c.History.of(c.key(c.Model))
+	return now.latestToolInput >= now.toolInput/2
 }
 
 // broughtIn returns how much of the reported input hosted tools have added; 0: nothing shows that any has run.

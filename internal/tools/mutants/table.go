@@ -28,6 +28,7 @@ var bugs = slices.Concat(
 	mcpBugs,
 	safeDefaultBugs,
 	savingBugs,
+	guessBugs,
 	productBugs,
 	teamBugs,
 	backupBugs,
