@@ -285,3 +285,6 @@ const (
 
 // SubjectProvider has the id of the provider that serves a call. A gateway sets it if the account has budgets for it.
 const SubjectProvider = "bursar_provider"
+
+// SubjectTool names the coding tool that made a call, such as claude-code. A gateway sets it. It does not count towards MaxSubjects.
+const SubjectTool = "bursar_tool"

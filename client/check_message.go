@@ -194,6 +194,9 @@ func (d *Denial) spender() string {
 	if kind == SubjectProvider {
 		kind = "provider"
 	}
+	if kind == SubjectTool {
+		kind = "coding tool"
+	}
 	return strings.TrimSpace(strings.ReplaceAll(kind, "_", " ") + " " + name)
 }
 

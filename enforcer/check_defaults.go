@@ -27,6 +27,7 @@ const behind = math.MaxUint64
 func (e *Enforcer) matchCall(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) (refused bool, err error) {
 	sc.call, sc.trial, sc.growth = c, c.asked, c.growth
 	sc.tagProvider(c)
+	c.Subjects = e.readableByAll(c.Subjects)
 	sc.addSpenders(e, ap, c.Subjects, sc.member(c.Member), e.c.Wall(at))
 	if d.AllowUnpriced && sc.meetsOperatorsCap() { // an account's policy puts no call outside that cap
 		d.AllowUnpriced = false

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -183,6 +184,14 @@ func (sc *scratch) tagProvider(c *Call) {
 }
 
 var providerSubject = []byte(schema.SubjectProvider)
+
+// readableByAll returns subjects that every node of the cluster can read. The last release refuses a ninth subject.
+func (e *Enforcer) readableByAll(subjects schema.Subjects) schema.Subjects {
+	if subjects.HasExtraTool() && e.m.Version().Old(replay.ToolTagIsOrdinary) {
+		return subjects.Without(schema.SubjectTool)
+	}
+	return subjects
+}
 
 // meetsOperatorsCap reports whether an operator has capped the dollars at the call's provider.
 func (sc *scratch) meetsOperatorsCap() bool {

@@ -42,6 +42,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *schema.Event, call *Call, admitt
 		admitted = ev.At
 	}
 	e.spellEventsEndUser(ap, ev)
+	ev.Subjects = e.readableByAll(ev.Subjects)
 	if ev.At < ev.ReceivedAt-minRetention && e.timeClosed(ev) {
 		return &RequestError{Field: fieldAt, Message: timeClosedDetail}
 	}

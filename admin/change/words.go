@@ -252,6 +252,9 @@ func (c Scope) Spender(entity, subject string) string {
 	if name == schema.SubjectProvider {
 		name = "provider"
 	}
+	if name == schema.SubjectTool {
+		name = "coding_tool"
+	}
 	if name != schema.SubjectMember {
 		value = Noun(name) + " " + value
 	}

@@ -99,6 +99,8 @@ func (n *Names) nameHolder(v *fsm.View, a *schema.Alert, subject string) {
 		}
 	case name == schema.SubjectProvider:
 		n.Entity = fmt.Sprintf("Provider %s in %s", value, n.Entity)
+	case name == schema.SubjectTool:
+		n.Entity = fmt.Sprintf("Coding tool %s in %s", value, n.Entity)
 	case name != "":
 		noun := strings.ToUpper(name[:1]) + strings.ReplaceAll(name[1:], "_", " ")
 		n.Entity, n.Person = fmt.Sprintf("%s %s in %s", noun, value, n.Entity), name == schema.SubjectEndUser

@@ -148,7 +148,7 @@ func (g *Gateway) draftBatch(
 		if choice.Tags {
 			subjects = withProvider(subjects, at.ID)
 		}
-		if len(subjects) > client.MaxSubjects {
+		if placesTaken(subjects) > client.MaxSubjects {
 			return nil, errNoPlaceForProvider
 		}
 		billing := found[0].billing()

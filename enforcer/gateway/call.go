@@ -274,7 +274,7 @@ func (g *Gateway) reserve(c *call, to route) error {
 	if c.governed != nil {
 		return c.governed.RerouteWith(c.r.Context(), c.request, billing)
 	}
-	if c.rounds.Tags && len(c.who.Subjects) >= client.MaxSubjects {
+	if c.rounds.Tags && placesTaken(c.who.Subjects) >= client.MaxSubjects {
 		return errNoPlaceForProvider
 	}
 	noted, err := c.metadata()

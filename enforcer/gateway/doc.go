@@ -31,6 +31,7 @@
 // The journal, log exports, guardrails, the order and health of providers, and memory are packages below internal that do
 // not know Gateway. refusal.go and causes.go word errors, and agents.go adapts them to coding agents.
 // agents_budget.go shows Codex its budget, from balances.go, and agents_thread.go tells an agent's subagents apart.
+// agents_tool.go tags a call with its coding tool.
 // refusal_report.go lets a refusal be found by its request id.
 //
 // objects*.go serve files, conversations and stored responses, and models.go, models_apis.go and resolve.go the models. cors.go answers browsers.

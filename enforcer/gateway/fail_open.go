@@ -75,7 +75,7 @@ type standIn struct {
 type callKind [sha256.Size]byte
 
 func kindOfCall(c client.CheckRequest) callKind {
-	text, _ := json.Marshal([]any{c.Key, c.Entities, c.Member, c.IP, c.Alias, c.Provider, c.Subjects[client.SubjectEndUser], priceKeyOf(c)}) // strings do not fail
+	text, _ := json.Marshal([]any{c.Key, c.Entities, c.Member, c.IP, c.Alias, c.Provider, c.Subjects[client.SubjectEndUser], c.Subjects[client.SubjectTool], priceKeyOf(c)}) // strings do not fail
 	return sha256.Sum256(text)
 }
 

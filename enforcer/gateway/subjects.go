@@ -107,7 +107,7 @@ func (g *Gateway) withSession(subjects client.Subjects, r *http.Request, account
 	if g.settings.limitsProviders(account) {
 		places--
 	}
-	if len(subjects) >= places {
+	if placesTaken(subjects) >= places {
 		return subjects
 	}
 	if session := agentSession(r.Header); session != "" && g.settings.detects(account) {
@@ -128,6 +128,8 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 			return nil, badBody("The header %s has an invalid tag, %.64q. Write each tag as name=value, such as task=42. A name can have 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
 		case name == "member":
 			return nil, badBody("The header %s cannot name a member. Send the member in %s.", headerSubjects, headerMember)
+		case name == client.SubjectTool: // only the gateway names the tool
+			continue
 		case twice:
 			return nil, badBody("The header %s has %s twice. Send it once.", headerSubjects, name)
 		case undecoded != nil || !isSubjectValue(value):

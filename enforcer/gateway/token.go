@@ -123,7 +123,10 @@ func (g *Gateway) identifiedAnew(c *call, refused error) bool {
 // which no header overrides.
 func (g *Gateway) subjectsWith(r *http.Request, request *provider.Request, who *client.CheckRequest) (client.Subjects, error) {
 	subjects, err := g.callersSubjects(r, request, who)
-	return g.withoutCallersProvider(r.Context(), who.Account, subjects), err
+	if err != nil {
+		return nil, err
+	}
+	return g.withTool(r, who.Account, g.withoutCallersProvider(r.Context(), who.Account, subjects))
 }
 
 // callersSubjects is subjectsWith, with any provider that the caller has named.
@@ -139,7 +142,7 @@ func (g *Gateway) callersSubjects(r *http.Request, request *provider.Request, wh
 		return who.Subjects, nil
 	}
 	switch maps.Copy(subjects, who.Subjects); {
-	case len(subjects) <= client.MaxSubjects:
+	case placesTaken(subjects) <= client.MaxSubjects:
 		return g.withSession(subjects, r, who.Account), nil
 	case r.Header.Get(headerSubjects) == "": // they were only detected
 		return who.Subjects, nil

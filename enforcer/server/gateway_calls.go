@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/gateway/nodeapi"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -29,6 +30,7 @@ func (s *server) settings(r *request) *problem {
 
 			LimitsProviders: slices.Contains(v.SubjectNames(q.Account, q.Account), schema.SubjectProvider),
 			Pseudonymized:   v.Account(q.Account).Pseudonyms.Covered(),
+			RecordsTools:    !v.Old(replay.ToolTagIsOrdinary),
 			GatewayURL:      s.gatewayURL,
 		}
 	})

@@ -58,6 +58,7 @@ var documentLimits = map[string]any{
 	"subjectNameBytes":  schema.MaxSubjectNameBytes,
 	"subjectValueBytes": schema.MaxSubjectValueBytes,
 	"subjects":          schema.MaxSubjects,
+	"subjectsWithTool":  schema.MaxSubjects + 1,
 	"timeHeader":        client.HeaderTime,
 	"ttl":               schema.MaxReserveTTL.Milliseconds(),
 	"uncertain":         client.MaxUncertain,

@@ -459,7 +459,8 @@ components:
       description: |
         Values that budgets can count separately, as `{"end_user":"u-17"}`. A name has 1 to ${subjectNameBytes} lowercase letters,
         digits and underscores, and is not `member`. An `end_user` that is an email address counts whatever its case.
-      maxProperties: ${subjects}
+        A call has at most ${subjects} of them beside `bursar_tool`, in which a gateway names the coding tool.
+      maxProperties: ${subjectsWithTool}
       additionalProperties: {type: string, minLength: 1, maxLength: ${subjectValueBytes}}
 
     OnExpiry:

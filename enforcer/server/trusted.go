@@ -105,7 +105,7 @@ func actsAs(c *enforcer.Call, key []byte, id *nodeapi.TokenIdentity) bool {
 		return true // it only asks whether the key is good
 	}
 	for name, value := range id.Subjects {
-		isGateways := name == client.SubjectProvider
+		isGateways := name == client.SubjectProvider || name == client.SubjectTool
 		if !isGateways && schema.FoldedValue(name, string(c.Subjects.Get(name))) != schema.FoldedValue(name, value) {
 			return false
 		}

@@ -382,4 +382,8 @@ const (
 	// OnlyRemovalsFreeLeases: A dead node keeps its leases until it is removed, and the wait to free them begins then.
 	// The alerts node.silent and node.returned are unknown.
 	OnlyRemovalsFreeLeases Rule = 14
+	// ToolTagIsOrdinary: Gateways do not record a call's coding tool, and the tag bursar_tool is one of a call's eight.
+	ToolTagIsOrdinary Rule = 14
+	// ModelsNeverRetire: Stored prices have no date of retirement, and the alert model.retiring is unknown.
+	ModelsNeverRetire Rule = 14
 )

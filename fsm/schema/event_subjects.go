@@ -37,6 +37,10 @@ const SubjectSession = "session"
 // SubjectProvider is the subject (tag) in which gateways name the provider of a call, if providers have budgets.
 const SubjectProvider = "bursar_provider"
 
+// SubjectTool is the subject (tag) in which gateways name the coding tool that made a call. It does not count towards
+// MaxSubjects.
+const SubjectTool = "bursar_tool"
+
 // SubjectWouldRefuse tags the ledger line of a call that a budget would have refused, had the budget been enforced and
 // not only observed. The value is the budget's entity. Only the state machine sets this subject, which does not count
 // towards MaxSubjects.
@@ -80,9 +84,11 @@ func (s Subjects) With(name, value []byte) (Subjects, error) {
 		case -1:
 			at += len(other) + len(otherValue) + 2
 		}
-		n++
+		if string(other) != SubjectTool {
+			n++
+		}
 	}
-	if n >= MaxSubjects {
+	if n >= MaxSubjects && string(name) != SubjectTool {
 		return s, errSubjectCount
 	}
 	size := len(name) + len(value) + 2
@@ -90,6 +96,22 @@ func (s Subjects) With(name, value []byte) (Subjects, error) {
 	copy(s[at+size:], s[at:])
 	_ = append(append(append(append(s[:at], name...), ':'), value...), '\n')
 	return s, nil
+}
+
+// HasExtraTool reports whether the subjects have SubjectTool beside MaxSubjects others.
+func (s Subjects) HasExtraTool() bool {
+	return bytes.Count(s, []byte{'\n'}) > MaxSubjects && s.Pair(SubjectTool) != nil
+}
+
+// Without returns a copy of the subjects that lacks the named subject.
+func (s Subjects) Without(name string) (others Subjects) {
+	unwanted := s.Pair(name)
+	for pair := range s.Pairs() {
+		if !bytes.Equal(pair, unwanted) {
+			others = append(append(others, pair...), '\n')
+		}
+	}
+	return others
 }
 
 // Pairs yields each subject as "name:value", ascending by name.
@@ -163,6 +185,9 @@ func (s Subjects) Valid() bool {
 		last, size, n = name, size+len(name)+len(value)+2, n+1
 	}
 	if s.Pair(SubjectWouldRefuse) != nil {
+		n--
+	}
+	if s.Pair(SubjectTool) != nil {
 		n--
 	}
 	return size == len(s) && n <= MaxSubjects

@@ -79,7 +79,8 @@ func IsUnknownSubject(name string) bool {
 // IsCallersSubject reports whether a tag is one that callers make up, such as end_user, and not a built-in one. Each
 // customer has its own values of such a tag.
 func IsCallersSubject(name string) bool {
-	return name != "" && name != SubjectMember && name != SubjectProvider && !IsUnknownSubject(name)
+	isGateways := name == SubjectProvider || name == SubjectTool
+	return name != "" && name != SubjectMember && !isGateways && !IsUnknownSubject(name)
 }
 
 // Detached returns a copy of the assignment that no longer follows a default budget. The spender keeps the copy after

@@ -76,6 +76,8 @@ type Settings struct {
 	GatewayURL string `json:"gateway_url,omitempty"`
 	// LimitsProviders says that the account has budgets for SubjectProvider.
 	LimitsProviders bool `json:"limits_providers,omitempty"`
+	// RecordsTools says that every node takes SubjectTool beside a call's other subjects.
+	RecordsTools bool `json:"records_tools,omitempty"`
 
 	EndUserHeader string `json:"end_user_header,omitempty"` // see Account.EndUserHeader
 	MemberHeader  string `json:"member_header,omitempty"`

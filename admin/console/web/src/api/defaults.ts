@@ -33,11 +33,14 @@ export function useHasDefault(chain: Kin[]) {
   return { hasDefault: (l: Limit) => !!data?.items.some((d) => gives(d, l)), isLoading };
 }
 
+/** The tag in which the gateway names the coding tool of a call. */
+export const toolTag = "bursar_tool";
+
 /** "end_user" as "End user". */
-export const subjectName = (subject: string) => subject.charAt(0).toUpperCase() + subject.slice(1).replaceAll("_", " ");
+export const subjectName = (subject: string) => subject === toolTag ? "Coding tool" : subject.charAt(0).toUpperCase() + subject.slice(1).replaceAll("_", " ");
 
 /** Who gets a default's budgets: "member", "key", "team", "end user". */
-export const each = (d: Pick<Default, "type" | "subject">) => (d.subject || d.type || "").replaceAll("_", " ");
+export const each = (d: Pick<Default, "type" | "subject">) => d.subject === toolTag ? "coding tool" : (d.subject || d.type || "").replaceAll("_", " ");
 
 /** The team limit that a budget of a default has at the end of a path from the account: the nearest. */
 export function limitOfTeam(d: Default, budget: Schemas["Budget"], path: string[]) {

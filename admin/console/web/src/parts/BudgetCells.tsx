@@ -2,6 +2,7 @@ import type { ReactNode } from "react";
 import type { Query } from "../address";
 import { nameOf, type Amount as Value } from "../api/amount";
 import { hasCredits } from "../api/credits";
+import { toolTag } from "../api/defaults";
 import { providerTag } from "../api/providers";
 import { useMainCapability, type Balance } from "../api/queries";
 import { budgetName, kindOf } from "../api/words";
@@ -62,7 +63,7 @@ export function Holder({ of: b }: { of: Held }) {
 /** The first cell of a row of the tree that is listed without the rows above it. */
 export function HolderCell({ of: r }: { of: Held & { id: string; type: string } }) {
   const tag = r.subject?.split(":")[0];
-  const kind = tag === providerTag ? "provider" : (tag?.replaceAll("_", " ") ?? kindOf(r));
+  const kind = tag === providerTag ? "provider" : tag === toolTag ? "coding tool" : (tag?.replaceAll("_", " ") ?? kindOf(r));
   return <span className="tree-name"><b><Holder of={{ ...r, name: r.name || r.id }} /></b><small>{kind}</small></span>;
 }
 
