@@ -37,6 +37,8 @@ type (
 	BrokenCaches = ops.BrokenCaches
 	// CostReports compares providers' cost reports with the ledger.
 	CostReports = ledger.CostReports
+	// Retirements raises the alert model.retiring.
+	Retirements = ops.Retirements
 	// Spikes raises the alert spend.spike.
 	Spikes = ops.Spikes
 	// Summaries raises the alert summary.weekly.

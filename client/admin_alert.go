@@ -1,11 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 )
 
@@ -60,6 +63,31 @@ type Spike struct {
 
 	Capability string `json:"capability,omitempty"` // the metric of a customer's credits, if only those show the spike
 	Decimals   int    `json:"decimals,omitempty"`   // of its amounts
+}
+
+// Retirement is the Details of the alert model.retiring, whose target is the model's name in the prices.
+type Retirement struct {
+	RetiresOn string        `json:"retires_on"` // the day, as YYYY-MM-DD
+	Keys      []RetiringKey `json:"keys"`       // that had recently called the model, and that the reader may see
+}
+
+// RetiringKey is an API key that calls a model which is about to be retired.
+type RetiringKey struct {
+	ID   string `json:"id"`
+	Name string `json:"name,omitempty"`
+}
+
+// KeyNames lists the first keys for a person to read, and counts the others. It is empty without keys.
+func (r Retirement) KeyNames() string {
+	const shown = 10
+	var names []string
+	for _, k := range r.Keys[:min(len(r.Keys), shown)] {
+		names = append(names, cmp.Or(k.Name, k.ID))
+	}
+	if len(r.Keys) > shown {
+		names = append(names, fmt.Sprintf("and %d more", len(r.Keys)-shown))
+	}
+	return strings.Join(names, ", ")
 }
 
 // SummarySubscription says whether a member gets the weekly summary.

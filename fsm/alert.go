@@ -21,7 +21,7 @@ var AlertEvents = []string{
 	schema.EventWeeklySummary, schema.EventCacheFailing,
 	schema.EventCertificateExpiring, schema.EventTokenExpiring, schema.EventCapacityLow, schema.EventCapacityFull,
 	schema.EventNodeLost, schema.EventNodeSilent, schema.EventNodeReturned, schema.EventPeriodClosed,
-	schema.EventKeyExpiring, schema.EventAllocationsShort,
+	schema.EventKeyExpiring, schema.EventAllocationsShort, schema.EventModelRetiring,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

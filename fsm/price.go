@@ -236,6 +236,15 @@ func ParsePrices(data []byte) (*price.Map, error) {
 	return m, nil
 }
 
+// StorablePrices returns entries without what some node of the cluster would not store. Call it before proposing them.
+func (m *Machine) StorablePrices(entries ...price.Entry) []price.Entry {
+	if m.Version().Old(replay.ModelsNeverRetire) {
+		entries = slices.Clone(entries)
+		price.DropRetirements(entries)
+	}
+	return entries
+}
+
 // ParsePriceOverride reads one model's entry for PutPriceOverride. The error is as that of ParsePrices.
 func ParsePriceOverride(model string, data []byte) (price.Entry, error) {
 	e, err := price.ParseEntry(model, data)

@@ -288,6 +288,16 @@ func cacheWording(a *client.Alert, n Names) wording {
 		where, dollars(x.Excess), cacheRemedies[x.Cause])
 }
 
+func retirementWording(a *client.Alert) wording {
+	var x client.Retirement
+	_ = json.Unmarshal(a.Details, &x) // the text stands without them
+	w := say("The model "+a.Target+" will be retired", " on %s. Calls to it may fail from that day, so switch to another model.", cmp.Or(x.RetiresOn, "a day soon"))
+	if len(x.Keys) > 0 {
+		w.rest += " These API keys still use it: " + x.KeyNames() + "."
+	}
+	return w
+}
+
 // operationsWording words the alerts about providers, prices, the books and the cluster.
 func operationsWording(a *client.Alert, n Names) wording {
 	var details struct {
@@ -309,6 +319,8 @@ func operationsWording(a *client.Alert, n Names) wording {
 		}
 		return say("Calls to the model "+a.Target+" are refused", ", because the model has no price. Without a price, a hard budget cannot count their cost. "+
 			"An operator can set a price with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
+	case schema.EventModelRetiring:
+		return retirementWording(a)
 	case schema.EventPriceChanged:
 		return say("The daily refresh of prices needs your review", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
 	case schema.EventCertificateExpiring:

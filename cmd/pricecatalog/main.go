@@ -65,7 +65,30 @@ func run(wheel, out string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(out, []byte(text), 0o644), os.WriteFile(filepath.Join(filepath.Dir(out), "facts.txt"), facts, 0o644))
+	retirements, err := generateRetirements(priceMap, "LiteLLM "+name[1])
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		os.WriteFile(out, []byte(text), 0o644),
+		os.WriteFile(filepath.Join(filepath.Dir(out), "facts.txt"), facts, 0o644),
+		os.WriteFile(filepath.Join(filepath.Dir(out), "retirements.txt"), retirements, 0o644),
+	)
+}
+
+// generateRetirements returns the built-in days on which models are retired.
+func generateRetirements(priceMap []byte, source string) ([]byte, error) {
+	m, err := price.ParseMap(priceMap)
+	if err != nil {
+		return nil, err
+	}
+	var entries []price.Entry
+	for _, e := range m.Entries {
+		if e.RetiresOn != "" {
+			entries = append(entries, price.Entry{Name: e.Name, Provider: e.Provider, Aliases: e.Aliases, RetiresOn: e.RetiresOn})
+		}
+	}
+	return price.AppendCompact([]byte("# Made by cmd/pricecatalog; do not edit.\n# source: "+source+"\n"), entries)
 }
 
 // generateFacts returns the built-in facts about models.
@@ -101,6 +124,7 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 	}
 	entries = price.Merge(former, entries) // the map drops models that are still called, which an upgrade must not refuse
 	price.DropFacts(entries)               // the catalog goes into the log, where older nodes read it
+	price.DropRetirements(entries)
 	changes, err := price.ParseCompact(announced)
 	if err != nil {
 		return "", err

@@ -52,6 +52,9 @@ const ReportEvery = time.Hour
 // summaryQuiet is the same for the summary of a week, which is due for seven days, give or take daylight saving.
 const summaryQuiet = 8 * 24 * time.Hour
 
+// retirementQuiet is the same for a model's retirement. It outlasts the days on which that alert is due.
+const retirementQuiet = ExpiryNotice + 2*24*time.Hour
+
 // Report adds an alert for something that happened outside of the log, as a provider that fails. It does
 // nothing if the same was reported less than ReportEvery ago, perhaps by another node.
 type Report struct {
@@ -124,6 +127,8 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *schema.Error) {
 	case schema.EventCertificateExpiring, schema.EventTokenExpiring, schema.EventCapacityLow, schema.EventCapacityFull, schema.EventNodeLost,
 		schema.EventNodeSilent, schema.EventNodeReturned, schema.EventPeriodClosed:
 		at += (expiryReminder - ReportEvery).Milliseconds()
+	case schema.EventModelRetiring:
+		at += retirementQuiet.Milliseconds()
 	case schema.EventCacheFailing:
 		_, midnight := schema.BucketDay.Period(v.Zone(a.Account), at)
 		at = midnight - ReportEvery.Milliseconds()
@@ -147,6 +152,13 @@ func reportedAs(a *schema.Alert) string {
 		var limit struct{ Max int64 }
 		_ = json.Unmarshal(a.Details, &limit) // without details it is 0
 		return fmt.Sprint(what, "\x00", limit.Max)
+	}
+	if a.Event == schema.EventModelRetiring { // a day that has moved is announced anew
+		var retirement struct {
+			Day string `json:"retires_on"`
+		}
+		_ = json.Unmarshal(a.Details, &retirement) // without details it is empty
+		return what + "\x00" + retirement.Day
 	}
 	if a.Event == schema.EventWeeklySummary {
 		return what + "\x00" + a.Entity

@@ -56,6 +56,8 @@ func concerned(v fsm.ModuleView, a *schema.Alert) []*people.Member {
 		return allowedAt(v, a.Account, people.Write("token"), a.Account)
 	case a.Event == schema.EventKeyExpiring:
 		return keyHolders(v, access.Of(v).Key(a.Account, a.Target))
+	case a.Event == schema.EventModelRetiring:
+		return allowedAt(v, a.Account, people.Write("key"), a.Account)
 	case r == nil:
 		return nil
 	case a.Event == schema.EventRequestMade:

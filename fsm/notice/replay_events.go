@@ -20,6 +20,8 @@ func unknownUnder(pattern string) replay.Rule {
 		return replay.NoSpikeAlerts
 	case group == "trust":
 		return replay.TrustsNeedNoOwner
+	case group == "model":
+		return replay.ModelsNeverRetire
 	case group == "price":
 		return replay.NoPriceAlerts
 	case group == "summary", group == "cache":

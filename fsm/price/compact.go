@@ -19,7 +19,7 @@ import (
 //
 // The first word is "@" and the provider. A price is short[>thousands][:tier]=USD with the short
 // names of baseTable; tokens are priced by the million. "->name" is alias_of, "~name" an alias,
-// "per_prompt" or "per_query" the unit of a search fee, "?key" a gap and "+key=value" a fact; see also offPeakWord and changeWord.
+// "per_prompt" or "per_query" the unit of a search fee, "?key" a gap and "+key=value" a fact; see also offPeakWord, changeWord and retiresWord.
 // Lines that begin with "#" are comments. A word that is not known is an error, so a text never changes its meaning.
 
 // tokenShift is the power of ten by which the compact form multiplies the price of a token.
@@ -86,6 +86,9 @@ func (e *Entry) compactWords() string {
 	for _, key := range e.Gaps {
 		words = append(words, "?"+key)
 	}
+	if e.RetiresOn != "" {
+		words = append(words, retiresWord+e.RetiresOn)
+	}
 	for key, value := range e.Facts.pairs {
 		words = append(words, "+"+key+"="+value)
 	}
@@ -139,6 +142,10 @@ func parseWords(line string, seen map[string]Price) (*Entry, error) {
 				return nil, fmt.Errorf("has %.60q, which is no change of prices", word)
 			}
 			e.Schedule = append(e.Schedule, change)
+		case strings.HasPrefix(word, retiresWord):
+			if e.RetiresOn = word[len(retiresWord):]; !isDay(e.RetiresOn) {
+				return nil, fmt.Errorf("has %.60q, which is no day", word)
+			}
 		case word[0] == '~':
 			e.Aliases = append(e.Aliases, word[1:])
 		case word[0] == '?':

@@ -66,13 +66,13 @@
 //
 // # What is not priced
 //
-// Of the fields that are no prices, those that translation needs are kept as Facts. The others are
-// passed over: mode, source, deprecation_date and so on. A field that is about money but feeds no
+// Of the fields that are no prices, those that translation needs are kept as Facts, and deprecation_date
+// as Entry.RetiresOn. The others are passed over: mode, source and so on. A field that is about money but feeds no
 // usage name is listed in Map.Ignored. It stays with its entry as a gap, and Of marks
 // the calls that it applies to.
 //
 // Files: decimal.go (prices) · usage.go, field.go, gap.go (the tables of usages, price keys and
-// keys that are not implemented) · entry.go, facts.go (one model) · parse.go, json.go (the map) · compact.go
+// keys that are not implemented) · entry.go, facts.go, retirement.go (one model) · parse.go, json.go (the map) · compact.go
 // (the catalog's form) · merge.go (maps together) · book.go, lookup.go, known.go (models by name) ·
 // off_peak.go, discount.go (prices by the hour, and by agreement) · change.go (two entries compared) ·
 // schedule.go, announced.go (prices by date, and which lists take them) · refresh.go (list prices beside the operator's) ·

@@ -33,6 +33,9 @@ type Entry struct {
 	Origin Origin `msgpack:"r,omitempty"` // of an imported entry; Equal ignores it
 
 	Schedule []Change `msgpack:"c,omitempty"` // ascending by time
+
+	// RetiresOn is the day on which the seller retires the model, as YYYY-MM-DD, or "" if none is known.
+	RetiresOn string `msgpack:"d,omitempty"`
 }
 
 // What a search fee is charged for.
@@ -45,7 +48,7 @@ const (
 func (e *Entry) Equal(o *Entry) bool {
 	return e.Name == o.Name && e.Provider == o.Provider && slices.Equal(e.Aliases, o.Aliases) && slices.Equal(e.Prices, o.Prices) &&
 		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts &&
-		e.OffPeak.equal(o.OffPeak) && slices.EqualFunc(e.Schedule, o.Schedule, Change.equal)
+		e.OffPeak.equal(o.OffPeak) && slices.EqualFunc(e.Schedule, o.Schedule, Change.equal) && e.RetiresOn == o.RetiresOn
 }
 
 // check adds the errors of one entry by itself.

@@ -138,6 +138,7 @@ func (e *Entry) AppendJSON(b []byte) []byte {
 	}
 	optional(fieldSearchUnit, e.SearchUnit, len(e.SearchUnit))
 	optional(fieldGaps, e.Gaps, len(e.Gaps))
+	optional(fieldRetiresOn, e.RetiresOn, len(e.RetiresOn))
 	for key, value := range e.Facts.pairs {
 		next(key)
 		b = append(b, value...)

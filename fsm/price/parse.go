@@ -277,6 +277,10 @@ func (r *reader) field(e *Entry, name string, v value) {
 			e.SearchUnit = ""
 			r.gap(e, name)
 		}
+	case fieldRetiresOn: // a value that is no date is no reason to refuse the prices
+		if day := strings.Trim(string(v.text), `"`); isDay(day) {
+			e.RetiresOn = day
+		}
 	case fieldOffPeak:
 		if e.OffPeak = parseOffPeak(v.text); e.OffPeak == nil {
 			r.gap(e, name)

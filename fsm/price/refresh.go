@@ -82,7 +82,12 @@ func Refresh(b *Book, newer []Entry) (changed []Entry, heldBack []string) {
 			heldBack = append(heldBack, e.Name)
 			continue
 		case !e.Adds(old): // an entry that only repeats some prices would hide the others
+			retiresOn := e.RetiresOn
 			e = *old
+			if retiresOn != old.RetiresOn {
+				e.RetiresOn = retiresOn
+				touched[WithoutSize(e.Name)] = true
+			}
 		case old != nil && everFallsToZero(old, &e, b.at):
 			heldBack = append(heldBack, e.Name)
 			e = *old

@@ -63,6 +63,8 @@ const (
 	EventPriceMissing = "price.missing"
 	EventPriceChanged = "price.changed"
 
+	EventModelRetiring = "model.retiring"
+
 	EventWeeklySummary = "summary.weekly"
 	EventCacheFailing  = "cache.failing"
 

@@ -58,11 +58,21 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 	if in.Entity == "" {
 		filter.Part = h.PartSeen(ctx, in.Account, "alert:read")
 	}
+	// A retirement is an alert of the whole account. The reader of a part who asks for retirements gets that part's keys.
+	part := filter.Part
+	readsPart := part != nil && !slices.Contains(part, in.Account)
+	narrows := readsPart && in.Event == schema.EventModelRetiring && api.Caller(ctx).Screen() == nil
+	if narrows {
+		filter.Part = nil
+	}
 	arrivals, err := api.Arrivals(ctx)
 	if err != nil {
 		return nil, err
 	}
 	see := func(v *fsm.View, x *schema.Alert, may func(string) bool) bool {
+		if narrows { // retirementsOfPart has judged the alert
+			return true
+		}
 		concerns := x.At
 		if x.Budget != nil {
 			concerns = min(x.At, x.Budget.End) // a late event can raise an alert for a period that has ended
@@ -76,6 +86,9 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 				return nil, "", err
 			}
 			page, next, err := h.Machine().ListAlerts(in.Account, filter, seq, limit)
+			if narrows {
+				page = h.retirementsOfPart(ctx, in.Account, part, page)
+			}
 			if s := api.Caller(ctx).Screen(); s != nil {
 				page = slices.DeleteFunc(page, func(x schema.Alert) bool {
 					if x.Budget == nil {
@@ -113,6 +126,9 @@ func namedAlert(m *fsm.Machine) func(*schema.Alert) client.Alert {
 			}
 			if x.Event == schema.EventWeeklySummary {
 				a.Details = namedSummary(v, x)
+			}
+			if x.Event == schema.EventModelRetiring {
+				a.Details = namedRetirement(v, x)
 			}
 		})
 		if name := api.AskerInView(m, x.Account, x.Target); name != "" {

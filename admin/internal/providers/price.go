@@ -97,7 +97,7 @@ func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge b
 	if err != nil {
 		return nil, err
 	}
-	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: m.Entries, Merge: merge}
+	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: h.Machine().StorablePrices(m.Entries...), Merge: merge}
 	present, old, err := h.importedAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err

@@ -137,6 +137,7 @@ func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	if err != nil {
 		return nil, err
 	}
+	entry = h.Machine().StorablePrices(entry)[0]
 	book, err := h.BookAt(0)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/replay"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -55,6 +56,9 @@ func mailMembers(account string, version schema.Version) fsm.Body {
 	events := []string{schema.EventThreshold, schema.EventExhausted, schema.EventSpike, "request.*", schema.EventCacheFailing}
 	events = append(events, notice.KnownClusterEvents(version.Old)...)
 	events = append(events, schema.EventKeyExpiring, schema.EventSoftExceeded) // the latter is also a customer's overage
+	if !version.Old(replay.ModelsNeverRetire) {
+		events = append(events, schema.EventModelRetiring)
+	}
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
 

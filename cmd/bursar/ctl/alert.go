@@ -48,6 +48,9 @@ func (r alertRow) says() string {
 	if x := new(client.WeeklySummary); r.Event == schema.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s to %s: %s spent, compared with %s the week before", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
 	}
+	if x := new(client.Retirement); r.Event == schema.EventModelRetiring && json.Unmarshal(r.Details, x) == nil {
+		return strings.TrimSuffix(fmt.Sprintf("%s: retired on %s, used by %s", r.Target, x.RetiresOn, x.KeyNames()), ", used by ")
+	}
 	if x := new(fsm.Loss); r.Event == schema.EventNodeLost && json.Unmarshal(r.Details, x) == nil {
 		return x.Node + ": " + x.Gap()
 	}

@@ -44,6 +44,7 @@ func (d Duties) Except(names ...string) (list []cluster.Duty) {
 		"backups":       duty.Backups{Machine: d.Machine, Log: d.Log}.Run,
 		"tokens":        duty.Tokens{Machine: d.Machine, Log: d.Log}.Run,
 		"spikes":        admin.Spikes{Machine: d.Machine, Log: d.Log}.Run,
+		"retirements":   admin.Retirements{Machine: d.Machine, Log: d.Log}.Run,
 		"summaries":     admin.Summaries{Machine: d.Machine, Log: d.Log}.Run,
 		"caches":        admin.BrokenCaches{Machine: d.Machine, Cache: d.Cache, Log: d.Log}.Run,
 		"cost reports":  admin.CostReports{Machine: d.Machine, Vault: d.Vault, Outside: d.Outside, Log: d.Log}.Run,

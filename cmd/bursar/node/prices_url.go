@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/price/catalog"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -156,9 +157,15 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) (summary st
 	if err != nil {
 		return "", err
 	}
+	m.Entries = p.machine.StorablePrices(m.Entries...)
 	put := fsm.PutPrices{Entries: m.Entries, Merge: p.merges}
 	var heldBack []string
 	if p.merges {
+		known, err := catalog.Retirements()
+		if err != nil {
+			return "", err
+		}
+		price.DropKnownRetirements(m.Entries, known) // or each would copy its model's built-in price into the imports
 		put.Entries, heldBack = price.Refresh(before, m.Entries)
 	} else if err := p.prepareReplacement(edition.Version, put.Entries); err != nil {
 		return "", err

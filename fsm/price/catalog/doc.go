@@ -3,5 +3,5 @@
 // catalog.txt is made by cmd/pricecatalog and is not edited by hand. A node never prices by this
 // copy: the leader puts it into the log, so that all replicas price alike.
 //
-// facts.txt, which facts.go reads, is made likewise. No cost depends on it, so each node uses its own copy.
+// facts.txt and retirements.txt, which facts.go reads, are made likewise. No cost depends on them, so each node uses its own copy.
 package catalog

@@ -51,6 +51,7 @@ var bugs = slices.Concat(
 	burstBugs,
 	providerBudgetBugs,
 	sightBugs,
+	toolBugs,
 	creditBugs,
 	allowanceBugs,
 	applicationBugs,

@@ -16,6 +16,7 @@ var alertEvents = map[string]string{
 	"capacity.full":              "One of Bursar's own limits is reached, so what would exceed it is refused. Once a week.",
 	"token.expiring":             "An access token that was made for longer expires within 30 days. Once a week, in its account, or else in the operators'.",
 	"cache.failing":              "The [prompt cache](../reports.md#hear-when-a-cache-breaks) of a member or a shared key keeps missing. Once a day for each.",
+	"model.retiring":             "A model that the account uses [is retired](../alerts.md#retiring-models) within 30 days. Once for each model and date.",
 	"summary.weekly":             "A week has ended, and a channel names this event: the [weekly summary](../alerts.md#a-weekly-summary).",
 	"key.created":                "An API key is created.",
 	"key.revoked":                "An API key is revoked.",

@@ -13,6 +13,7 @@ export const events: Record<string, string> = {
   "spend.spike": "Unusual spend", "summary.weekly": "Weekly summary", "request.*": "Budget requests", "key.*": "All key events", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
   "reconciliation.*": "Cost report differs or fails", "trust.unsafe": "Unsafe trust", "price.*": "Prices missing or changed",
   "cache.failing": "Prompt cache failing",
+  "model.retiring": "Model retiring",
   "certificate.expiring": "Certificate expiring",
   "node.lost": "Node lost",
   "node.silent": "Node not responding",
@@ -97,6 +98,7 @@ export function says(a: Alert, zone: string): string {
     const { model, provider, excess } = a.details as { model: string; provider?: string; excess: Amount };
     return `keeps missing the prompt cache of ${model}${provider ? ` at ${provider}` : ""}: ${show("usd", excess)} extra in its latest calls`;
   }
+  if (a.event === "model.retiring") return `uses ${a.target}, which is retired on ${retirementDay(a)}: ${retirementUsers(a)}`;
   if (a.event.endsWith(".expiring")) {
     const { name, node, expires_at } = a.details as { name: string; node?: string; expires_at: string };
     const what = node ? `the ${name} certificate of ${node}` : `the access token ${name}`;
@@ -129,12 +131,25 @@ export function says(a: Alert, zone: string): string {
 
 export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount; new?: boolean; capability?: string }) : undefined);
 
+export const retirementOf = (a: Alert) => a.details as { retires_on: string; keys: { id: string; name?: string }[] };
+
+export const retirementDay = (a: Alert) => shortDate(`${retirementOf(a).retires_on}T12:00Z`, "UTC");
+
+/** The keys that still use a retiring model, as part of a sentence. */
+export function retirementUsers(a: Alert): string {
+  const shown = 5;
+  const names = retirementOf(a).keys.map((key) => key.name || key.id);
+  if (!names.length) return "switch to another model";
+  const more = names.length > shown ? ` and ${names.length - shown} more` : "";
+  return `still used by ${names.slice(0, shown).join(", ")}${more}`;
+}
+
 const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full", "node.lost", "node.silent"];
 
 export function toneOf({ event }: Alert) {
   if (failures.includes(event) || event.startsWith("reconciliation.")) return "full";
   if (event === "credit.period_closed") return "";
-  return /^(budget|cache|certificate|credit|spend|token)\./.test(event) ? "warm" : "";
+  return /^(budget|cache|certificate|credit|model|spend|token)\./.test(event) ? "warm" : "";
 }
 
 /** Where the calls behind a spike are. */

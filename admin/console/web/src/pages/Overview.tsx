@@ -3,7 +3,7 @@ import { Group, Select, Text } from "@mantine/core";
 import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
-import { placeOfSpike, says, spikeOf } from "../api/alerts";
+import { placeOfSpike, retirementDay, retirementOf, retirementUsers, says, spikeOf } from "../api/alerts";
 import { costOfCall, dollars } from "../api/amount";
 import { get } from "../api/client";
 import { changeText, previous } from "../api/compare";
@@ -213,6 +213,15 @@ function Decisions({ span }: { span: Span }) {
   const { zone } = useAccount();
   const spikes = useAsk(["spikes"], (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "spend.spike", limit: 100 }), { ...slow, enabled: me.can("alert:read") })
     .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
+  const retirements = useAsk(
+    ["retirements"],
+    (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "model.retiring", limit: 100 }),
+    { refetchInterval: 60_000, enabled: me.can("alert:read") },
+  ).data?.items ?? [];
+  // The newest alert of a model has its present date.
+  const retiring = retirements
+    .filter((a, i) => retirements.findIndex((other) => other.target === a.target) === i)
+    .filter((a) => retirementOf(a).retires_on >= isoDay(new Date(), "UTC"));
   const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
   const sinks = useSinkHealth();
   const toSinks = { page: "settings", q: { show: "sinks" } };
@@ -234,6 +243,10 @@ function Decisions({ span }: { span: Span }) {
   if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || (pending[0]!.by_call ? "calls are waiting" : "no reason given")}`, page: "requests", q: { request: pending[0]!.id! } });
   const largest = spikes.sort((a, b) => Number(spikeOf(b)!.spent) - Number(spikeOf(a)!.spent)).slice(0, 3);
   for (const a of largest) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
+  for (const a of retiring) {
+    const what = `The model ${a.target} is retired on ${retirementDay(a)}`;
+    all.push({ n: "!", what, why: retirementUsers(a), page: "keys", q: {} });
+  }
   for (const { h, kind, ...where } of broken) all.push({ n: "!", what: `The ${kind} ${h.id} is failing`, why: h.last_error ?? "", ...where });
   for (const h of sinks.filter((h) => h.dropped)) {
     const what = `${Number(h.dropped) === 1 ? "record" : "records"} not exported to ${h.id}`;
