@@ -168,7 +168,7 @@ func (n *node) duties() []cluster.Duty {
 	all := program.Duties{Machine: n.machine, Vault: admin.NewVault(n.machine, n.masterKey), Cache: n.cache, Outside: n.outside, Log: n.log}
 	left := []string{"alerts", "cost reports", "price refresh"} // they dial real addresses, which a test may have made up
 	if !n.ages {
-		left = append(left, "retention", "members", "tokens", "capacity", "spikes", "summaries", "caches")
+		left = append(left, "retention", "members", "tokens", "capacity", "spikes", "summaries", "caches", "retirements")
 	}
 	return all.Except(left...)
 }
