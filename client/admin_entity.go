@@ -71,8 +71,8 @@ type EntityRow struct {
 
 // Spending says how much of a capability an entity can spend now.
 type Spending struct {
-	Spendable *int64          `json:"spendable" required:"false" doc:"what a check of the entity can have now, given every hard budget at and above it; null: nothing limits it. In an embedded view, a budget above its customer counts only when it is spent. The tree has it with rows=entities"`
-	LimitedBy *LimitingBudget `json:"limited_by,omitempty" doc:"the budget that decides spendable. Absent if an embedded view may not know it, or if the account is frozen or the key does not work"`
+	Spendable *int64          `json:"spendable" required:"false" doc:"what a check of the entity can have now, given every hard budget at and above it; null: nothing limits it. For an embedded view or a backend token, a budget above the customer counts only when it is spent. The tree has it with rows=entities"`
+	LimitedBy *LimitingBudget `json:"limited_by,omitempty" doc:"the budget that decides spendable. Absent if an embedded view or a backend token may not know it, or if the account is frozen or the key does not work"`
 }
 
 // MetricSpending is Spending with its capability.

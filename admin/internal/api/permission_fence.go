@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/ledger"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/request"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -25,6 +26,15 @@ func TopOfView(v *fsm.View, who Identity, account string) string {
 		return customer.ID
 	}
 	return within
+}
+
+// IsAboveFence reports whether an entity's budgets are the vendor's own to the caller. For an embedded view, that is any
+// entity outside its customer. For a backend token, it is any entity outside all customers.
+func IsAboveFence(v *fsm.View, who Identity, account, entity string) bool {
+	if who.IsBackend() {
+		return !people.IsInCustomer(v, account, entity)
+	}
+	return !v.Within(account, entity, TopOfView(v, who, account))
 }
 
 // fenced returns the context of a request with the caller's fence, if the caller has one.

@@ -129,7 +129,19 @@ func (s Sight) Policy(stored *access.Policy) *access.Policy {
 	if s.who.IsView() && !s.isBoundWithinCustomer(stored) { // its budgets are the vendor's own
 		p.Budgets = nil
 	}
+	if s.who.IsBackend() && !stored.IsPlan() && !s.isBoundToAnyCustomer(stored) {
+		p.Budgets = nil
+	}
 	return &p
+}
+
+func (s Sight) isBoundToAnyCustomer(p *access.Policy) bool {
+	for id := range access.Of(s.v).BindingsNear(s.v, s.account, p.ID, nil) {
+		if people.IsInCustomer(s.v, s.account, id) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s Sight) isBoundWithinCustomer(p *access.Policy) bool {

@@ -18,8 +18,8 @@ import (
 // metric. With a limit of 500 for a user, and 50 left of the customer's plan, the user can spend 50.
 //
 // The hazard: the budgets above a customer are the vendor's, and so are those of a metric that a view hides. An embedded
-// view could read their remainder off this amount. So such a budget is concealed: it counts only once it is spent, as 0,
-// and is never named.
+// view or a backend token could read their remainder off this amount. So such a budget is concealed: it counts only once
+// it is spent, as 0, and is never named.
 
 // spendersPerLock bounds how long applying waits for a reader of limits.
 const spendersPerLock = 64
@@ -87,14 +87,13 @@ func (r *limitReader) limitsOf(ctx context.Context, v *fsm.View, sp schema.Spend
 // gatesOf returns those of some budgets that can refuse any call.
 func (r *limitReader) gatesOf(ctx context.Context, v *fsm.View, budgets []api.HeldBudget) (gates []gate) {
 	who := api.Caller(ctx)
-	top := api.TopOfView(v, who, r.account)
 	for _, held := range budgets {
 		if !held.Leased() || len(held.Models) > 0 || v.IsObserved(held.Assignment) {
 			continue
 		}
 		g := gate{
 			Entity: held.Entity, Name: held.HolderName(), Capability: held.Capability,
-			isConcealed: !v.Within(r.account, held.Entity, top) || who.Screen().HidesBudget(held.Assignment),
+			isConcealed: api.IsAboveFence(v, who, r.account, held.Entity) || who.Screen().HidesBudget(held.Assignment),
 		}
 		if mayRead(ctx, v, r.account, "assignment:read", held.Entity) {
 			g.Assignment, g.Subject = held.ID, held.Subject

@@ -113,7 +113,7 @@ func (k *entityRanking) budgeted(ctx context.Context, v *fsm.View, e *schema.Ent
 	metrics, isKnown := k.shared[e.Parent]
 	if !isKnown {
 		parent := v.Entity(k.account, e.Parent)
-		if parent != nil && v.Within(k.account, parent.ID, api.TopOfView(v, api.Caller(ctx), k.account)) {
+		if parent != nil && !api.IsAboveFence(v, api.Caller(ctx), k.account, parent.ID) {
 			metrics = k.budgeted(ctx, v, parent)
 		}
 		k.shared[e.Parent] = metrics

@@ -95,6 +95,9 @@ func myAccount(v *fsm.View, r *people.Rights) client.MyAccount {
 	if people.Of(v).Member(r.Account, r.ID) != nil {
 		out.Member = &r.ID
 	}
+	if r.SpansCustomers() { // a backend token has a member's role only as a means of judging it
+		out.Roles = []client.HeldRole{}
+	}
 	held := map[people.Permission]bool{}
 	for _, p := range people.Permissions {
 		for _, entity := range people.Of(v).Places(v, r, p) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
@@ -125,6 +126,60 @@ func TestABackendTokenManagesCustomersAndNothingElse(t *testing.T) {
 	if ids := r.Call(backend, "GET", acmeEntities, "").Items("id"); !slices.Contains(ids, "dan") || slices.Contains(ids, "research") {
 		t.Errorf("the backend lists %v, want only what is of customers", ids)
 	}
+}
+
+func TestABackendTokenLearnsNoBudgetAboveItsCustomers(t *testing.T) {
+	t.Parallel()
+	r := newSignUpRig(t)
+	backend := r.Token(schema.RoleBackend, "acme")
+	r.sync("globex", `"plan":"pro"`)
+	r.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"tokens","limit":777,"cadence":"month"}]}`)
+	r.Must("PUT", "/v1/accounts/acme/policies/own", `{"budgets":[{"capability":"requests","limit":31337,"cadence":"month"}]}`)
+	r.Must("PUT", "/v1/accounts/acme/policies/own/bindings", `{"entities":["acme"]}`)
+	for path, ofAccount := range map[string]string{
+		"/tree?subtree=globex&rows=entities":  `"spendable":777`,
+		"/tree?subtree=globex&spendable=true": `"spendable":777`,
+		"/entities/globex/chain":              `"spendable":777`,
+		"/policies/effective?entity=globex":   `"limit":31337`,
+	} {
+		if got := r.Must("GET", "/v1/accounts/acme"+path, ""); !strings.Contains(string(got.Body), ofAccount) {
+			t.Errorf("%s: the operator gets %s, want %s", path, got.Body, ofAccount)
+		}
+		got := r.Call(backend, "GET", "/v1/accounts/acme"+path, "")
+		if got.Status != 200 || strings.Contains(string(got.Body), ofAccount) {
+			t.Errorf("%s: the backend gets %d %s, want no %s", path, got.Status, got.Body, ofAccount)
+		}
+	}
+	tree := r.Call(backend, "GET", "/v1/accounts/acme/tree?subtree=globex&rows=entities&depth=0", "")
+	if body := string(tree.Body); !strings.Contains(body, `"spendable":900`) || strings.Contains(body, `"requests"`) {
+		t.Errorf("the backend gets %s, want only the plan's 900 tokens", body)
+	}
+}
+
+func TestABackendTokenIsNotShownAsAnOwner(t *testing.T) {
+	t.Parallel()
+	r := newSignUpRig(t)
+	got := r.Call(r.Token(schema.RoleBackend, "acme"), "GET", "/v1/me", "")
+	if me := admintest.Decoded[client.Me](t, got.Body); len(me.Accounts) != 1 || len(me.Accounts[0].Roles) > 0 {
+		t.Errorf("got %s, want one account and no member's role", got.Body)
+	}
+}
+
+func TestABackendTokenOutlivesItsCreator(t *testing.T) {
+	t.Parallel()
+	r := newSignUpRig(t)
+	r.Holding(people.Owner, "acme") // the last owner cannot be suspended
+	creator := r.NewMember("acme", people.Grant{Role: people.Owner, Entity: "acme"})
+	ofCreator := r.TokenOf("acme", creator)
+	create := func(role string) string {
+		made := r.Call(ofCreator, "POST", "/v1/tokens", `{"name":"x","role":"`+role+`","account":"acme"}`)
+		admintest.WantStatus(t, "a new "+role+" token", made, 200)
+		return made.JSON["token"].(string)
+	}
+	backend, admin := create("backend"), create("admin")
+	r.Must("POST", "/v1/accounts/acme/members/"+creator+"/suspend", "")
+	admintest.WantStatus(t, "the admin token", r.Call(admin, "GET", acmeEntities+"/globex", ""), 401)
+	admintest.WantStatus(t, "the backend token", r.Call(backend, "POST", acmeEntities+"/hooli/sync", `{"plan":"free"}`), 200)
 }
 
 func TestANarrowedTokenHasOnlyItsPermissions(t *testing.T) {

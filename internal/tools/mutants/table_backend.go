@@ -12,6 +12,15 @@ var backendBugs = []bug{
 		in:     "admin/internal/routetest",
 	},
 	{
+		name:   "backend: the tree counts the account's budgets",
+		breaks: "a customer's usage page shows what remains of the vendor's own budget",
+		file:   "admin/internal/api/permission_fence.go",
+		old:    "return !people.IsInCustomer(v, account, entity)",
+		new:    "return !people.IsInCustomer(v, account, entity) && false",
+		test:   "TestABackendTokenLearnsNoBudgetAboveItsCustomers",
+		in:     "admin/internal/routetest",
+	},
+	{
 		name:   "backend: a sign-up gives no plan",
 		breaks: "a new customer has no limit",
 		file:   "fsm/entity_sync.go",
