@@ -277,6 +277,28 @@ func TestRoutesMethodsAndProbes(t *testing.T) {
 	})
 }
 
+func TestABackendTokenCannotActAsAGateway(t *testing.T) {
+	t.Parallel()
+	n := newSoloNode(t)
+	const tokenBackend = "bt_backend"
+	n.commit(fsm.PutToken{Token: schema.Token{
+		ID: "tok_backend", Name: "backend", Role: schema.RoleBackend, Account: "acme", Digest: sha256.Sum256([]byte(tokenBackend)),
+	}})
+	if a := n.do("POST", "/v1/check", tokenBackend, `{"entities":["alice"]}`); a.status != 200 {
+		t.Errorf("a check gets %d %s", a.status, a.text)
+	}
+	for _, name := range []string{
+		"approval", "cancellation", "chain", "costs", "exposed", "facts", "failing", "holder", "objects", "provider-health",
+		"put-responses", "quotes", "refused", "responses", "sellers", "settings", "setup", "token",
+	} {
+		isForEstimates := name == "facts" || name == "quotes"
+		a := n.do("POST", "/v1/gateway/"+name, tokenBackend, `{}`)
+		if isRefused := a.status == 403 && strings.Contains(a.text, "cannot act as a gateway"); isRefused == isForEstimates {
+			t.Errorf("%s gets %d %s", name, a.status, a.text)
+		}
+	}
+}
+
 func TestACompressedBodyIsRefusedByItsHeader(t *testing.T) {
 	t.Parallel()
 	n := newSoloNode(t)
