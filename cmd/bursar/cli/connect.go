@@ -144,7 +144,7 @@ type AdminFlags struct {
 
 // With connects to the control plane and calls do. An error from do is reworded for the user by Explain.
 func (f *AdminFlags) With(k *kong.Context, do func(s *Conn) error) error {
-	return WithAdmin(f.Admin, &f.TokenFlags, f.Output, k, do)
+	return LineOf(k).noteUnusedLogin(WithAdmin(f.Admin, &f.TokenFlags, f.Output, k, do))
 }
 
 // WithConfirmation is like With, but first asks the user to confirm, after any warnings, unless --yes was given.

@@ -163,6 +163,31 @@ func (l *CommandLine) credentials(
 	return endpoints, token, nil, nil
 }
 
+// TokenVariable returns the name of the environment variable that supplies the access token, or "" if none does.
+func TokenVariable() string {
+	for _, name := range []string{"BURSAR_TOKEN_FILE", "BURSAR_TOKEN"} {
+		if os.Getenv(name) != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// noteUnusedLogin adds a hint to a refusal if a token from the environment was used in place of the user's login.
+func (l *CommandLine) noteUnusedLogin(err error) error {
+	isRefusal := errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrNotFound)
+	isChosenByFlag := l.Has("context") || l.Has("token") || l.Has("token-file")
+	variable := TokenVariable()
+	if !isRefusal || isChosenByFlag || variable == "" {
+		return err
+	}
+	c, _ := l.Chosen() // an unreadable file has no login to suggest
+	if c == nil || c.Login == nil || c.GatewayOnly {
+		return err
+	}
+	return message.New("%w\nThis command used the token in %s. To use your login, add --context %s.", err, variable, Visible(c.Name))
+}
+
 // accountContext returns the saved context from which to take a command's omitted account argument, or nil.
 func (l *CommandLine) accountContext() *NamedContext {
 	if !l.takesAccount() {

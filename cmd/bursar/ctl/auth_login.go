@@ -84,6 +84,9 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	fmt.Fprintf(k.Stdout, "Logged in to %s as %s (context %s). %s\n", cli.Visible(made.Account), cli.Visible(made.Login.Email), cli.Visible(name),
 		chargedText(made.Login))
+	if variable := cli.TokenVariable(); variable != "" && !c.GatewayOnly {
+		fmt.Fprintf(k.Stderr, "note: %s is set, so commands in this terminal use that token. To use this login, add --context %s.\n", variable, cli.Visible(name))
+	}
 	return nil
 }
 
@@ -207,13 +210,19 @@ func callerFacts(me client.Me) (rows [][2]string) {
 	}
 	if t := me.Token; t != nil {
 		rows = append(rows, [2]string{"Token", fmt.Sprintf("%s (%s), role %s", t.Name, t.ID, t.Role)})
+		if len(t.Permissions) > 0 {
+			rows = append(rows, [2]string{"May", strings.Join(t.Permissions, ", ")})
+		}
 		if len(me.Accounts) == 0 {
 			rows = append(rows, [2]string{"Account", "all"})
 		}
 	}
 	for _, a := range me.Accounts {
 		roles := cli.Mapped(a.Roles, func(r client.HeldRole) string { return r.Role + " of " + r.Entity })
-		rows = append(rows, [2]string{"Account", a.Account}, [2]string{"Roles", strings.Join(roles, ", ")})
+		rows = append(rows, [2]string{"Account", a.Account})
+		if len(roles) > 0 {
+			rows = append(rows, [2]string{"Roles", strings.Join(roles, ", ")})
+		}
 	}
 	return rows
 }

@@ -133,9 +133,10 @@ func (s terminal) completes(want, command string) {
 	})
 }
 
-func (s terminal) logIn(person *client.Admin, address string) {
+// logIn runs bursar login with some variables, and returns what the command has written to stderr.
+func (s terminal) logIn(person *client.Admin, address string, env ...string) string {
 	s.T.Helper()
-	p, code := s.launch(nil, "login", address), ""
+	p, code := s.launch(env, "login", address), ""
 	e2e.Eventually(s.T, e2e.CommandWithin, func() error {
 		if code = regexp.MustCompile(`[A-Z]{4}-[A-Z]{4}`).FindString(p.Logged()); code == "" {
 			return errors.New(p.Logged())
@@ -145,6 +146,7 @@ func (s terminal) logIn(person *client.Admin, address string) {
 	if err := person.ApproveLogin(s.T.Context(), code, client.LoginApproval{}); err != nil || p.Wait(e2e.CommandWithin) != 0 {
 		s.T.Fatalf("%v\n%s", err, p.Logged())
 	}
+	return p.Logged()
 }
 
 // expire makes the current login's tokens look expired.
@@ -162,7 +164,9 @@ func commandsUseTheLogin(r *rig) {
 	s := terminal{r, login.Store(filepath.Join(t.TempDir(), "bursar"))}
 	lea, _ := r.join("lea@acme.test", "project_admin", "search")
 	s.prints(2, "bursar login", "print-token")
-	s.logIn(lea, r.gateways[0]+"/v1")
+	if said := s.logIn(lea, r.gateways[0]+"/v1", "BURSAR_TOKEN="+r.Token); !strings.Contains(said, "BURSAR_TOKEN is set") {
+		t.Errorf("a login does not say that the variable wins:\n%s", said)
+	}
 	if info := must(os.Stat(s.store.Path()))(t); info.Mode().Perm() != 0o600 {
 		t.Errorf("the file has the mode %v", info.Mode())
 	}
@@ -178,6 +182,7 @@ func commandsUseTheLogin(r *rig) {
 	s.prints(2, "needs a service token, and cannot use a login", "ingest acme search --usage usd=1")
 	s.prints(1, "node-1: The node is ready.", "doctor")
 	s.prints(2, "You are logged in to the gateway", "BURSAR_GATEWAY_URL="+r.gateways[1]+" key balance")
+	s.prints(1, "To use your login, add --context acme@", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[0].Admin+" key list nowhere")
 	s.prints(0, "role root", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[0].Admin+" whoami")
 	s.prints(0, "lea@acme.test", "BURSAR_TOKEN="+r.Token+" BURSAR_ADMIN="+r.Nodes[2].Admin+" whoami --context acme@"+strings.TrimPrefix(r.gateways[0], "http://"))
 

@@ -45,6 +45,10 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 	if rows := screenRows(strings.ReplaceAll(dev.Stdout.String(), dir, "/home/somebody/.cache/bursar/dev")); rows > 23 {
 		t.Errorf("the welcome takes %d rows of 80 columns, and the cursor one more:\n%s", rows, dev.Stdout)
 	}
+	operator := regexp.MustCompile(`export BURSAR_TOKEN_FILE=.*`).FindString(dev.Stdout.String())
+	if address := "BURSAR_ADMIN=http://" + e2e.Loopback(port+e2e.DevAdminOffset); !strings.HasSuffix(operator, address) {
+		t.Errorf("the operator's line is %q, and lacks %s", operator, address)
+	}
 	exports := regexp.MustCompile(`export OPENAI_BASE_URL=.*`).FindString(dev.Stdout.String())
 	paste := func(line string, answer any) {
 		t.Helper()
