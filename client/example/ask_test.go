@@ -38,17 +38,15 @@ func TestTheSecondCallIsRefused(t *testing.T) {
 func startApp(t *testing.T) *app {
 	t.Helper()
 	node := bursartest.Start(t, bursartest.WithAccount(account))
-	if err := defineCredits(t.Context(), node.Admin); err != nil {
+	token, err := setUp(t.Context(), node.Admin)
+	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := connect(node.URL, node.AdminURL, node.RootToken)
+	a, err := connect(node.URL, node.AdminURL, token)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.close)
-	if err := a.publishPlan(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	return a
 }
 
@@ -145,10 +143,8 @@ func TestALoweredLimitOutlastsANewUserAndARepeatedSignUp(t *testing.T) {
 		}
 	}
 	must(a.signUp(ctx, "globex"))
-	lowered, err := a.admin.Default(ctx, account, "globex-users")
-	must(err)
-	lowered.Budgets[0].Limit = new(credit / 2)
-	_, err = a.admin.PutDefault(ctx, account, lowered)
+	lowered := client.Budget{Capability: "credits", Limit: new(credit / 2), Cadence: client.Cadence{Every: "day"}}
+	_, err := a.admin.PutDefault(ctx, account, client.Default{ID: "globex-users", Under: "globex", Type: "user", Budgets: []client.Budget{lowered}})
 	must(err)
 	must(a.signUp(ctx, "globex"))
 	must(a.addUsers(ctx, "globex", "sales", "ada"))

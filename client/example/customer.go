@@ -12,37 +12,32 @@ import (
 // credit is one credit in the API's amounts: the metric has two decimals, and a credit is a cent of cost.
 const credit int64 = 100
 
-// defineCredits does what an operator does once: bursar metric set credits --unit credit --decimals 2 --per-usd 100
-func defineCredits(ctx context.Context, root *client.Admin) error {
-	_, err := root.PutCapabilities(ctx, []client.Capability{{ID: "credits", Unit: "credit", Decimals: 2, FromCost: &client.FromCost{Rate: "100"}}})
-	return err
-}
-
-// publishPlan sells 5,000 credits a month. A customer without a plan has none. It is safe to repeat.
-func (a *app) publishPlan(ctx context.Context) error {
+// setUp does what an operator does once, and returns the service's token, which can change none of this.
+// The plan has 5,000 credits a month. A customer without a plan has none, and each user may spend a credit a day.
+func setUp(ctx context.Context, operator *client.Admin) (token string, err error) {
+	credits := client.Capability{ID: "credits", Unit: "credit", Decimals: 2, FromCost: &client.FromCost{Rate: "100"}}
+	if _, err := operator.PutCapabilities(ctx, []client.Capability{credits}); err != nil {
+		return "", err
+	}
 	allowance := client.PlanAllowance{Capability: "credits", Amount: 5000 * credit, Cadence: client.Cadence{Every: "month"}}
-	if _, err := a.admin.PutPolicy(ctx, account, client.Policy{ID: "pro", Allowance: &allowance}); err != nil {
-		return err
+	if _, err := operator.PutPolicy(ctx, account, client.Policy{ID: "pro", Allowance: &allowance}); err != nil {
+		return "", err
 	}
 	nothing := client.Budget{Capability: "credits", Limit: new(int64(0)), Cadence: client.Cadence{Every: "never"}}
-	_, err := a.admin.PutDefault(ctx, account, client.Default{ID: "no-plan", Type: "customer", Budgets: []client.Budget{nothing}})
-	return err
-}
-
-// signUp puts a customer on the plan, and limits each of its users to a credit a day. A repeat undoes no later change.
-func (a *app) signUp(ctx context.Context, customer string) error {
-	if _, err := a.admin.PutEntities(ctx, account, []client.Entity{{ID: customer, Type: "customer"}}); err != nil {
-		return err
-	}
-	if plan, err := a.admin.EntityPlan(ctx, account, customer); err != nil || plan.Status != "none" {
-		return err
+	if _, err := operator.PutDefault(ctx, account, client.Default{ID: "no-plan", Type: "customer", Budgets: []client.Budget{nothing}}); err != nil {
+		return "", err
 	}
 	daily := client.Budget{Capability: "credits", Limit: new(credit), Cadence: client.Cadence{Every: "day"}}
-	limit := client.Default{ID: customer + "-users", Under: customer, Type: "user", Budgets: []client.Budget{daily}}
-	if _, err := a.admin.PutDefault(ctx, account, limit); err != nil {
-		return err
+	if _, err := operator.PutDefault(ctx, account, client.Default{ID: "users", Type: "user", Budgets: []client.Budget{daily}}); err != nil {
+		return "", err
 	}
-	_, err := a.admin.PutEntityPlan(ctx, account, customer, client.EntityPlan{Plan: "pro"}) // last: it marks the sign-up as done
+	backend, err := operator.CreateToken(ctx, client.Token{Name: "example", Role: "backend", Account: new(account)})
+	return backend.Token, err
+}
+
+// signUp creates a customer on the plan. A repeat undoes no later change.
+func (a *app) signUp(ctx context.Context, customer string) error {
+	_, err := a.admin.SyncEntities(ctx, account, customer, client.Sync{Plan: "pro"})
 	return err
 }
 
@@ -74,8 +69,7 @@ type creditUsage struct {
 	Utilization *float64 `json:"utilization"`
 }
 
-// usage shows a customer its tree. An admin token's spendable also counts budgets above the customer, so if you set
-// one in credits, read the tree with an embed token.
+// usage shows a customer its tree.
 func (a *app) usage(w http.ResponseWriter, r *http.Request) {
 	customer, _ := signedIn(r)
 	rows, err := a.tree(r.Context(), customer)

@@ -19,10 +19,10 @@ import (
 // account is the vendor's own. Its customers are entities in it.
 const account = "acme"
 
-// app has the two clients, which all requests share.
+// app has the two clients, which all requests share. Both use one token with the role backend.
 type app struct {
-	bursar *client.Client // needs a service token
-	admin  *client.Admin  // needs an admin token
+	bursar *client.Client
+	admin  *client.Admin
 }
 
 func connect(dataURL, adminURL, token string) (*app, error) {
@@ -60,17 +60,15 @@ func run(address string) error {
 		return err
 	}
 	defer node.Close()
-	if err := defineCredits(ctx, node.Admin); err != nil {
+	token, err := setUp(ctx, node.Admin)
+	if err != nil {
 		return err
 	}
-	a, err := connect(node.URL, node.AdminURL, node.RootToken)
+	a, err := connect(node.URL, node.AdminURL, token)
 	if err != nil {
 		return err
 	}
 	defer a.close() // after the server's shutdown, so that the last calls are recorded
-	if err := a.publishPlan(ctx); err != nil {
-		return err
-	}
 	if err := a.signUp(ctx, "globex"); err != nil {
 		return err
 	}
