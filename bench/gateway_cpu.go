@@ -29,7 +29,8 @@ import (
 //	--mock-addr 127.0.0.1:9900 --other http://127.0.0.1:4000 --other-key "$KEY" --other-pid "$PID"
 type GatewayCPU struct {
 	Targets []GatewayTarget // the first that takes a shape is its floor; all forward to ShapeProvider
-	Shapes  []string        // small, stream, agent, paced
+	Shapes  []string        // small, stream, agent, paced, mix
+	Mix     Mix
 	Callers int
 	Each    time.Duration // of one turn
 	Rounds  int
@@ -54,9 +55,10 @@ type GatewayTarget struct {
 
 // GatewayCPUReport is what GatewayCPU found.
 type GatewayCPUReport struct {
-	Rows   []GatewayCPURow `json:"shapes"`
-	Sent   sums            `json:"sent"` // to the targets with a ledger
-	Ledger sums            `json:"ledger"`
+	Rows   []GatewayCPURow  `json:"shapes"`
+	Waits  []GatewayWaitRow `json:"mix,omitempty"`
+	Sent   sums             `json:"sent"` // to the targets with a ledger
+	Ledger sums             `json:"ledger"`
 }
 
 // GatewayCPURow is one target with one shape. Processor time is known on Linux only; elsewhere it is 0.
@@ -113,11 +115,14 @@ func (g *GatewayCPU) Run(ctx context.Context) (*GatewayCPUReport, error) {
 // measure adds the rows of one shape.
 func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, report *GatewayCPUReport) error {
 	const storeDelay = 1100 * time.Millisecond
+	if name == MixShape {
+		return g.measureMix(ctx, h, report)
+	}
 	s, ok := shapes[name]
 	if !ok {
-		return fmt.Errorf("there is no shape %q: use small, stream, agent or paced", name)
+		return fmt.Errorf("there is no shape %q: use small, stream, agent, paced or mix", name)
 	}
-	targets := slices.DeleteFunc(slices.Clone(g.Targets), func(t GatewayTarget) bool { return t.Shapes != nil && !slices.Contains(t.Shapes, name) })
+	targets := g.targetsOf(name)
 	rates, cpu := make([][]float64, len(targets)), make([][]float64, len(targets))
 	for round := range g.Rounds + 1 { // round 0 warms up
 		length := g.Each
@@ -143,7 +148,7 @@ func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, r
 			}
 			if round > 0 {
 				rates[i] = append(rates[i], float64(calls)/time.Since(began).Seconds())
-				if t.Ledger { // a node writes to its store once a second
+				if i > 0 { // a node writes to its store once a second
 					pause.For(ctx, min(length, storeDelay))
 				}
 				cpu[i] = append(cpu[i], float64((t.restedCPU(ctx)-before).Microseconds())/float64(calls))
@@ -160,6 +165,11 @@ func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, r
 		report.Rows = append(report.Rows, GatewayCPURow{name, t.Name, spreadOf(rates[i]), spreadOf(cpu[i]), spreadOf(over)})
 	}
 	return nil
+}
+
+// targetsOf returns the targets that take a shape.
+func (g *GatewayCPU) targetsOf(name string) []GatewayTarget {
+	return slices.DeleteFunc(slices.Clone(g.Targets), func(t GatewayTarget) bool { return t.Shapes != nil && !slices.Contains(t.Shapes, name) })
 }
 
 func processRuns(pid int) bool {
@@ -209,7 +219,7 @@ func (g *GatewayCPU) turn(ctx context.Context, h *http.Client, t *GatewayTarget,
 			body, response := bytes.Clone(template), new(bytes.Buffer)
 			for more := true; more; more = time.Now().Before(until) {
 				copy(body[serial:], fmt.Sprintf("%0*d", len(shapeSerial), g.serial.Add(1)))
-				if err := t.call(ctx, h, body, response, s); err != nil {
+				if _, err := t.call(ctx, h, body, response, s); err != nil {
 					fail(err)
 					return
 				}
@@ -221,33 +231,41 @@ func (g *GatewayCPU) turn(ctx context.Context, h *http.Client, t *GatewayTarget,
 	return calls.Load(), context.Cause(ctx)
 }
 
-func (t *GatewayTarget) call(ctx context.Context, h *http.Client, body []byte, response *bytes.Buffer, s shape) error {
+// call returns how long the first byte of the response's body has taken.
+func (t *GatewayTarget) call(ctx context.Context, h *http.Client, body []byte, response *bytes.Buffer, s shape) (time.Duration, error) {
 	const maxResponse = 1 << 20
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL+"/v1/chat/completions", bytes.NewReader(body))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+cmp.Or(t.Key, "none"))
+	began := time.Now()
 	resp, err := h.Do(req)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer resp.Body.Close()
 	response.Reset()
+	if _, err := response.ReadFrom(io.LimitReader(resp.Body, 1)); err != nil {
+		return 0, err
+	}
+	wait := time.Since(began)
 	if _, err := response.ReadFrom(io.LimitReader(resp.Body, maxResponse)); err != nil {
-		return err
+		return 0, err
 	}
 	if got := bytes.Count(response.Bytes(), []byte(shapeWord)); resp.StatusCode != http.StatusOK || int64(got) != s.output {
-		return fmt.Errorf("%s, with %d of the mock provider's %d tokens: %.300q", resp.Status, got, s.output, response)
+		return 0, fmt.Errorf("%s, with %d of the mock provider's %d tokens: %.300q", resp.Status, got, s.output, response)
 	}
-	return nil
+	return wait, nil
 }
 
 // WriteText writes the report as a table.
 func (r *GatewayCPUReport) WriteText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "shape\ttarget\tcalls a second\tCPU µs a call\tCPU / bare proxy\t")
+	if len(r.Rows) > 0 {
+		fmt.Fprintln(t, "shape\ttarget\tcalls a second\tCPU µs a call\tCPU / bare proxy\t")
+	}
 	cell := func(s Spread, decimals int) string {
 		if s.Most == 0 {
 			return "-"
@@ -257,6 +275,10 @@ func (r *GatewayCPUReport) WriteText(w io.Writer) error {
 	for _, row := range r.Rows {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t\n", row.Shape, row.Target, cell(row.PerSecond, 0), cell(row.CPU, 0), cell(row.OverFloor, 1))
 	}
+	if len(r.Rows) > 0 && len(r.Waits) > 0 {
+		fmt.Fprintln(t)
+	}
+	writeWaits(t, r.Waits)
 	if err := t.Flush(); err != nil {
 		return err
 	}

@@ -111,11 +111,14 @@ func ShapeProvider(rest http.Handler) http.Handler {
 		}
 		// To parse the body would take processor time from what is measured.
 		s, body := smallCall, read.Bytes()
-		model, responses := ShapeModel, chats
+		model, responses, respond := ShapeModel, chats, shape.response
 		if r.URL.Path == "/v1/messages" {
-			model, responses = TranslatedModel, messages
+			model, responses, respond = TranslatedModel, messages, shape.message
 		}
+		ordered, isOrdered := orderedShape(body)
 		switch {
+		case isOrdered:
+			s, responses = ordered, map[shape][][]byte{ordered: respond(ordered)}
 		case r.ProtoMajor == 2 && bytes.Contains(body, []byte(PacedModel)): // otherwise the benchmark would measure something else
 			s = slowReply
 		case !bytes.Contains(body, []byte(model)):
