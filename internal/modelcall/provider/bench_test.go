@@ -74,3 +74,19 @@ func BenchmarkStreamEvent(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkReadNewConversation reads 30,000 tokens of prose and source code, of which no checkpoint is known.
+func BenchmarkReadNewConversation(b *testing.B) {
+	prose := strings.Repeat(benchText, 52)
+	code := strings.Repeat("\tif err := save(row, 1024); err != nil {\n\t\treturn errors.New(\"the row was not saved\")\n\t}\n", 44)
+	turn := fmt.Sprintf(`,{"role":"assistant","content":%q},{"role":"user","content":%q}`, prose, code)
+	body := []byte(`{"model":"m","messages":[{"role":"user","content":"Hello."}` + strings.Repeat(turn, 14) + `]}`)
+	var conversations Conversations
+	b.SetBytes(int64(len(body)))
+	b.ReportAllocs()
+	for account := 0; b.Loop(); account++ {
+		if _, err := conversations.ReadAs(fmt.Sprint(account), Find("/v1/chat/completions"), "application/json", body); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -34,7 +34,8 @@
 // # Files
 //
 // Requests: endpoint.go (paths) · request.go (parameters) · tools.go (tools and other models) · prompt.go (prefixes,
-// cache lifetimes) · estimate.go · estimate_steps.go (tokens of a text) · form.go (uploads) · media.go (images and audio) · body.go (what is sent) ·
+// cache lifetimes) · estimate.go · estimate_steps.go · estimate_lanes.go (tokens of a text) ·
+// form.go (uploads) · media.go (images and audio) · body.go (what is sent) ·
 // output_limit.go (lowering it) · tool_limit.go (how often hosted tools may run) · litellm.go (LiteLLM's names for a customer) ·
 // uncounted.go (files, fetches and plugins, for the meter) · conversations.go (skipping the messages that an earlier request had).
 //

@@ -18,7 +18,7 @@ func Estimate(s []byte) int64 {
 	if len(s) < leastForLanes {
 		quarters, _ = steps.run(0, s)
 	} else {
-		quarters, _ = steps.runLanes(s)
+		quarters, _ = textLanes().run(s)
 	}
 	return wholeTokens(quarters)
 }

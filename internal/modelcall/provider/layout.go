@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"bytes"
 	"cmp"
 	"hash/maphash"
 	"slices"
@@ -32,10 +33,13 @@ type longText struct {
 
 type topMember struct{ name, value span }
 
-// validText is validString for a value. Escapes slow validString down, so a string that has some is read by the
-// table that also estimates it. One without is often an image, which needs no estimate.
+// validText is validString for a value. A long text is read by the table that also estimates it. A string that begins
+// with neither blanks nor escapes is often an image, which needs no estimate.
 func (l *layout) validText(b []byte, i int) (end int) {
-	plain := plainEnd(b, i+1)
+	plain := plainEnd(b[:min(len(b), i+longString)], i+1)
+	if mayBeImage := plain-i == longString && bytes.IndexByte(b[i:plain], ' ') < 0; mayBeImage {
+		plain = plainEnd(b, plain)
+	}
 	if plain == len(b) {
 		return -1
 	}
@@ -50,7 +54,7 @@ func (l *layout) validText(b []byte, i int) (end int) {
 		end = plain + 1
 	} else if end = jsonstring.End(b, i); end-i < longString || plain-i > longString {
 		end = validString(b, plain-1) // it skips the first byte, as a quote
-	} else if quarters, last := jsonSteps.runLanes(b[i+1 : end-1]); last>>8 < states {
+	} else if quarters, last := jsonLanes().run(b[i+1 : end-1]); last>>8 < states {
 		tokens = wholeTokens(quarters)
 	} else {
 		return -1
