@@ -28,8 +28,8 @@ type memoEntry[V any] struct {
 func Recall[K comparable, V any](m *Memo[K, V], account string, key K) (value V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e, _ := Get(&m.entries, account, key)
-	if !time.Now().Before(e.until) {
+	e, found := Get(&m.entries, account, key)
+	if !found || !time.Now().Before(e.until) {
 		return value, false
 	}
 	return e.value, true
