@@ -45,6 +45,26 @@ func TestGatewayShapesEndInTheLedger(t *testing.T) {
 	}
 }
 
+func TestTheMixIsMeasuredBesideASecondProgram(t *testing.T) {
+	t.Parallel()
+	for _, wrong := range []string{"--mix-rate=0", "--mix-tokens=5", "--mix-tokens=9,5", "--mix-tokens=0,5", "--baseline=no-such-file"} {
+		runBench(t, nil, e2e.ExitUsage, "gateway", wrong)
+	}
+	if !suite.Full() { // two nodes and two gateways take seconds to start
+		return
+	}
+	out := runBench(t, nil, e2e.ExitDone, "gateway", "--streams=", "--idle", "0", "--shapes", "mix", "--each", "1ms", "--rounds", "1",
+		"--translate", "--baseline", e2e.Program(t), "-o", "json")
+	var r bench.GatewayReport
+	if err := json.NewDecoder(strings.NewReader(out)).Decode(&r); err != nil || r.CPU == nil {
+		t.Fatalf("%v in %s", err, out)
+	}
+	const directAndProxy, ofAProgram, callsEach = 2, 3, 4
+	if len(r.CPU.Waits) != directAndProxy+2*ofAProgram || r.CPU.Ledger.Requests != ofAProgram*callsEach || !r.CPU.Holds() {
+		t.Errorf("the report: %s", out)
+	}
+}
+
 func TestACompanysAgentsEndInTheLedger(t *testing.T) {
 	t.Parallel()
 	runBench(t, nil, e2e.ExitUsage, "gateway", "--rate", "0")
