@@ -123,11 +123,11 @@ func TestSharedRecordsChangeNoRowAndNoChecksum(t *testing.T) {
 
 func TestAMarkerHasTheTimeOfItsLatestEnd(t *testing.T) {
 	r := newRig(t)
-	key := string(schema.EndedReservationKey(hourOf(r.now), marker("acme", nodesID(1))))
+	key := schema.EndedReservationKey(hourOf(r.now), marker("acme", nodesID(1)))
 	for seq := range uint64(3) {
 		r.now++
 		r.must(ends(1, seq, nodesID(1)))
-		if got := dump(t, r.m)[key]; got != string(schema.MarkerValue(r.now)) {
+		if got := dump(t, r.m)[string(key)]; got != string(schema.MarkerValue(r.now)) {
 			t.Errorf("after end %d, the marker is %q, want the time %d", seq, got, r.now)
 		}
 		if seq == 0 {

@@ -244,6 +244,10 @@ func edges(t *testing.T, field string, ref *openapi3.SchemaRef, objects map[stri
 		for i := range int(*s.MaxProps) {
 			full["n"+strconv.Itoa(i)] = values[0]
 		}
+		if field == fieldSubjects { // one place is the coding tool's
+			delete(full, "n0")
+			full[schema.SubjectTool] = values[0]
+		}
 		all = append(all, full, withField(full, "more", values[0]))
 	}
 	if all == nil {

@@ -129,7 +129,7 @@ func (s Sight) Policy(stored *access.Policy) *access.Policy {
 	if s.who.IsView() && !s.isBoundWithinCustomer(stored) { // its budgets are the vendor's own
 		p.Budgets = nil
 	}
-	if s.who.IsBackend() && !stored.IsPlan() && !s.isBoundToAnyCustomer(stored) {
+	if s.who.IsBackend() && stored.Allowance == nil && !s.isBoundToAnyCustomer(stored) {
 		p.Budgets = nil
 	}
 	return &p

@@ -71,6 +71,19 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 	return want, changed
 }
 
+// withoutRetirements drops the alerts about retiring models from a response. A leader raises them for a recording's calls
+// while those are recent.
+func withoutRetirements(response any) any {
+	list, _ := response.(map[string]any)
+	if items, isList := list["items"].([]any); isList {
+		list["items"] = slices.DeleteFunc(items, func(item any) bool {
+			alert, _ := item.(map[string]any)
+			return alert["event"] == "model.retiring"
+		})
+	}
+	return response
+}
+
 // beginMonths moves the monthly balances whose month has ended to the present one. The recorder spends nothing of them.
 func (r recording) beginMonths(t *testing.T, items []any, now time.Time) (changed bool) {
 	for i, b := range recordedItems[client.Balance](t, r, balancesPath) {
