@@ -12,7 +12,12 @@ function Notice({ children }: { children: ReactNode }) {
   const mayFix = useMe().sees("prices");
   return (
     <Alert role="note" color="yellow" variant="light" p="sm" my="xs" style={{ flexShrink: 0 }}>
-      {children} {mayFix && <To page="prices">Open Prices</To>}
+      {children}{" "}
+      {mayFix && (
+        <To page="prices" c="inherit" underline="always">
+          Open Prices
+        </To>
+      )}
     </Alert>
   );
 }
