@@ -153,7 +153,7 @@ type InvoiceSettings struct {
 	Seller        Party            `json:"seller" required:"false"`
 	Buyer         Party            `json:"buyer" required:"false"`
 	TaxNote       string           `json:"tax_note" required:"false"`
-	Currency      string           `json:"currency,omitempty" unset:"USD" doc:"ISO 4217; USD if omitted. It cannot change once credits or a plan have been sold for more than 0"`
+	Currency      string           `json:"currency,omitempty" omitted:"stays" replace:"keeps" unset:"USD" doc:"ISO 4217; USD until it is set. It cannot change once credits or a plan have been sold for more than 0"`
 	Capability    string           `json:"capability,omitempty" unset:"usd" doc:"the capability that is invoiced as money; default: usd"`
 	DueDays       int              `json:"due_days" required:"false" minimum:"0" maximum:"3650" doc:"days after the date; 0: no due date"`
 	Numbers       *InvoiceNumbers  `json:"numbers" required:"false" doc:"null: invoices are not numbered automatically"`
@@ -336,7 +336,7 @@ func (a *Admin) copy(ctx context.Context, path, format string, w io.Writer) erro
 }
 
 // PutInvoiceSettings replaces all invoice settings of an account, and returns them as stored. The
-// next statements will use them.
+// next statements will use them. An empty Currency keeps the stored currency.
 func (a *Admin) PutInvoiceSettings(ctx context.Context, account string, s InvoiceSettings) (InvoiceSettings, error) {
 	return write[InvoiceSettings](ctx, a, http.MethodPut, accountPath(account)+"/invoice", repeatable, s)
 }

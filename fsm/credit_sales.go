@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"cmp"
-
 	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/fsm/internal/kv"
 	"github.com/bursar-dev/bursar/fsm/schema"
@@ -12,8 +10,7 @@ import (
 // HasSales reports whether an account has ever sold credits or a plan for more than 0, also through a budget that has
 // since been deleted. It may read all months of the account's credits.
 func (m *Machine) HasSales(account string) (hasSales bool, err error) {
-	origin := cmp.Or(m.origin, m) // a sandbox has only the budgets that its writes name
-	err = origin.eachCreditRow(account, &CreditFilter{}, "", func(r kv.Reader, row *schema.CreditRow) (bool, error) {
+	err = m.eachCreditRow(account, &CreditFilter{}, "", func(r kv.Reader, row *schema.CreditRow) (bool, error) {
 		hasSales = row.Credits.Month.HasMoney() || row.Credits.Plan.HasPrice()
 		if hasSales {
 			return false, nil
@@ -26,5 +23,9 @@ func (m *Machine) HasSales(account string) (hasSales bool, err error) {
 		})
 		return !hasSales, err
 	})
-	return hasSales, err
+	if err != nil || hasSales || m.origin == nil {
+		return hasSales, err
+	}
+	// A sandbox has the sales of its own writes, but only the budgets that those writes name.
+	return m.origin.HasSales(account)
 }

@@ -16,8 +16,10 @@ import (
 
 // checkCurrency refuses a new currency for an account that has sold something. It warns of prices that nobody pays yet.
 //
-// The check reads the history of the account's credits, which would hold up the log, so it precedes the command. A first
-// sale that races with the command counts as made after it.
+// The check reads the history of the account's credits, which would hold up the log, so it precedes the command. The
+// guard's barrier lets it see every sale that was acknowledged before the request. A sale that the check misses therefore
+// overlaps the request. No sale reads or stores a currency, and the command reads no credits, so the result is the same as
+// if the sale had followed the command.
 func (h *Handlers) checkCurrency(account, from, to string) (warnings []string, err error) {
 	if from == to {
 		return nil, nil

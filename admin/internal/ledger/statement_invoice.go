@@ -46,7 +46,11 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	sameCurrencies := cmp.Or(in.Body.Currency, "USD") == old.Currency && cmp.Or(in.Body.Capability, schema.CapUSD) == old.Capability
+	newCurrency := old.Currency
+	if _, isStated := api.StatedBody(ctx)["currency"]; isStated {
+		newCurrency = cmp.Or(in.Body.Currency, "USD")
+	}
+	sameCurrencies := newCurrency == old.Currency && cmp.Or(in.Body.Capability, schema.CapUSD) == old.Capability
 	stored := wireInvoiceSettings(&old)
 	if !sameCurrencies { // a rate is of one pair
 		stored.ExchangeRate = ""
@@ -54,6 +58,7 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	if err := api.KeepOmitted(ctx, &in.Body, stored); err != nil {
 		return nil, err
 	}
+	in.Body.Currency = newCurrency
 	s, err := domainInvoiceSettings(&in.Body)
 	if err != nil {
 		return nil, err
@@ -106,7 +111,7 @@ func domainExchangeRate(text string, s *schema.InvoiceSettings) (schema.Rate, er
 func domainInvoiceSettings(x *client.InvoiceSettings) (s schema.InvoiceSettings, err error) {
 	s = schema.InvoiceSettings{
 		Seller: domainParty(&x.Seller), Buyer: domainParty(&x.Buyer), TaxNote: x.TaxNote,
-		Currency: cmp.Or(x.Currency, "USD"), Capability: cmp.Or(x.Capability, schema.CapUSD), DueDays: x.DueDays, ShowCost: x.ShowCost,
+		Currency: x.Currency, Capability: cmp.Or(x.Capability, schema.CapUSD), DueDays: x.DueDays, ShowCost: x.ShowCost,
 		CloseLagMS: schema.DefaultCloseLag.Milliseconds(), Layout: schema.DefaultLayout(), AcceptUnpriced: x.AcceptUnpriced,
 	}
 	if x.CloseLagHours != nil {

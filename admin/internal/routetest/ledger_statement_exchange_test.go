@@ -83,7 +83,7 @@ func TestACurrencyWithoutARateKeepsItsAmountsAndWarns(t *testing.T) {
 	for body, warns := range map[string]bool{`{"currency":"AUD"}`: true, `{"currency":"AUD","exchange_rate":"1"}`: false, `{}`: false} {
 		var settings client.InvoiceSettings
 		var s client.Statement
-		p.Must("PUT", invoicePath, `{}`)
+		p.Must("PUT", invoicePath, `{"currency":"USD"}`)
 		p.Must("PUT", invoicePath, body)
 		admintest.Decode(t, p.Must("GET", invoicePath, ""), &settings)
 		admintest.Decode(t, p.Must("GET", statementsPath+"/preview", ""), &s)
@@ -109,4 +109,47 @@ func TestARateStaysOnlyWithItsCurrency(t *testing.T) {
 			t.Errorf("%+v: the rate is %q, with the warning %q", c, got.ExchangeRate, warning)
 		}
 	}
+}
+
+// sellToGlobex is a write that sells a plan in a sign-up rig.
+var sellToGlobex = client.Write{Method: "PUT", Path: acmeEntities + "/globex/plan", Body: []byte(`{"plan":"free","price":5}`)}
+
+func TestTheCurrencyStaysUnlessAWriteNamesIt(t *testing.T) {
+	t.Parallel()
+	const inEuros = `{"currency":"EUR","exchange_rate":"0.9"}`
+	r := newSignUpRig(t)
+	for _, body := range []string{`{"currency":""}`, `{"currency":null}`} {
+		r.Must("PUT", invoicePath, inEuros)
+		if got := r.Must("PUT", invoicePath, body); got.JSON["currency"] != "USD" || got.JSON["exchange_rate"] != nil {
+			t.Errorf("%s gives %s, want USD without a rate", body, got.Body)
+		}
+	}
+	r.Must("PUT", invoicePath, inEuros)
+	wantEuros := func(when string) {
+		t.Helper()
+		put := r.Must("PUT", invoicePath, `{"due_days":7}`)
+		edit := r.Must("POST", "/v1/edit", writeRequest(t, "PUT", "accounts/acme/invoice", `{"due_days":9}`, "due_days"))
+		for _, got := range []admintest.Reply{put, edit} {
+			if got.JSON["currency"] != "EUR" || got.JSON["exchange_rate"] != "0.9" {
+				t.Errorf("%s: got %s, want EUR at 0.9", when, got.Body)
+			}
+		}
+	}
+	wantEuros("before a sale")
+	r.Must(sellToGlobex.Method, sellToGlobex.Path, string(sellToGlobex.Body))
+	wantEuros("after a sale")
+	admintest.WantStatus(t, "an empty currency after a sale", r.Call(r.Root, "PUT", invoicePath, `{"currency":""}`), 409)
+}
+
+func TestAPreviewRefusesANewCurrencyAfterASale(t *testing.T) {
+	t.Parallel()
+	r := newSignUpRig(t)
+	previewYen := func(after ...client.Write) admintest.Reply {
+		toYen := client.Write{Method: "PUT", Path: invoicePath, Body: []byte(`{"currency":"JPY"}`)}
+		return r.Call(r.Root, "POST", "/v1/preview", string(admintest.MustJSON(t, client.PreviewRequest{Write: toYen, After: after})))
+	}
+	admintest.WantStatus(t, "after a sale in the preview", previewYen(sellToGlobex), 409)
+	admintest.WantStatus(t, "without a sale", previewYen(), 200)
+	r.Must(sellToGlobex.Method, sellToGlobex.Path, string(sellToGlobex.Body))
+	admintest.WantStatus(t, "after a real sale", previewYen(), 409)
 }

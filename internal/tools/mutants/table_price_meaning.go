@@ -12,6 +12,15 @@ var priceMeaningBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "currency: a write without a currency resets it",
+		breaks: "an account that invoices in euros falls back to dollars",
+		file:   "admin/internal/ledger/statement_invoice.go",
+		old:    "newCurrency := old.Currency",
+		new:    `newCurrency := "USD"`,
+		test:   "TestTheCurrencyStaysUnlessAWriteNamesIt",
+		in:     "admin/internal/routetest",
+	},
+	{
 		name:   "currency: a finalized month loses its rate",
 		breaks: "a closed month's margin follows today's rate",
 		file:   "admin/internal/ledger/revenue_currency.go",

@@ -28,6 +28,16 @@ func TestAFileClearsTheFieldsThatAPutKeeps(t *testing.T) {
 	}
 }
 
+func TestAFileWithoutACurrencyKeepsTheStoredOne(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	file := func(invoice string) string { return "accounts: [{id: acme, name: Acme, invoice: " + invoice + "}]\n" }
+	s.apply(0, file("{currency: EUR}"))
+	s.apply(0, file("{due_days: 7}"))
+	contains(t, s.export()["account.yaml"], "EUR")
+	s.hasNoDrift(file("{due_days: 7}"))
+}
+
 func TestCreateOnlyMakesAnObjectAndThenLeavesItAlone(t *testing.T) {
 	t.Parallel()
 	s := start(t)

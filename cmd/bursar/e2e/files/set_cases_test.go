@@ -338,5 +338,6 @@ const setSteps = `
 	statement settings abroad DIR/euro
 	statement settings abroad DIR/due_days => "exchange_rate"
 	statement settings abroad DIR/yen => no "exchange_rate"
+	statement settings abroad DIR/due_days --replace => "JPY"
 	statement settings acme DIR/due_days --replace => no "Acme"
 `
