@@ -10,13 +10,24 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// allowTop judges the entity that a sync is about. A sign-up also sets that entity's budgets, and may create it.
-func (h *Handlers) allowTop(ctx context.Context, in *syncEntitiesInput) error {
+// allowKindOfSync makes the checks that do not depend on whether a sign-up's customer exists.
+func (h *Handlers) allowKindOfSync(ctx context.Context, in *syncEntitiesInput) error {
 	if in.Body.Plan == "" {
 		return cmp.Or(h.AllowBelow(ctx, in.Account, "entity:write", in.ID), checkNoSignUp(&in.Body))
 	}
 	if api.Caller(ctx).IsView() {
 		return api.Forbidden("An embedded view cannot sign a customer up, because a plan grants credits. Do that from your backend.")
+	}
+	return nil
+}
+
+// allowSignUp judges the customer of a sign-up, which sets that customer's budgets and may create it.
+//
+// Call it after the comparison. If the comparison has found the customer, this function then finds it too. If the customer
+// appears after the comparison, the command is refused as stale, and the next attempt judges that customer.
+func (h *Handlers) allowSignUp(ctx context.Context, in *syncEntitiesInput) error {
+	if in.Body.Plan == "" {
+		return nil
 	}
 	exists := false
 	h.Machine().View(func(v *fsm.View) { exists = v.Entity(in.Account, in.ID) != nil })
@@ -50,7 +61,9 @@ func (h *Handlers) addFirstPlan(ctx context.Context, in *syncEntitiesInput, plan
 }
 
 // reportPlan adds the customer's plan to the response of a sign-up. first is nil if the customer has had a plan before.
-func (h *Handlers) reportPlan(ctx context.Context, in *syncEntitiesInput, first *keys.FirstPlan, changes *client.SyncChanges) error {
+func (h *Handlers) reportPlan(
+	ctx context.Context, in *syncEntitiesInput, first *keys.FirstPlan, changes *client.SyncChanges,
+) error {
 	if first == nil {
 		h.Machine().View(func(v *fsm.View) {
 			if a, b := v.PlanBudget(in.Account, in.ID, api.Now()); a != nil {

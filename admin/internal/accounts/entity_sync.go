@@ -31,12 +31,18 @@ func (h *Handlers) syncEntities(ctx context.Context, in *syncEntitiesInput) (out
 }
 
 func (h *Handlers) trySync(ctx context.Context, in *syncEntitiesInput) (*api.Response[client.SyncChanges], error) {
+	if err := h.allowKindOfSync(ctx, in); err != nil {
+		return nil, err
+	}
+	plan, refusal := h.planSync(in)
+	if err := h.allowSignUp(ctx, in); err != nil {
+		return nil, err
+	}
 	if err := h.allowRows(ctx, in); err != nil {
 		return nil, err
 	}
-	plan, err := h.planSync(in)
-	if err != nil {
-		return nil, err
+	if refusal != nil { // it says what the entities are, so only a caller who may change them gets it
+		return nil, refusal
 	}
 	if err := h.allowSync(ctx, &plan); err != nil {
 		return nil, err
@@ -94,12 +100,8 @@ func (h *Handlers) planSync(in *syncEntitiesInput) (plan fsm.SyncPlan, err error
 	return plan, err
 }
 
-// allowRows judges the subtree, and the rows that are outside of it. It comes before the comparison, whose errors say
-// what those entities are.
+// allowRows judges the rows that are outside of the subtree.
 func (h *Handlers) allowRows(ctx context.Context, in *syncEntitiesInput) error {
-	if err := h.allowTop(ctx, in); err != nil {
-		return err
-	}
 	var outside []string
 	h.Machine().View(func(v *fsm.View) {
 		for _, row := range in.Body.Entities {

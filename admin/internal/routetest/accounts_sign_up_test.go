@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
@@ -63,6 +64,27 @@ func TestARefusedSignUpLeavesNothing(t *testing.T) {
 	r.refused(r.Root, "acme", `"plan":"free"`, 409, "cannot be signed up")
 	view := r.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"globex","permissions":["entity:write","assignment:write"]}`).JSON["token"].(string)
 	r.refused(view, "globex", `"plan":"pro"`, 403)
+}
+
+func TestASignUpLeavesAloneATeamThatTakesItsIDMeanwhile(t *testing.T) {
+	t.Parallel()
+	r := newSignUpRig(t)
+	backend := r.Token(schema.RoleBackend, "acme")
+	r.Cluster.SetPropose(func() {
+		r.Cluster.SetPropose(nil)
+		r.Must("PUT", acmeEntities, `{"entities":[{"id":"hooli","type":"team"}]}`)
+		// With credits, the team could take a plan, so only the caller's rights refuse the sign-up.
+		r.Must("PUT", "/v1/accounts/acme/assignments/"+r.CreditBudget("hooli")+"/credit-grants/gift", `{"amount":500}`)
+	})
+	admintest.WantStatus(t, "the sign-up", r.Call(backend, "POST", acmeEntities+"/hooli/sync", `{"plan":"free"}`), 403)
+	if tree, _ := r.state(); tree["hooli"].Type != "team" {
+		t.Errorf("the tree has %+v, want the team", tree["hooli"])
+	}
+	r.Machine.View(func(v *fsm.View) {
+		if v.PlanOf("acme", "hooli") != nil {
+			t.Error("the team has got a plan")
+		}
+	})
 }
 
 func TestASignUpWarnsOfEarlierUsage(t *testing.T) {

@@ -21,6 +21,15 @@ var backendBugs = []bug{
 		in:     "admin/internal/routetest",
 	},
 	{
+		name:   "backend: a sign-up judges an existing entity as a new one",
+		breaks: "a vendor's service gives a plan to the company's own team",
+		file:   "admin/internal/accounts/entity_sign_up.go",
+		old:    "exists = v.Entity(in.Account, in.ID) != nil",
+		new:    "exists = false",
+		test:   "TestASignUpLeavesAloneATeamThatTakesItsIDMeanwhile",
+		in:     "admin/internal/routetest",
+	},
+	{
 		name:   "backend: a sign-up gives no plan",
 		breaks: "a new customer has no limit",
 		file:   "fsm/entity_sync.go",
