@@ -45,19 +45,23 @@ func newOfferQueue(c *Client) *offerQueue {
 
 // add takes the records that a node has acknowledged alone, except those that it has rejected.
 func (q *offerQueue) add(from *endpoint, records []record, rejected []Rejection) {
+	isRejected := make(map[int]bool, len(rejected))
+	for _, why := range rejected {
+		isRejected[why.Index] = true
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.through == nil || q.ctx.Err() != nil {
 		return
 	}
 	for i, rec := range records {
-		isRejected := slices.ContainsFunc(rejected, func(why Rejection) bool { return why.Index == i })
-		if !isRejected && q.bytes+len(rec.bytes) <= maxOfferBytes {
+		fits := q.bytes+len(rec.bytes) <= maxOfferBytes
+		if fits && !isRejected[i] {
 			q.waiting = append(q.waiting, offer{from, rec.bytes})
 			q.bytes += len(rec.bytes)
 		}
 	}
-	if q.sending == nil {
+	if q.sending == nil && len(q.waiting) > 0 {
 		q.sending = make(chan struct{})
 		go q.run(q.through)
 	}
