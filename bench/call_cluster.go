@@ -123,7 +123,9 @@ func (c *CallCluster) Settle(ctx context.Context, connection int, calls []Costed
 }
 
 // post sends a request until it gets a 200, and gives the response to read. A 202 is retried, since it is no quorum.
-func (c *CallCluster) post(ctx context.Context, connection int, path string, body []byte, read func(*fastjson.Value) error) error {
+func (c *CallCluster) post(
+	ctx context.Context, connection int, path string, body []byte, read func(*fastjson.Value) error,
+) error {
 	request, response := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(request)
 	defer fasthttp.ReleaseResponse(response)

@@ -219,7 +219,9 @@ type callTimings struct{ check, settlement *Latency }
 func newCallTimings() *callTimings { return &callTimings{NewLatency(), NewLatency()} }
 
 // call reserves and then settles. The check's latency counts from start, when the call was due.
-func (c *CallCost) call(ctx context.Context, s *CostedSystem, connection int, calls []CostedCall, start time.Time, timings *callTimings) error {
+func (c *CallCost) call(
+	ctx context.Context, s *CostedSystem, connection int, calls []CostedCall, start time.Time, timings *callTimings,
+) error {
 	if c.Workload.Reserves {
 		if err := s.Server.Reserve(ctx, connection, calls); err != nil {
 			return fmt.Errorf("reserving: %w", err)

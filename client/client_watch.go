@@ -41,7 +41,8 @@ func (c *Client) report(req CheckRequest, d *CheckResponse, err error, took time
 	}
 	report := DecisionReport{Operation: operation, Request: req, Decision: d, Err: err, Duration: took}
 	if d != nil {
-		report.Err, report.Cause = nil, err
+		report.Err = nil
+		report.Cause = err
 	}
 	c.opts.OnDecision(report)
 }

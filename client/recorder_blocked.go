@@ -41,7 +41,8 @@ func (r *Recorder) retryBlocked() {
 		}
 		blocked := r.deliver(next, true)
 		r.resolved(next, blocked)
-		if refusals++; len(blocked) == 0 {
+		refusals++
+		if len(blocked) == 0 {
 			refusals = 0
 		}
 	}

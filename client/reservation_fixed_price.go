@@ -44,10 +44,12 @@ func (f *fixedPrice) takeStated(fields map[string]any) (found bool) {
 		_, isReserved := f.reserved[name]
 		_, isDerived := f.derived[name]
 		isProviders := !isOwnMetric(name) || name == "seconds" || name == "cost"
-		isCallers := (isReserved || isDerived) && !isProviders
+		isKnown := isReserved || isDerived
+		isCallers := isKnown && !isProviders
+		isStated := isCallers || name == "usd"
 		number, _ := value.(json.Number)
 		amount, err := number.Int64()
-		if isStated := isCallers || name == "usd"; isStated && err == nil {
+		if isStated && err == nil {
 			f.stated[name] = amount
 			delete(fields, name)
 			found = true

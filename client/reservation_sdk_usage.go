@@ -66,7 +66,8 @@ func mergeReports(reports []any, fixed *fixedPrice) map[string]any {
 		isStruct := reflect.Indirect(reflect.ValueOf(report)).Kind() == reflect.Struct
 		filter := usageFilter{dropsZeros: isStruct}
 		mergeUsage(merged, filter.object(fields, 1))
-		isUnknown := fields == nil || !isStruct && !filter.sawZero && !statesAmounts
+		saysNothingKnown := !isStruct && !filter.sawZero && !statesAmounts
+		isUnknown := fields == nil || saysNothingKnown
 		isReported = isReported || filter.sawAmount || isUnknown
 	}
 	switch {

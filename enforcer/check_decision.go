@@ -124,7 +124,8 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	}
 	if t.slot.isRestOfBalance {
 		at := e.now()
-		if d.RetryAfter = sc.untilRenewal(t.item.terms.RestOf, at); d.RetryAfter > 0 {
+		d.RetryAfter = sc.untilRenewal(t.item.terms.RestOf, at)
+		if d.RetryAfter > 0 {
 			row.End = at + d.RetryAfter
 		}
 	}

@@ -47,7 +47,8 @@ func (e *Enforcer) matchCall(ctx context.Context, c *Call, d *Decision, sc *scra
 	if err := sc.match(e); err != nil || !sc.escapesAllLimits() {
 		return false, err
 	}
-	d.Code, d.Detail = CodeEntityBlocked, escapedDetail
+	d.Code = CodeEntityBlocked
+	d.Detail = escapedDetail
 	sc.targets = sc.targets[:0]
 	return true, nil
 }

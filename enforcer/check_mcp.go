@@ -63,7 +63,10 @@ func (e *Enforcer) mcpAccessOf(ap *accountPlans, server string) mcpAccess {
 func (e *Enforcer) refusesMCPServer(c *Call, d *Decision, sc *scratch, ap *accountPlans) bool {
 	tool := view(c.Tool)
 	server := modelname.ToolServer(tool)
-	mayReachServer := server != "" && (sc.beginsWithKey() || c.asked)
+	if server == "" {
+		return false
+	}
+	mayReachServer := sc.beginsWithKey() || c.asked
 	if !mayReachServer {
 		return false
 	}

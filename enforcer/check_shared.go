@@ -24,7 +24,8 @@ func (c *Call) IsShared() bool { return c.shared }
 func isFinal(v verdict, p proof, via route) bool {
 	isRefusal := v == refused || v == tooLarge
 	reservesNothing := v == fits && via == viaNothing
-	return !p.needsCatchUp && (isRefusal || reservesNothing)
+	needsNoLease := isRefusal || reservesNothing
+	return needsNoLease && !p.needsCatchUp
 }
 
 // keepDeferred keeps what observed limits would have refused of a shared check, now that the check is decided.

@@ -268,7 +268,8 @@ func (sc *scratch) compileValue(
 			}
 			return
 		}
-		if at = newCompiled(0); !tag.isBlank {
+		at = newCompiled(0)
+		if !tag.isBlank {
 			at = e.compileItems(v, ap, sp)
 		}
 		at.id, at.kind, at.parent, at.idleFrom = under.id, under.kind, under.parent, value.IdleFrom

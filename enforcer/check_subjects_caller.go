@@ -210,7 +210,8 @@ func (sc *scratch) leavesOut(e *Enforcer, at *compiled, i int) bool {
 		return b.InheritedFrom != ""
 	case isAbove(at.id, customer):
 		if !b.Reaches(sc.callFor(tag.name, at.id, customer)) {
-			sc.escapes = sc.escapes || b.MayReach() && it.refuses()
+			couldHaveRefused := b.MayReach() && it.refuses()
+			sc.escapes = sc.escapes || couldHaveRefused
 			return true
 		}
 		return slices.ContainsFunc(sc.values, func(within *compiled) bool {
@@ -227,7 +228,10 @@ func (sc *scratch) leavesOut(e *Enforcer, at *compiled, i int) bool {
 
 // sparesCredits reports whether the call's key is a member's own, and so draws on no tag's credits.
 func (sc *scratch) sparesCredits() bool {
-	return sc.exempt || len(sc.owner()) > 0 && sc.keepsToOwnNames()
+	if sc.exempt {
+		return true
+	}
+	return len(sc.owner()) > 0 && sc.keepsToOwnNames()
 }
 
 // isPrepaid reports whether an assignment has had a credit grant, or allows nothing until it gets one.

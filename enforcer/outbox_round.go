@@ -24,7 +24,8 @@ type sentPart struct {
 func (r *partRound) sent(emptiesQueue bool, now time.Time) *sentPart {
 	p := new(sentPart)
 	if emptiesQueue {
-		p.callers, r.queued = r.queued, 0
+		p.callers = r.queued
+		r.queued = 0
 	}
 	r.Sent(now)
 	return p

@@ -74,7 +74,8 @@ func (t *txn) tellExhausted(r *assignmentRecord, b *cachedBudget, mark int64, re
 	} else {
 		markExhaustion(b, new(t.exhaustionOf(r, b)))
 	}
-	creditsWereFull := b.Credits.HasThresholds() && b.Credits.Thresholds.Reached >= fullPercent && slices.Contains(r.terms.Thresholds, fullPercent)
+	creditsAreUsedUp := b.Credits.HasThresholds() && b.Credits.Thresholds.Reached >= fullPercent
+	creditsWereFull := creditsAreUsedUp && slices.Contains(r.terms.Thresholds, fullPercent)
 	t.budgetAlert(r, b, schema.EventExhausted, func(a *schema.BudgetAlert) { a.RepeatsFull = reachesFull || creditsWereFull })
 }
 

@@ -79,7 +79,10 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *schema.Error {
 // RefusalIsNews reports whether c would raise an alert.
 func (v *View) RefusalIsNews(c NoteRefusal) bool {
 	a := v.AssignmentByNum(c.Budget.Assignment)
-	if a == nil || a.RestOf != 0 && v.Old(replay.ExhaustionRepeats) {
+	if a == nil {
+		return false
+	}
+	if a.RestOf != 0 && v.Old(replay.ExhaustionRepeats) {
 		return false
 	}
 	if tn := v.s.accounts[a.Account]; tn.entities[a.Entity] != nil && tn.isChildKey(tn.entities[a.Entity]) {

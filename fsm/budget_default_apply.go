@@ -329,8 +329,11 @@ func (v *View) BudgetsOf(account string, sp schema.Spender) (all []*schema.Assig
 	}
 	_, isMember := sp.MemberEmail()
 	for _, s := range steps {
+		if s.r != nil {
+			continue
+		}
 		// A member's own calls do not meet what a customer inherits for the names that its keys send.
-		if s.r == nil && (!isMember || s.to.from.Under == sp.Entity) {
+		if !isMember || s.to.from.Under == sp.Entity {
 			all = append(all, s.to.assignment(sp, nil, v.s.now))
 		}
 	}

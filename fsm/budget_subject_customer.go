@@ -89,8 +89,12 @@ func (s *state) withInheritedDues(tn *accountState, sp schema.Spender, all []due
 				x.Assignment = &scoped
 			}
 			x.ceiling = x.Assignment // the default is outside the customer's view
-			mayHaveUsage := tn.value(above) != nil || isSecond && tn.value(sp) != nil
-			x.backfills = x.backfills || mayHaveUsage && s.countsWholePeriod(x.from, x.Cadence, s.now)
+			isKnownAbove := tn.value(above) != nil
+			isKnownHere := isSecond && tn.value(sp) != nil
+			mayHaveUsage := isKnownAbove || isKnownHere
+			if mayHaveUsage && s.countsWholePeriod(x.from, x.Cadence, s.now) {
+				x.backfills = true
+			}
 			all = append(all, x)
 		}
 	}

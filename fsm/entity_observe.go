@@ -266,7 +266,9 @@ func (c *SandboxCopy) chooseSpent() {
 			if !isStored {
 				b.Limit = r.limit
 			}
-			mayRefuse := r.leased() && b.Left() <= 0 || c.tn.rests[r.num] != nil
+			isSpent := r.leased() && b.Left() <= 0
+			hasRest := c.tn.rests[r.num] != nil
+			mayRefuse := isSpent || hasRest
 			if mayRefuse && !c.Full(n) {
 				c.Entity(sp.Entity)
 				c.value(sp)

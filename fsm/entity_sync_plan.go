@@ -106,12 +106,13 @@ func (p *syncPlanner) checkSignUp() *schema.Error {
 		return nil
 	}
 	top := p.afterwards(p.Under)
+	isOtherEntity := p.created == nil && !p.v.MayBeCustomer(top)
 	switch {
 	case p.v.s.allowances(p.Account)(p.Plan) == nil:
 		return schema.Invalid("plan", "There is no plan named %q. Check the name, or create a policy with that ID and an allowance.", p.Plan)
 	case p.created != nil && p.stored(top.Parent) == nil:
 		return schema.Invalid("parent", "The customer's parent %q does not exist. Create it first, or leave the parent out.", top.Parent)
-	case p.created == nil && (top.ID == p.Account || !p.v.MayBeCustomer(top)):
+	case isOtherEntity:
 		return schema.Conflict("The ID %q already exists with the type %q, so it cannot be signed up as a customer. Choose another ID.", top.ID, top.Type)
 	}
 	return nil

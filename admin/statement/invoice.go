@@ -172,7 +172,9 @@ func (p *printer) invoiceItems() (items []invoiceItem) {
 	for _, u := range p.s.Usage {
 		item := under(u.Group, u.Entity, u.Name)
 		item.name = withVendors(model(u.Model), &u)
-		item.events, item.usage, item.charge = u.Events, u.Usage, u.Charge
+		item.events = u.Events
+		item.usage = u.Usage
+		item.charge = u.Charge
 		items = append(items, item)
 	}
 	for _, a := range p.s.Adjustments {
@@ -187,7 +189,9 @@ func (p *printer) invoiceItems() (items []invoiceItem) {
 			}
 			item.heading = "Adjustments"
 		}
-		item.events, item.usage, item.charge = a.Events, a.Usage, a.Charge
+		item.events = a.Events
+		item.usage = a.Usage
+		item.charge = a.Charge
 		items = append(items, item)
 	}
 	slices.SortStableFunc(items, func(a, b invoiceItem) int { return slices.Compare(a.owner[:], b.owner[:]) })

@@ -165,7 +165,9 @@ func buildName(i int) string {
 	return fmt.Sprint("old Bursar ", i)
 }
 
-func startCostedCluster(ctx context.Context, started *servers, program string, cost *bench.CallCost) (*bench.CostedSystem, error) {
+func startCostedCluster(
+	ctx context.Context, started *servers, program string, cost *bench.CallCost,
+) (*bench.CostedSystem, error) {
 	start := sandbox.StartNodes
 	if cost.Profiles != "" {
 		start = sandbox.StartProfiledNodes

@@ -107,8 +107,11 @@ func candidates(all []Provider, e *provider.Endpoint, name string) []route {
 // for its own model.
 func firstLister(found []route) (first route, ok bool) {
 	for _, r := range found {
-		lists := r.isNamed() && (r.Kind != KindDemo || r.isDemoOf(r.model))
-		if lists && (!ok || compareRoutes(r, first) < 0) {
+		isDemoOfOtherModel := r.Kind == KindDemo && !r.isDemoOf(r.model)
+		if !r.isNamed() || isDemoOfOtherModel {
+			continue
+		}
+		if !ok || compareRoutes(r, first) < 0 {
 			first, ok = r, true
 		}
 	}

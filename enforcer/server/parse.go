@@ -113,7 +113,8 @@ func (p *requestParser) forgetCalls() {
 	clear(p.parts)
 	p.calls, p.ids, p.amounts, p.parts = p.calls[:0], p.ids[:0], p.amounts[:0], p.parts[:0]
 	p.subjects = p.subjects[:0]
-	p.independent, p.checkIDs = false, p.checkIDs[:0]
+	p.independent = false
+	p.checkIDs = p.checkIDs[:0]
 }
 
 // parse reads a body as one document. Its top level must be an object.

@@ -42,7 +42,8 @@ func (p *requestParser) plainCall(s *plainScanner, c *enforcer.Call) bool {
 	}
 	p.implyAccount(c)
 	namesEntities := len(c.Account) > 0 && seen&checkEntities != 0
-	return s.take('}') && (namesEntities || seen&checkKey != 0)
+	namesCaller := namesEntities || seen&checkKey != 0
+	return s.take('}') && namesCaller
 }
 
 // maxFieldBytes is longer than any field name.

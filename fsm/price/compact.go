@@ -143,7 +143,8 @@ func parseWords(line string, seen map[string]Price) (*Entry, error) {
 			}
 			e.Schedule = append(e.Schedule, change)
 		case strings.HasPrefix(word, retiresWord):
-			if e.RetiresOn = word[len(retiresWord):]; !isDay(e.RetiresOn) {
+			e.RetiresOn = word[len(retiresWord):]
+			if !isDay(e.RetiresOn) {
 				return nil, fmt.Errorf("has %.60q, which is no day", word)
 			}
 		case word[0] == '~':

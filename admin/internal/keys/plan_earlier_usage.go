@@ -49,7 +49,8 @@ func (h *Handlers) warnOfEarlierUsage(ctx context.Context, account string, befor
 			charged := max(budget.Used, x.Period.Used)
 			if uncharged := report.AmountOf(&sums[i], x.Capability) - charged; uncharged > 0 {
 				const warning = "%s used %s before its first plan. The plan does not charge that usage, but usage reports include it."
-				x.Warnings = append(x.Warnings, api.WordsIn(ctx, v, account, warning, message.Entity(x.Entity), v.Amount(x.Capability, uncharged)))
+				amount := v.Amount(x.Capability, uncharged)
+				x.Warnings = append(x.Warnings, api.WordsIn(ctx, v, account, warning, message.Entity(x.Entity), amount))
 			}
 		}
 	})

@@ -79,8 +79,11 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 		return nil, err
 	}
 	r := &revenueReport{account: in.Account, index: index}
-	r.Month, r.By, r.Currency = books.month, in.By, currency
-	if r.hasCost = dollar != 0; !r.hasCost {
+	r.Month = books.month
+	r.By = in.By
+	r.Currency = currency
+	r.hasCost = dollar != 0
+	if !r.hasCost {
 		const noRate = "The margin cannot be shown, because costs are in USD and prices are in %s. Add an exchange rate in the invoice settings."
 		r.Warnings = []string{fmt.Sprintf(noRate, r.Currency)}
 	}

@@ -55,7 +55,8 @@ func (h *Handlers) currencyOfMonth(account, month string) (currency string, doll
 		if final.Payable != nil {
 			rate = final.Payable.ExchangeRate
 		}
-		if dollar = worthOfDollar(final.Invoice.Currency, final.Invoice.Capability, rate); dollar != 0 {
+		dollar = worthOfDollar(final.Invoice.Currency, final.Invoice.Capability, rate)
+		if dollar != 0 {
 			return final.Invoice.Currency, dollar, nil
 		}
 	}

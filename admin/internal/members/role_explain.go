@@ -100,7 +100,8 @@ func (h *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response
 			j := people.Of(v).Judge(v, rights, people.Permission(q.Action), q.Entity)
 			out.Body.Allowed = j.Allowed()
 			out.Body.Role.OK = j.Role
-			if out.Body.Place.OK = j.Place; !j.Place {
+			out.Body.Place.OK = j.Place
+			if !j.Place {
 				out.Body.DecidedBy = "place"
 			}
 		}

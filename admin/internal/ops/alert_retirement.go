@@ -250,12 +250,15 @@ func narrowRetirement(x *schema.Alert, sees func(key string) bool) bool {
 }
 
 // retirementsOfPart returns the retirements that have keys in a part of an account, each with those keys alone.
-func (h *Handlers) retirementsOfPart(ctx context.Context, account string, part fsm.Subtrees, all []schema.Alert) (seen []schema.Alert) {
+func (h *Handlers) retirementsOfPart(
+	ctx context.Context, account string, part fsm.Subtrees, all []schema.Alert,
+) (seen []schema.Alert) {
 	h.Machine().View(func(v *fsm.View) {
 		may := api.Sees(ctx, v, account, "alert:read")
 		sees := func(key string) bool {
 			isInPart := slices.ContainsFunc(part, func(root string) bool { return v.Within(account, key, root) })
-			return isInPart && (may == nil || may(key))
+			mayRead := may == nil || may(key)
+			return isInPart && mayRead
 		}
 		for _, x := range all {
 			if narrowRetirement(&x, sees) {

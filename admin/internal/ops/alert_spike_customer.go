@@ -87,7 +87,8 @@ func (d *spendDays) busyCustomers(ctx context.Context) (map[string][]*spender, e
 			}
 		})
 	}
-	if q.Only = sorting.Keys(byCustomer); len(q.Only) == 0 {
+	q.Only = sorting.Keys(byCustomer)
+	if len(q.Only) == 0 {
 		return nil, nil
 	}
 	err = d.source.Each(ctx, d.history, q, func(r *ledger.UsageRow) error {

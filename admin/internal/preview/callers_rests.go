@@ -121,6 +121,8 @@ func (p *run) warnOfRenewal(before, after *rulesInEffect, pool *fsm.BudgetState)
 	}
 	const format = "When the plan renews on %s, it gives %s, and %s are allocated. Calls of %s are refused %s, unless they have an allocation. Lower the allocations to keep them going."
 	date := time.UnixMilli(next.at).In(p.scope.Zone).Format(time.DateOnly)
-	detail := fmt.Sprintf(format, date, p.scope.Amount(pool.Capability, next.allowance), p.scope.Amount(pool.Capability, next.allocated), whoMark, when)
+	allowance := p.scope.Amount(pool.Capability, next.allowance)
+	allocated := p.scope.Amount(pool.Capability, next.allocated)
+	detail := fmt.Sprintf(format, date, allowance, allocated, whoMark, when)
 	p.note(found("stops_callers", detail), schema.Spender{Entity: pool.Entity})
 }

@@ -8,7 +8,10 @@ export const chargedAsEstimate = "The reserved amount was charged as an estimate
 /** Reports whether an estimate takes the place of a rejected settlement. An id that was used before is not charged again. */
 export const needsEstimate = (why: Rejection): boolean => why.code !== "id_conflict";
 
-/** Returns the estimate to send after a rejection. If the time was at fault, this machine's clock may be wrong, so the node's counts. */
+/**
+ * Returns the estimate to send after a rejection. If the time was at fault, this machine's clock may be wrong, so the
+ * node's clock counts.
+ */
 export function estimateAfter(why: Rejection, estimate: string): string {
   return why.code === "invalid_time" ? stringifyJSON({ ...(parseJSON(estimate) as UsageEvent), at: undefined }) : estimate;
 }

@@ -267,7 +267,8 @@ export class Nodes {
     const rank = (n: Node) => 2 * tried.filter((t) => t === n).length + Number(n.failed && n.avoidUntil > now);
     const tieBreak = (n: Node) => (n.url === home?.url && !n.failed ? 0 : Math.random());
     // A single endpoint may be a balancer, which can lead to another node.
-    const isOther = (node: Node): boolean => !tried.includes(node) && (node.url !== except || this.#nodes.length === 1);
+    const mayLeadElsewhere = (node: Node): boolean => node.url !== except || this.#nodes.length === 1;
+    const isOther = (node: Node): boolean => !tried.includes(node) && mayLeadElsewhere(node);
     const candidates = except ? this.#nodes.filter(isOther) : this.#nodes;
     if (candidates.length === 0) return undefined;
     const { node } = candidates

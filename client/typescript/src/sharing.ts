@@ -53,7 +53,11 @@ export class Gatherer<Outcome> {
    * Adds an item to the list with this key, and returns the list's outcome and the item's index. It returns nothing if
    * the item is too long for a list. The first caller's `send` is called with all items when the list leaves.
    */
-  join(key: string, item: Item<unknown>, send: (items: Item<unknown>[]) => Promise<Outcome>): [Promise<Outcome>, number] | undefined {
+  join(
+    key: string,
+    item: Item<unknown>,
+    send: (items: Item<unknown>[]) => Promise<Outcome>,
+  ): [Promise<Outcome>, number] | undefined {
     const bytes = byteLength(item.text) + (item.id?.length ?? 0) + '"",,'.length;
     if (bytes > this.#maxBytes) return undefined;
     if ((this.#lists.get(key)?.bytes ?? 0) + bytes > this.#maxBytes) this.#send(key);

@@ -32,7 +32,9 @@ export function isObject(value: unknown): value is RawUsage {
 export function usageIn(report: unknown): unknown {
   // Not isObject, because LangChain's messages have a tag of their own.
   if (typeof report !== "object" || report === null) return report;
-  const keys = [...resultKeys.filter((key) => key in report), ...Object.keys(report).filter((key) => usageKeys.includes(fold(key)))];
+  const ofResults = resultKeys.filter((key) => key in report);
+  const ofResponses = Object.keys(report).filter((key) => usageKeys.includes(fold(key)));
+  const keys = [...ofResults, ...ofResponses];
   // A number under such a key is the amount of a metric with that name.
   const found = keys.map((key) => (report as RawUsage)[key]).filter((value) => typeof value !== "number");
   if (found.length === 0) return report;

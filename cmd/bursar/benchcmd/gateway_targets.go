@@ -53,7 +53,9 @@ func (p *gatewayPair) targets(translate bool) []bench.GatewayTarget {
 }
 
 // startBaseline starts the program of --baseline, if there is one, and returns its targets with their key.
-func (c *benchGatewayCmd) startBaseline(ctx context.Context, started *servers, flags []string, live *cli.Progress) ([]bench.GatewayTarget, error) {
+func (c *benchGatewayCmd) startBaseline(
+	ctx context.Context, started *servers, flags []string, live *cli.Progress,
+) ([]bench.GatewayTarget, error) {
 	if c.Baseline == "" {
 		return nil, nil
 	}

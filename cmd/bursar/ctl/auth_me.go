@@ -132,7 +132,8 @@ func (c *myTokenCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		ends := time.Now().Add(c.ExpiresIn).UTC().Truncate(time.Second)
 		secret := cli.Column[client.PersonalToken]{Title: "SECRET (shown once)", Cell: func(t client.PersonalToken) string { return t.Token }}
-		return cli.Table(s, append([]cli.Column[client.PersonalToken]{secret}, myTokenColumns...)).One(s.CreatePersonalToken(ctx, client.PersonalToken{
+		columns := append([]cli.Column[client.PersonalToken]{secret}, myTokenColumns...)
+		return cli.Table(s, columns).One(s.CreatePersonalToken(ctx, client.PersonalToken{
 			Name: c.Name, Account: c.Account, Permissions: c.May, ExpiresAt: &ends,
 		}))
 	})

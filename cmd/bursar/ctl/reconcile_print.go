@@ -238,8 +238,9 @@ func writeComparedCSV(w io.Writer, lines []comparedLine) error {
 	out.Write([]string{"day", "model", "capability", "ours", "theirs", "difference", "note", "guessed"})
 	for _, l := range lines {
 		out.Write([]string{
-			l.Day, statement.Inert(cli.TextOf(l.Model)), statement.Inert(l.Capability), l.Ours, l.Theirs, l.Difference, statement.Inert(l.Note),
-			statement.Inert(l.Guessed),
+			l.Day, statement.Inert(cli.TextOf(l.Model)), statement.Inert(l.Capability),
+			l.Ours, l.Theirs, l.Difference,
+			statement.Inert(l.Note), statement.Inert(l.Guessed),
 		})
 	}
 	out.Flush()

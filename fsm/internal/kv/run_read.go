@@ -111,7 +111,10 @@ func (it *rowIterator) rowsBelow(key []byte) int {
 // movedUp ends a move to higher keys, and reports whether the iterator is at a row within its bounds.
 func (it *rowIterator) movedUp(found bool) bool {
 	it.position = afterLast
-	if found && (it.upper == nil || bytes.Compare(it.Key(), it.upper) < 0) {
+	if !found {
+		return it.Valid()
+	}
+	if it.upper == nil || bytes.Compare(it.Key(), it.upper) < 0 {
 		it.position = atRow
 	}
 	return it.Valid()

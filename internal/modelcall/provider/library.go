@@ -228,7 +228,11 @@ func foldName(name string) string { return strings.ToLower(strings.ReplaceAll(na
 // respell appends a JSON value to b, with each known name in the expected spelling. depth is the value's level.
 func respell(b, value []byte, names spellings, depth int) []byte {
 	const maxLevels = 2 * maxDepth // a list is a level, too
-	if depth == maxLevels || len(value) == 0 || value[0] != '{' && value[0] != '[' {
+	if depth == maxLevels || len(value) == 0 {
+		return append(b, value...)
+	}
+	isContainer := value[0] == '{' || value[0] == '['
+	if !isContainer {
 		return append(b, value...)
 	}
 	b = append(b, value[0])

@@ -38,10 +38,13 @@ func (c *Scenario) fallsSilent(seed uint64) {
 		c.Nodes = 5
 	}
 	// Another election would begin the wait anew.
-	c.Departure, c.Faults = "", nil
+	c.Departure = ""
+	c.Faults = nil
 	c.Admin = slices.DeleteFunc(c.Admin, func(a adminAct) bool { return a == joinNode || a == removeNode })
-	c.Crowd, c.Clients = false, min(c.Clients, 4)
-	c.Duration, c.Pace = freeingWait+20*time.Second, time.Second
+	c.Crowd = false
+	c.Clients = min(c.Clients, 4)
+	c.Duration = freeingWait + 20*time.Second
+	c.Pace = time.Second
 }
 
 // fallSilent takes a follower away, and brings it back.
@@ -110,7 +113,9 @@ func (w *World) wasFreed(h *host) (freed bool) {
 	for _, p := range w.up() {
 		p.machine.View(func(v *fsm.View) {
 			for _, n := range v.Nodes() {
-				freed = freed || n.Name == h.name && len(n.Silences) > 0
+				if n.Name == h.name && len(n.Silences) > 0 {
+					freed = true
+				}
 			}
 		})
 	}

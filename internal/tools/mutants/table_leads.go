@@ -51,7 +51,7 @@ var leadBugs = []bug{
 		name:   "leads: an own key draws on an end user's credits",
 		breaks: "a member spends what a customer has paid for",
 		file:   "enforcer/check_subjects_caller.go",
-		old:    "return sc.exempt || len(sc.owner()) > 0 && sc.keepsToOwnNames()",
+		old:    "if sc.exempt {\n\t\treturn true\n\t}\n\treturn len(sc.owner()) > 0 && sc.keepsToOwnNames()",
 		new:    "return false",
 		test:   "TestNeitherACorrectionNorAPolicysEndChargesSparedCredits",
 		in:     "internal/test/producttest",

@@ -175,7 +175,10 @@ class Nodes:
         tried: list[_Node] = []
         lost, last = False, "every node is overloaded" if limit.left > 0 else "no time is left"
         reason: str | None = None
-        while len(tried) < (request.max_tries or self._max_tries) and (request.repeatable or not lost):
+        max_tries = request.max_tries or self._max_tries
+        while len(tried) < max_tries:
+            if lost and not request.repeatable:
+                break
             node, pause = self._pick(request, tried, ingest, home)
             if node is None or limit.left <= pause:
                 break
@@ -247,9 +250,10 @@ class Nodes:
 
         with self._lock:
             node = min(self._nodes, key=rank)
+            is_failover = not node.failed and node not in tried  # failing over to a healthy node is free too
             if not tried:
                 self._retries = min(self._retries + RETRIES_PER_CALL, RETRY_BURST)
-            elif (node.failed or node in tried) and not follows_list:  # failing over to a healthy node is free too
+            elif not is_failover and not follows_list:
                 if self._retries < 1:
                     return None, 0
                 self._retries -= 1
@@ -302,7 +306,8 @@ def _try(
     got = yield send
     assert got is not None
     limit.left -= send.spent
-    if isinstance(got, Item) or (sharing and sharing.has_failed):  # the list's response has been checked
+    has_list_failed = sharing is not None and sharing.has_failed
+    if isinstance(got, Item) or has_list_failed:  # the list's response has been checked
         return got
     return checked(send, got)
 

@@ -102,7 +102,8 @@ class AsyncClient:
             state = self._connections.state()
         except RuntimeError:  # no loop runs: the program is exiting, and finishes the offers
             return
-        if not state.ending and (state.offerer is None or state.offerer.done()):
+        is_idle = state.offerer is None or state.offerer.done()
+        if is_idle and not state.ending:
             state.offerer = asyncio.create_task(self._run(self._core.send_offers()))
 
     async def _drain_at_loop_end(self) -> None:

@@ -12,7 +12,11 @@ const framingTokens = 100;
 
 /** Charges a model's calls to `caller`. A call that does not fit the caller's budgets throws DeniedError, and is not made. */
 export function budgetMiddleware(bursar: Client, caller: Caller): LanguageModelMiddleware {
-  async function govern<T>(model: string, params: LanguageModelV4CallOptions, call: (reservation: Reservation) => Promise<T>): Promise<T> {
+  async function govern<T>(
+    model: string,
+    params: LanguageModelV4CallOptions,
+    call: (reservation: Reservation) => Promise<T>,
+  ): Promise<T> {
     const request = { ...caller, model, usage: maxUsage(params) };
     const metered = async (reservation: Reservation): Promise<T> => {
       params.abortSignal?.throwIfAborted();
