@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -18,18 +17,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/fsm/price/catalog"
 	"github.com/bursar-dev/bursar/fsm/replay"
-	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/sorting"
 )
 
-// The usage sums say which models and keys are in use, but not at which seller, and each seller has its own day of
-// retirement. So the latest ledger lines of a model, and of each key, decide.
 const (
 	retirementsEvery = 5 * time.Minute
 	retirementUse    = 14   // days within which a call counts as use
-	retirementLines  = 50   // of a model or a key, that are read
 	retirementKeys   = 1000 // in one alert
 )
 
@@ -37,10 +32,14 @@ const (
 type Retirements struct {
 	Machine *fsm.Machine
 	Log     *slog.Logger
+
+	// rare keeps the results of searches from one check to the next. It is nil outside Run.
+	rare rareCalls
 }
 
 // Run implements cluster.Config.Duties.
 func (r Retirements) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
+	r.rare = rareCalls{}
 	for again := true; again; again = pause.ForTick(ctx, retirementsEvery) {
 		if err := r.CheckAccounts(ctx, time.Now().UnixMilli(), propose); err != nil && ctx.Err() == nil {
 			r.Log.Warn("models that are retired soon are not announced yet", "error", err)
@@ -57,17 +56,21 @@ func (r Retirements) CheckAccounts(ctx context.Context, at int64, propose func(c
 	if err != nil {
 		return err
 	}
+	if r.rare == nil {
+		r.rare = rareCalls{}
+	}
+	r.rare.forgetBefore(at - (retirementUse+2)*api.DayMS)
 	for after, more := "", true; more; more = after != "" {
 		accounts, next, err := r.Machine.ListAccounts(after, fsmledger.MaxPage)
 		if err != nil {
 			return err
 		}
 		for _, account := range accounts {
-			use := modelUse{m: r.Machine, book: book, account: account.ID, now: at}
+			use := modelUse{m: r.Machine, book: book, rare: r.rare, account: account.ID, now: at}
 			use.days.Bucket = schema.BucketDay
-			zone := r.Machine.ZoneRules().Zone(account.Timezone)
-			use.days.From, _ = zone.Day(at - retirementUse*api.DayMS)
-			_, use.days.To = zone.Day(at)
+			use.zone = r.Machine.ZoneRules().Zone(account.Timezone)
+			use.days.From, _ = use.zone.Day(at - retirementUse*api.DayMS)
+			_, use.days.To = use.zone.Day(at)
 			last = cmp.Or(use.announce(ctx, propose), last)
 		}
 		after = next
@@ -87,15 +90,6 @@ func (r Retirements) book(at int64) (*price.Book, error) {
 	return price.Stack(book, builtin), err
 }
 
-// modelUse reads which models an account has called on some days.
-type modelUse struct {
-	m       *fsm.Machine
-	book    *price.Book
-	account string
-	days    ledger.UsageSpan
-	now     int64
-}
-
 // announce proposes the alerts that the account has not had.
 func (u *modelUse) announce(ctx context.Context, propose func(context.Context, fsm.Body) error) error {
 	models, err := u.called(ctx, fsmledger.ByModel, "")
@@ -105,7 +99,7 @@ func (u *modelUse) announce(ctx context.Context, propose func(context.Context, f
 	due := map[string]*price.Entry{}
 	calledAs := map[string][]string{} // the ledger's names for each entry's model
 	for _, model := range models {
-		entries, err := u.retiring(ctx, "", model)
+		entries, err := u.retiring(ctx, model)
 		if err != nil {
 			return err
 		}
@@ -144,81 +138,11 @@ func (u *modelUse) command(entry *price.Entry, keys []string) (command fsm.Body)
 	return command
 }
 
-// called returns the models that have calls, or the keys that have called a model, in ascending order.
-func (u *modelUse) called(ctx context.Context, by schema.Dimension, model string) ([]string, error) {
-	found := map[string]bool{}
-	q := fsmledger.UsageQuery{GroupBy: []schema.Dimension{by}, Model: model, Limit: fsmledger.MaxPage}
-	source := ledger.UsageSource(report.Stored(ctx, u.m, u.account))
-	err := source.Each(ctx, []ledger.UsageSpan{u.days}, q, func(row *fsmledger.UsageRow) error {
-		if id := cmp.Or(row.Key, row.Model); id != "" {
-			found[id] = true
-		}
-		return nil
-	})
-	return sorting.Keys(found), err
-}
-
-// retiring returns, by name, the entries that are due among the latest calls of a model. An empty key means all calls.
-func (u *modelUse) retiring(ctx context.Context, key, model string) (map[string]*price.Entry, error) {
-	filter := fsmledger.Filter{Entity: key, Model: model, From: u.days.From, SkipWrittenOff: true}
-	lines, _, err := u.m.ListLedger(ctx, u.account, filter, 0, retirementLines)
-	due := map[string]*price.Entry{}
-	for i := range lines {
-		if lines[i].Kind != schema.KindUsage {
-			continue
-		}
-		names := append(slices.Clone(priceNames(&lines[i].Event, model)), model)
-		if entry := price.Retirement(u.book, names); entry != nil && isRetirementDue(entry.RetiresOn, u.now) {
-			due[entry.Name] = entry
-		}
-	}
-	return due, err
-}
-
-// priceNames returns the names under which one of an event's models is priced before its own.
-func priceNames(e *schema.Event, model string) []string {
-	if e.Billing == nil {
-		return nil
-	}
-	for _, part := range e.Billing.Parts {
-		if part.Model == model {
-			return part.Conditions.PriceAs
-		}
-	}
-	return e.Billing.Conditions.PriceAs
-}
-
 // isRetirementDue reports whether a time is on a day, or within notice.ExpiryNotice before the day, in UTC.
 func isRetirementDue(day string, now int64) bool {
 	start, err := time.Parse(time.DateOnly, day)
 	left := start.Sub(time.UnixMilli(now))
 	return err == nil && left <= notice.ExpiryNotice && left > -24*time.Hour
-}
-
-// keysOf returns the keys that have called an entry's model. A key stands for its child keys, whose calls it pays.
-func (u *modelUse) keysOf(ctx context.Context, entry string, models []string) ([]string, error) {
-	found := map[string]bool{}
-	for _, model := range models {
-		keys, err := u.called(ctx, fsmledger.ByKey, model)
-		if err != nil {
-			return nil, err
-		}
-		for _, id := range keys {
-			var key *access.Key
-			u.m.View(func(v *fsm.View) { key = access.Of(v).Key(u.account, id) })
-			if key == nil {
-				continue
-			}
-			due, err := u.retiring(ctx, id, model)
-			if err != nil {
-				return nil, err
-			}
-			if due[entry] != nil {
-				found[cmp.Or(key.Top, id)] = true
-			}
-		}
-	}
-	return sorting.Keys(found), nil
 }
 
 // namedRetirement returns the details of a retirement with its keys' present names, and without the keys that are revoked.

@@ -9,7 +9,7 @@
 //	alert.go             alerts; package deliver carries them to people
 //	alert_channel.go     who gets them
 //	alert_cache.go       the leader's look for broken prompt caches
-//	alert_retirement.go  the leader's look for models in use that are retired soon
+//	alert_retirement*.go the leader's look for models in use that are retired soon
 //	alert_spike*.go      the leader's look for unusual spend
 //	audit*.go            the audit trail, its entries as sentences, and its signed checkpoints
 package ops

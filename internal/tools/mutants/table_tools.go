@@ -20,4 +20,13 @@ var toolBugs = []bug{
 		test:   "TestARetirementIsAnnouncedOnceWithTheReadersKeys",
 		in:     "admin/internal/routetest",
 	},
+	{
+		name:   "retirements: only the latest calls count",
+		breaks: "a provider for failover retires its model unannounced",
+		file:   "admin/internal/ops/alert_retirement_use.go",
+		old:    `calls = append(calls, others...)`,
+		new:    `_ = others`,
+		test:   "TestARetirementIsFoundAtAProviderThatIsRarelyUsed",
+		in:     "admin/internal/routetest",
+	},
 }
