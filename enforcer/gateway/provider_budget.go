@@ -128,6 +128,13 @@ func (s *settings) limitsProviders(account string) bool {
 	return s.entry(account).limitsProviders.Load()
 }
 
+// mayLimitProviders is limitsProviders, but also knows of budgets from the account's settings, before any call has met them.
+func (s *settings) mayLimitProviders(account string) bool {
+	known := s.entry(account).known.Load()
+	isInSettings := known != nil && known.LimitsProviders
+	return isInSettings || s.limitsProviders(account)
+}
+
 // noteProviderBudgets remembers what an admission has shown of the account. governed is nil after a refusal.
 func (g *Gateway) noteProviderBudgets(c *call, governed *client.Governed) {
 	limits := c.rounds.Tags

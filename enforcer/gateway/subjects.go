@@ -104,7 +104,7 @@ func (g *Gateway) withSession(subjects client.Subjects, r *http.Request, account
 		return subjects
 	}
 	places := client.MaxSubjects
-	if g.settings.limitsProviders(account) {
+	if g.settings.mayLimitProviders(account) {
 		places--
 	}
 	if placesTaken(subjects) >= places {

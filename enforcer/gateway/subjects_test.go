@@ -156,3 +156,15 @@ func TestASessionWithoutABudgetGivesWayToOtherSubjects(t *testing.T) {
 		t.Errorf("recorded with %v", got)
 	}
 }
+
+func TestTheFirstCallsSessionLeavesAPlaceForTheProvider(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 0, demo.Options{}, nil)
+	r.node.set(func(n *node) {
+		n.settings = &nodeapi.Settings{Subjects: true, DetectSubjects: true, LimitsProviders: true}
+	})
+	_, h, _ := r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`, "Session-Id", "s", headerSubjects, "a=1,b=1,c=1,d=1,e=1,f=1,g=1")
+	if got := r.lineOf(h, 1).Subjects; got["g"] != "1" || got[client.SubjectSession] != "" {
+		t.Errorf("recorded with %v", got)
+	}
+}
