@@ -280,7 +280,7 @@ func fieldRows(fields map[string]any) (rows []priceRow) {
 			continue
 		}
 		value := fmt.Sprint(fields[field])
-		if price.IsFact(field, value) || field == "deprecation_date" {
+		if price.IsFact(field, value) || field == retirementKey {
 			value = "(not a price) " + value
 		}
 		rows = append(rows, priceRow{field, value})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -142,6 +143,9 @@ func deleteKey(entry map[string]any, key string) bool {
 	return had
 }
 
+// retirementKey has the day on which a model is retired in a price map.
+const retirementKey = "deprecation_date"
+
 // scheduleKey has a model's announced changes in a price map.
 const scheduleKey = "scheduled_pricing"
 
@@ -202,9 +206,15 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 		errs = append(errs, message.New("No price was given. Add --in and --out, in dollars per million tokens."))
 	}
 	for _, key := range sorting.Keys(c.Fact) {
-		if value := c.Fact[key]; price.IsFact(key, value) && json.Valid([]byte(value)) {
+		switch value := c.Fact[key]; {
+		case key == retirementKey:
+			if _, err := time.Parse(time.DateOnly, value); err != nil {
+				errs = append(errs, message.New("--fact %q is not a date. Write it like deprecation_date=2027-06-30.", key+"="+value))
+			}
+			given[key] = value
+		case price.IsFact(key, value) && json.Valid([]byte(value)):
 			given[key] = json.RawMessage(value)
-		} else {
+		default:
 			errs = append(errs, message.New("--fact %q is not valid. Write it like max_output_tokens=8192 or supports_reasoning=true.", key+"="+value))
 		}
 	}

@@ -323,6 +323,9 @@ const setSteps = `
 
 	prices set own --in 1 --out 2 --cached 0.5 --cache-write 3 --price output_cost_per_image=0.04 --fact max_output_tokens=99
 	prices set own --out 4 => cache_read & per_image & max_output_tokens
+	prices set own --fact deprecation_date=2031-05-06 => 2031-05-06 & max_output_tokens
+	! prices set own --fact deprecation_date=soon => is not a date
+	prices set own --remove fact=deprecation_date => no deprecation_date & max_output_tokens
 	prices set own --remove cached --remove price=output_cost_per_image => no "cache_read & no per_image": & cache_creation
 	! prices set own --remove cached => matches none of the model's prices
 	prices set own --in 1 --replace --effective-at YESTERDAY => no "output_cost
