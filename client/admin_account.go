@@ -146,6 +146,7 @@ type Summary struct {
 	Period *UsagePeriod `json:"period,omitempty" doc:"with period: the time that spend covers"`
 
 	Plan       string            `json:"plan,omitempty" doc:"the id of its plan; a cancelled one counts until its period ends"`
+	PlanName   string            `json:"plan_name,omitempty" doc:"the name of that plan"`
 	PlanStatus string            `json:"plan_status,omitempty" doc:"the status of that plan, such as active, paused or ending"`
 	Metadata   map[string]string `json:"metadata,omitempty" doc:"if the caller may read the entity"`
 }

@@ -135,12 +135,23 @@ func explainBudget(why *CheckResponse) string {
 	}
 	// A stream that is cut has used what it holds.
 	used, reserved := d.Used+d.Own, d.Reserved-d.Own
-	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), why.used(used), why.limit(d.Limit))
+	s := fmt.Sprintf("%s%s exceeded for %s: ", strings.ToUpper(title[:1]), title[1:], d.spender())
+	isEmpty := d.Limit == 0 && used == 0 && reserved == 0
+	switch {
+	case isEmpty && d.awaitsCredits():
+		s = fmt.Sprintf("Not enough credits for %s: it has no plan or grant that gives it %s", d.spender(), strings.ReplaceAll(d.Capability, "_", " "))
+	case isEmpty:
+		s += "its limit is " + why.limit(0)
+	default:
+		s += why.used(used) + " of " + why.limit(d.Limit) + " used"
+	}
 	if reserved > 0 {
 		s += ", and " + amount(reserved) + " reserved"
 	}
 	needs := why.needs(amount)
 	switch {
+	case isEmpty && why.Code == CodeExceedsLimit:
+		s += needs + "."
 	case why.Code == CodeExceedsLimit && needs == "":
 		s += "."
 	case why.Code == CodeExceedsLimit:
@@ -165,6 +176,13 @@ func explainBudget(why *CheckResponse) string {
 		s += " Ask for more: " + why.RequestURL
 	}
 	return s
+}
+
+// awaitsCredits reports whether the budget has the form that a vendor gives to customers until they get a plan or a grant.
+func (d *Denial) awaitsCredits() bool {
+	isCustomersOwn := d.Type == "customer" && d.Subject == "" && !d.Unallocated
+	isSold := d.Capability != "usd" && len(d.Models) == 0
+	return isCustomersOwn && isSold && d.Cadence.Every == "never"
 }
 
 // DeniedUnknownAmount reports whether a budget has refused a call of unknown cost. Such a call asks for the smallest

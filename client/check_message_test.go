@@ -48,6 +48,13 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 		"Budget exceeded for unknown entity *: $19.94 of $20.00 used. The call names an ID, and no entity has this ID in Globex. Unknown names share this budget if they are too many, or are not valid. Create the entity, or correct the ID.": func(_ *CheckResponse, d *Denial) {
 			d.Subject, d.Name, d.Cadence.Every, d.ResetsAt, d.Requested = "unknown_entity:*", "Globex", "never", nil, 1
 		},
+		"Not enough credits for customer Globex: it has no plan or grant that gives it credits. This request needs 20 credits.": func(why *CheckResponse, d *Denial) {
+			why.Code = CodeExceedsLimit
+			*d = Denial{Name: "Globex", Type: "customer", Capability: "credits", Cadence: Cadence{Every: "never"}, Requested: 20}
+		},
+		"Daily budget exceeded for key laptop: its limit is $0.00. This request needs $0.061.": func(why *CheckResponse, d *Denial) {
+			why.Code, d.Used, d.Limit = CodeExceedsLimit, 0, 0
+		},
 		"This call could not be decided, because the rest of its budget is leased to a Bursar node that is down. Such calls fail until the node returns or its leases are freed.": func(why *CheckResponse, _ *Denial) {
 			*why = CheckResponse{Code: CodeLeaseUnreachable}
 		},

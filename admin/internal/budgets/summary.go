@@ -173,6 +173,9 @@ func (h *Handlers) answerSummaries(
 				customer := v.PlanOf(r.Account, x.ID)
 				if x.Plan = presentPlan(customer, api.Caller(ctx).Screen()); x.Plan != "" {
 					x.PlanStatus = customer.Status()
+					if plan := access.Of(v).Policy(r.Account, x.Plan); plan != nil {
+						x.PlanName = plan.Name
+					}
 				}
 			}
 			if page.Period != "" {

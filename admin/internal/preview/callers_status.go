@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -45,6 +46,13 @@ func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect)
 	p.noteTopmost(after, byEntity)
 }
 
+// placeName returns an entity's name, or its id if the caller may not read the name.
+func (p *run) placeName(ctx context.Context, id string) string {
+	var place client.Name
+	p.box.Machine.View(func(v *fsm.View) { place = api.NewNamer(ctx, v, p.account).Entity(id) })
+	return cmp.Or(place.Name, id)
+}
+
 // compareKeys notes the keys that stop, work again or lose their expiry.
 func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 	for _, id := range p.visible(ctx, after, "key:read") {
@@ -55,7 +63,7 @@ func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
 		switch {
 		case was.canCall() && is.lostRole:
 			const format = "Calls of %s are refused at once, because %s has no role in %s any more. They are accepted again if the role is given back."
-			p.note(found("stops_callers", fmt.Sprintf(format, whoMark, is.owner, p.scope.Spender(is.key.Entity, ""))), key)
+			p.note(found("stops_callers", fmt.Sprintf(format, whoMark, is.owner, p.placeName(ctx, is.key.Entity))), key)
 		case was.canCall() && is.status != access.Active:
 			f := found("stops_callers", "Calls of "+whoMark+" are refused at once, because the key is "+string(is.status)+".")
 			p.note(f.expectedIf(is.status != access.Expired), key)

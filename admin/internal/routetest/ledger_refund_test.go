@@ -109,6 +109,18 @@ func TestACustomRoleNamedSupportKeepsItsMeaning(t *testing.T) {
 	admintest.WantStatus(t, "an admin", p.Call(p.Holding(people.ProjectAdmin, "shop"), "POST", planAccount+"/refunds", refundOfJob), 200)
 }
 
+func TestFinanceReadsTheNameOfACustomersPlan(t *testing.T) {
+	t.Parallel()
+	p, _ := planeWithJob(t)
+	p.Must("PUT", planAccount+"/entities", `{"entities":[{"id":"initech","type":"customer","parent":"shop"}]}`)
+	p.Must("PUT", planAccount+"/policies/pro", `{"name":"Professional","allowance":{"capability":"requests","amount":9,"cadence":"month"}}`)
+	p.Must("PUT", planAccount+"/entities/initech/plan", `{"plan":"pro"}`)
+	r := p.Call(p.Holding(people.Finance, "acme"), "GET", planAccount+"/entity-summaries?entity_type=customer&search=initech", "")
+	if got := fmt.Sprint(r.Items("plan_name")); got != "[Professional]" {
+		t.Errorf("want the plan's name: %s", r.Body)
+	}
+}
+
 func TestOnlyAReaderOfEntitiesSearchesTheirMetadata(t *testing.T) {
 	t.Parallel()
 	p, _ := planeWithJob(t)
