@@ -78,6 +78,7 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     }
     async function create(limit: string) {
       await form.getByLabel("Limit", { exact: true }).fill(limit);
+      await form.getByText("More options").click();
       await form.getByLabel("Alert at").fill("80");
       await press("Create");
       await expect(form).toBeHidden();
@@ -215,6 +216,7 @@ test("a customer's admin sets a plan's credits aside for a team, and undoes it",
     await form.getByLabel("Limit", { exact: true }).fill("600");
     await expect(setAside).not.toBeChecked();
     await setAside.check();
+    await form.getByText("More options").click();
     await form.getByLabel("Count usage so far this period").uncheck();
     await press("Create");
     await expect(frame.getByText(/Prepaid credits.*370.* of 970.* unallocated/)).toBeVisible();

@@ -10,6 +10,7 @@ test("a default gives each end user a budget for some models; one gets an except
   await dialog.getByLabel("Limit", { exact: true }).fill("2");
   await dialog.getByRole("combobox", { name: "Period" }).click();
   await page.getByRole("option", { name: "Yearly" }).click();
+  await dialog.getByText("More options").click();
   await dialog.getByRole("combobox", { name: "Models" }).fill("gpt-4*");
   await dialog.getByLabel("Maximum count").fill("500");
   await dialog.getByText("CLI equivalent").click();
@@ -24,7 +25,7 @@ test("a default gives each end user a budget for some models; one gets an except
   await details.getByLabel("Find an end user").fill("u-");
   await expect(details.getByRole("list", { name: "Values" }).getByRole("link")).toHaveText(["u-17$1.50 of $2.00"]);
   await details.getByRole("link", { name: "u-17" }).click();
-  await expect(details).toContainText("From the default budget each-end-user");
+  await expect(details).toContainText("From a default budget");
   await details.getByRole("button", { name: "Change limit" }).click();
   await dialog.getByLabel("New limit").fill("9");
   await dialog.getByRole("button", { name: "Save" }).click();

@@ -55,6 +55,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await row("Design").click();
     await frame.getByRole("button", { name: "New budget" }).last().click();
     await form.getByLabel("Limit", { exact: true }).fill("700");
+    await form.getByText("More options").click();
     await form.getByPlaceholder("All, or claude-opus-*").fill("gpt-4o");
     await page.keyboard.press("Enter");
     await expect(form.getByLabel("Count usage so far this period")).toBeChecked();

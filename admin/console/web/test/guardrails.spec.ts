@@ -12,6 +12,7 @@ test("an owner adds a guardrail and attaches it to a policy", async ({ open }) =
   await expect(dialog.getByRole("alert")).toContainText(/Wrong path.*calls under this guardrail are refused/);
   expect(await ask(`/v1/accounts/${account}/guardrails`)).toMatchObject({ items: [] });
   await dialog.getByRole("textbox", { name: "URL" }).fill(`${services}/scan`);
+  await dialog.getByText("More options").click();
   await dialog.getByLabel("Fail open").check();
   await expect.poll(() => barriers(page)).toEqual([]);
   await dialog.getByRole("button", { name: "Test and save" }).click();

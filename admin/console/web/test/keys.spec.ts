@@ -9,6 +9,8 @@ test("a key is made, let through, revoked, and refused on every node", async ({ 
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Name").fill(name);
   await dialog.getByRole("combobox", { name: "Charged to" }).fill("carol");
+  await dialog.getByRole("combobox", { name: "Charged to" }).blur(); // its list would lie over the disclosure
+  await dialog.getByText("More options").click();
   await dialog.getByRole("combobox", { name: "Policies" }).click();
   await page.getByRole("option", { name: "No o3" }).click();
   await dialog.getByRole("button", { name: "Add budget" }).dispatchEvent("click"); // the list of policies lies over it

@@ -70,6 +70,7 @@ test("a new key expires on a day, and gets a total", async ({ open }) => {
   const page = await open(`/${account}/keys?new=key&entity=web`);
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Name").fill("contractor");
+  await dialog.getByText("More options").click();
   await dialog.getByLabel("Expires").fill("2099-04-01");
   await dialog.getByRole("button", { name: "Create" }).click();
   const key = { secret: await dialog.getByLabel("Secret").textContent() } as Key;

@@ -17,6 +17,7 @@ test("an override keeps every digit and the prices that the form does not show, 
   await dialog.getByLabel("Input").fill("1,5");
   await expect(dialog.getByRole("button", { name: "Save" })).toBeDisabled();
   await dialog.getByLabel("Input").fill("123456.789012345678"); // more digits than a double has
+  await dialog.getByText("More options").click();
   await dialog.getByRole("combobox", { name: "Add or change other prices" }).fill("provider_specific_entry.us = 1.1");
   await page.keyboard.press("Enter");
   await page.keyboard.insertText("output_cost_per_token_batches = 1");

@@ -14,7 +14,7 @@ test("an organization's admin adds the first project, with its budget and its ad
   const dialog = page.getByRole("dialog");
 
   await page.goto(`${url}/console/#/${account}/budgets`);
-  await chooseAction(page, "Add project");
+  await page.getByRole("button", { name: "Add project" }).click();
   await dialog.getByRole("button", { name: "Cancel" }).click();
   await openPage(page, "Overview");
   await page.getByRole("button", { name: "Add a project" }).click();

@@ -78,6 +78,7 @@ test("a sink gets no content unless somebody says so", async ({ open }) => {
   await expect(row).toContainText("no content");
   expect(await ask("/v1/accounts/acme/sinks")).toMatchObject({ items: [{ privacy: true, encoding: "protobuf" }] });
   await row.getByRole("button", { name: "Edit traces" }).click();
+  await dialog.getByText("More options").click();
   await dialog.getByRole("slider").press("Home");
   await dialog.getByText("OTLP/JSON").click();
   await dialog.getByRole("button", { name: "Save" }).click();
@@ -133,6 +134,7 @@ test("a cost report runs when it is saved, and its results say why it failed", a
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("textbox", { name: "Name" }).fill("bill");
   await dialog.getByLabel("Admin key", { exact: true }).fill("sk-admin-secret");
+  await dialog.getByText("More options").click();
   await dialog.getByPlaceholder("gpt-*").fill("gpt-*");
   await dialog.getByPlaceholder("gpt-*").press("Enter");
   await dialog.getByRole("textbox", { name: "Base URL" }).fill(url); // has no cost report

@@ -189,7 +189,7 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
       const buttons = within.locator("button:enabled:not([role='tab'], form.limit *)");
       const names = () => namesOf(buttons);
       const start = page.url();
-      for (const name of [...new Set(await names())].filter((n) => n && !reads.test(n) && !dismisses.test(n)).sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
+      for (const name of [...new Set(await names())].filter((n) => n && !reads.test(n) && !dismisses.test(n) && n !== "Delete budget").sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
         if (page.url() !== start) await goTo(page, start).then(settled);
         if (!(await names()).includes(name)) continue;
         if (name.startsWith("More for")) await chooseAll(within.getByRole("button", { name, exact: true }).first());

@@ -44,6 +44,7 @@ test("a limit is changed, and a second browser sees it", async ({ open, browser 
   await dialog.getByLabel("Limit", { exact: true }).fill("12.50");
   await dialog.getByText("CLI equivalent").click();
   await expect(dialog.getByText("bursar budget set acme translator usd 12.5 --every month")).toBeVisible();
+  await dialog.getByText("More options").click();
   await dialog.getByLabel("Strict limits").check();
   await expect(dialog.getByText("--strict && bursar policy bind acme strict-translator translator")).toBeVisible();
   await dialog.getByLabel("Strict limits").uncheck();
@@ -79,8 +80,7 @@ test("a limit says whom it would have refused, and the end of a budget what hold
   expect(shown).toBeLessThanOrEqual(refused);
   await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
 
-  await details.getByRole("button", { name: "More for Monthly spend" }).click();
-  await page.getByRole("menuitem", { name: "Delete" }).click();
+  await details.getByRole("region", { name: /^Monthly spend of/ }).getByRole("button", { name: "Delete budget" }).click();
   await expect(page.getByRole("dialog")).toContainText("Acme Inc. has the least");
   await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
   expect((await ask("/v1/accounts/acme/balances?entity=analyst&capability=usd")).items).toHaveLength(1);

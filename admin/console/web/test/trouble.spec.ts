@@ -30,7 +30,7 @@ test("segments that are short of copies show, and a removal that loses lines nee
     return route.fulfill(search ? { json: {} } : { status: 409, json: { status: 409, code: "conflict", detail: "No verified copy is left of lines 1 to 200.", numbers: { segments_lost: 1 } } });
   });
   await signIn(page, "/acme/cluster");
-  const tile = page.getByRole("region", { name: "Under-replicated" });
+  const tile = page.getByRole("region", { name: "Ledger copies" });
   await expect(tile).toContainText("Unknown");
   shown.segments = { total: 412, short: 2, unavailable: 1, checked_at: null };
   await page.reload();

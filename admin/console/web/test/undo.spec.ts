@@ -81,6 +81,7 @@ test("a corrected price reprices its calls, and the ledger shows their present c
   const dialog = page.getByRole("dialog");
   await expect(dialog.getByLabel("Input")).toHaveValue("1");
   await dialog.getByLabel("Input").fill("3");
+  await dialog.getByText("More options").click();
   await dialog.getByLabel("Effective from").fill(day(-1).toISOString().slice(0, 10));
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(dialog).toContainText(/2 calls .* will cost \$6\.00 instead of \$2\.00/);

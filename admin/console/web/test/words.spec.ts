@@ -8,6 +8,8 @@ const unneeded =
   /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|units?|capabilit(y|ies)|bursts?|hard|soft|(?<!Bursar-)subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
 /** The audit trail says what the setup has made, under the names that it gave. */
 const madeBySetup = /^Bursar (created the type \w+|added the project General to Initech)\.$/;
+/** Counts of nothing, terms of storage, and the ID of the setup's default. */
+const jargon = /\b0( \w+)? of 0\b|\d places?\b|\bat level \d|under-replicated|default budget “?everybody/gi;
 const generatedID = /\b(rules-)?(key|mem|per|asg|tok)_[0-9A-Z]{26}/g;
 
 /** What a reader meets: texts, hints and labels, also of closed groups. Commands and ids to copy keep the API's names. */
@@ -57,6 +59,7 @@ test("a company with only teams meets no needless word, and no generated id", as
     rate_limits: [{ capability: "requests", limit: 1, every: "day" }],
   });
   await put(`policies/rules-${key.id}/bindings`, { keys: [key.id] });
+  await put("sinks/logs", { type: "http", url: "https://logs.example.com/calls", entity: key.id, sample: 0 });
   const { gateway_url: gateway } = await send<{ gateway_url: string }>("GET", "/me");
   const body = JSON.stringify({ model: "demo", max_tokens: 5, messages: [{ role: "user", content: "Hello" }] });
   const request = { method: "POST", headers: { Authorization: `Bearer ${key.secret}` }, body };
@@ -67,7 +70,8 @@ test("a company with only teams meets no needless word, and no generated id", as
     await settled();
     for (const line of (await page.evaluate(wordsOfPage)).split("\n")) {
       if (madeBySetup.test(line)) continue;
-      if (line.match(unneeded) ?? line.match(generatedID)) found.add(`${page.url().split("#")[1]}: ${line}`);
+      if ([unneeded, jargon, generatedID].some((words) => line.match(words)))
+        found.add(`${page.url().split("#")[1]}: ${line}`);
     }
   }
   await goTo(page, "/initech/overview");

@@ -1,6 +1,6 @@
 // Alerts as people read them.
 import type { Query } from "../address";
-import { show, type Amount } from "./amount";
+import { showUsed, show, type Amount } from "./amount";
 import type { Schemas } from "./client";
 import { reasonOf } from "./insight";
 import { shortDate } from "./time";
@@ -80,10 +80,13 @@ export function says(a: Alert, zone: string): string {
       return `is in overage, which will be invoiced: ${quantity(a.capability!, credits.overage)} so far`;
     if (a.event === "credit.allocations_short")
       return `has less than the ${quantity(a.capability!, credits.allocated ?? 0)} that are set aside: ${left}`;
-    if (a.event === "credit.expired") return `had ${quantity(a.capability!, credits.expired ?? 0)} of the grant ${credits.grant} expire: ${left}`;
+    if (a.event === "credit.expired") return `had ${quantity(a.capability!, credits.expired ?? 0)} of a grant expire: ${left}`;
     return `is ${a.event === "credit.low" ? "low on" : "out of"} credits: ${left}`;
   }
-  if (isEarlyRefusal) return `had a call refused with ${quantity(a.capability!, a.used ?? 0)} of ${budget} used`;
+  if (isEarlyRefusal) {
+    const used = a.capability === "usd" ? showUsed({ capability: "usd", used: a.used, limit: a.limit }) : quantity(a.capability!, a.used ?? 0);
+    return `had a call refused with ${used} of ${budget} used`;
+  }
   switch (a.event) {
     case "budget.threshold_reached": return `has used ${a.threshold}% of ${budget}`;
     case "budget.exhausted": return `has used up ${budget}`;

@@ -32,16 +32,47 @@ export function exact(capability: string, amount: Amount): string {
   return `${value < 0n ? "−" : ""}${units}${fraction ? `.${fraction}` : ""}`;
 }
 
+/** The nearest whole number of steps, half away from zero. */
+const stepsOf = (amount: bigint, step: bigint) => (amount + (amount < 0n ? -step : step) / 2n) / step;
+
 /** Rounds to so many decimals, half away from zero. */
 function rounded(amount: bigint, decimals: number, places: number): string {
-  const step = 10n ** BigInt(decimals - places);
-  const abs = ((amount < 0n ? -amount : amount) + step / 2n) / step;
+  const abs = stepsOf(amount < 0n ? -amount : amount, 10n ** BigInt(decimals - places));
   const text = abs.toString().padStart(places + 1, "0");
   return `${amount < 0n ? "−" : ""}$${whole.format(BigInt(text.slice(0, -places)))}.${text.slice(-places)}`;
 }
 
-/** Dollars are in cents: "$1.50", "<$0.01", "1,234,567". */
-export const show = (capability: string, amount: Amount) => (capability === "usd" ? fixed(amount, 2) : exact(capability, amount));
+/** Dollars are in cents, unless `places` is given: "$1.50", "<$0.01", "1,234,567". */
+export const show = (capability: string, amount: Amount, places = 2) => (capability === "usd" ? fixed(amount, places) : exact(capability, amount));
+
+/** For a remainder in a column of cents. Half a cent rounds down, because the usage beside it rounds up. */
+export const showRemaining = (capability: string, amount: Amount) => show(capability, capability === "usd" && amount > 1 ? BigInt(amount) - 1n : amount);
+
+/** The fewest decimals, from `least` on, at which rounded dollars add up to their rounded sum, and the first does not pass for the sum. */
+export function placesOfSum(amounts: Amount[], least = 2): number {
+  const parts = amounts.map(BigInt);
+  const sum = parts.reduce((a, b) => a + b, 0n);
+  for (let places = least; places < 9; places++) {
+    const step = 10n ** BigInt(9 - places);
+    const shownSum = stepsOf(sum, step);
+    const addsUp = parts.reduce((steps, part) => steps + stepsOf(part, step), 0n) === shownSum;
+    const firstReadsAsSum = parts[0] !== sum && stepsOf(parts[0]!, step) === shownSum;
+    if (addsUp && !firstReadsAsSum) return places;
+  }
+  return 9;
+}
+
+type Usage = { capability: string; limit?: Amount | null; used?: Amount | null; reserved?: Amount | null; in_doubt?: Amount | null };
+
+/** The decimals at which a budget's usage, reservations and remainder add up to its limit. */
+export function placesOfBudget(b: Usage): number {
+  const taken = [b.used, b.reserved, b.in_doubt].map((amount) => BigInt(amount ?? 0));
+  const remaining = taken.reduce((rest, amount) => rest - amount, BigInt(b.limit ?? 0));
+  return b.limit == null || remaining < 0n ? 2 : placesOfSum([...taken, remaining]);
+}
+
+/** A budget's usage, to stand beside its limit: "$0.027" of $0.03. */
+export const showUsed = (b: Usage) => show(b.capability, b.used ?? 0, placesOfBudget(b));
 
 /** The decimals that give a single call's cost two significant digits, or cents. */
 export const placesOfCall = (amount: Amount) => Math.min(9, Math.max(2, 11 - String(amount).replace("-", "").length));
@@ -69,8 +100,14 @@ export function brief(capability: string, amount: Amount): string {
 /** For charts only, which draw doubles. */
 export const toUnits = (capability: string, amount: Amount) => Number(amount) / 10 ** decimalsOf(capability);
 
-/** Dollars on a chart. An axis may have fractions of a cent, and has no need of ".00". */
-export const dollars = (v: number) => (Math.abs(v) < 0.01 ? costOfCall(Math.round(v * 1e9)) : show("usd", BigInt(Math.round(v * 1e9)))).replace(/\.00$/, "");
+/** Dollars on a chart. An axis may have steps such as $0.015, and has no need of ".00". */
+export const dollars = (v: number) => costOfCall(BigInt(Math.round(v * 1e9))).replace(/\.00$/, "");
+
+/** The smallest step that an axis may have, so that `format` gives each of its ticks another label. */
+export function finestStep(format: (value: number) => string): number {
+  const steps = Array.from({ length: 10 }, (_, i) => Number(`1e${i - 9}`));
+  return steps.find((step) => new Set([0, 1, 2, 3].map((i) => format(i * step))).size === 4) ?? 1;
+}
 
 /** What a person types, in whole units: "250", "1,200.50". Undefined: not an amount of this capability. A comma only groups thousands, so "7,50" is not 750. */
 export function parseAmount(capability: string, text: string): bigint | undefined {

@@ -56,3 +56,6 @@ export function slug(name: string): string {
   const checksum = [...text].reduce((sum, letter) => (Math.imul(sum, 16_777_619) ^ letter.codePointAt(0)!) >>> 0, 0);
   return `id-${checksum.toString(36)}`;
 }
+
+/** The ID for a name: the name itself if it looks like one. */
+export const idOfName = (name: string) => (/^[a-z0-9][\w.-]*$/.test(name) ? name : slug(name));

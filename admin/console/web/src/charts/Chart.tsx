@@ -7,6 +7,7 @@ import * as echarts from "echarts/core";
 import type { EChartsCoreOption } from "echarts/core";
 import { CanvasRenderer } from "echarts/renderers";
 import { useEffect, useRef } from "react";
+import { finestStep } from "../api/amount";
 
 echarts.use([BarChart, LineChart, AriaComponent, GridComponent, LegendComponent, MarkLineComponent, TooltipComponent, CanvasRenderer]);
 
@@ -42,7 +43,7 @@ export default function Chart({ label, height, times, series, format, kind = "ba
       grid: { left: 4, right: 4, top: 10, bottom: 0, containLabel: true },
       tooltip: { trigger: "axis", confine: true, axisPointer: { type: "shadow", shadowStyle: { opacity: 0.25 } }, formatter: tip(format), className: "tip-box", backgroundColor: "transparent", borderWidth: 0, padding: 0, extraCssText: "" },
       xAxis: { type: "category", data: times, axisTick: { show: false }, axisLine: { lineStyle: { color: line } }, axisLabel: { color: text, hideOverlap: true, fontSize: 11 } },
-      yAxis: { type: "value", max: marks && ((v: { max: number }) => Math.max(v.max, ...marks.map((m) => m.value)) * 1.06), axisLabel: { color: text, formatter: format, fontSize: 11, showMaxLabel: !marks }, splitNumber: 4, splitLine: { lineStyle: { color: line } } },
+      yAxis: { type: "value", minInterval: finestStep(format), max: marks && ((v: { max: number }) => Math.max(v.max, ...marks.map((m) => m.value)) * 1.06), axisLabel: { color: text, formatter: format, fontSize: 11, showMaxLabel: !marks }, splitNumber: 4, splitLine: { lineStyle: { color: line } } },
       series: series.map((s, i) => ({
         id: String(i), // without one, a series is replaced and grows from zero at every refresh
         type: kind, name: s.name, data: s.values, color: s.colour, stack: kind === "bar" ? "all" : undefined, barMaxWidth: 34, barCategoryGap: "28%",

@@ -62,8 +62,7 @@ export function Summaries({ title, noun, metric, of, plans, ask, open, tabs, act
   const { query } = useAddress();
   const main = useMainCapability();
   const capability = query.metric ?? metric ?? main;
-  const nameOfPlan = (id: string) => plans?.get(id) ?? id;
-  const { by, ascending } = useOrder(columnsOf(capability, nameOfPlan), "spend");
+  const { by, ascending } = useOrder(columnsOf(capability), "spend");
   const asked: Asked = {
     search: query.search,
     capability,
@@ -80,7 +79,7 @@ export function Summaries({ title, noun, metric, of, plans, ask, open, tabs, act
     select: (d) => [...new Map(d.pages.flatMap((p) => p.items).map((r) => [r.id, r])).values()], // a row whose amount changes can be on two pages
     refetchInterval: (q) => q.state.data?.pages.length === 1 && 30_000, // each page reads every customer
   });
-  const columns = columnsOf(capability, nameOfPlan, namesakes(list.data ?? []));
+  const columns = columnsOf(capability, namesakes(list.data ?? []));
   async function save() {
     // By id, a page reads only its own rows, and no row moves between pages.
     const { items } = await readPages(
@@ -92,6 +91,7 @@ export function Summaries({ title, noun, metric, of, plans, ask, open, tabs, act
   }
   // Those who may not read policies still choose among the plans that they see.
   const planIds = plans ? [...plans.keys(), query.plan, ...(list.data ?? []).map((r) => r.plan)] : [];
+  const nameOfPlan = (id: string) => plans?.get(id) ?? (list.data?.find((r) => r.plan === id)?.plan_name || id);
   const options = [...new Set(planIds)].flatMap((id) => (id ? [{ value: id, label: nameOfPlan(id) }] : []));
   const mayReadMore = list.hasNextPage && !list.isFetching && !list.error;
   return (
@@ -133,11 +133,7 @@ function usedText({ utilization }: Summary) {
   return utilization >= 10 ? ">999%" : percentOf(utilization);
 }
 
-const columnsOf = (
-  capability: string,
-  nameOfPlan: (id: string) => string,
-  twins?: Set<string>,
-): TableColumn<Summary>[] => [
+const columnsOf = (capability: string, twins?: Set<string>): TableColumn<Summary>[] => [
   exportOnly("ID", (r) => r.id),
   {
     name: "Name",
@@ -163,7 +159,7 @@ const columnsOf = (
     value: (r) => r.plan,
     cell: (r) => (
       <>
-        {r.plan && nameOfPlan(r.plan)}{" "}
+        {r.plan_name || r.plan}{" "}
         <span className="dim">
           {[planStatuses[r.plan_status ?? ""], ...r.policies.filter((id) => id !== r.plan)].filter(Boolean).join(", ")}
         </span>

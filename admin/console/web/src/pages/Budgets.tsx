@@ -7,7 +7,6 @@ import { To, useAddress } from "../address";
 import { get } from "../api/client";
 import { useChain, useMayBelow, useMe } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
-import { Actions } from "../parts/Actions";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
 import { Field } from "../parts/controls";
@@ -81,15 +80,14 @@ function AddBelow({ id }: { id: string }) {
   if (!useMayBelow("entity:write", id) || !parent || !usual) return null;
   const hasOnlyTeams = !lacksTeams && !knowsProjects;
   const further = hasOnlyTeams || place.root ? [] : types.filter((t) => t !== usual && ["org", "project"].includes(t.id));
-  const items = [usual, ...further].map((t) => ({
-    may: true,
-    label: `Add ${(t.name || t.id).toLowerCase()}`,
-    run: () => set({ new: t === usual ? "place" : t.id }),
-  }));
   const adding = query.new === "place" ? usual : further.find((t) => t.id === query.new);
   return (
     <>
-      <Actions of="budgets" items={items} />
+      {[usual, ...further].map((t) => (
+        <Button key={t.id} variant="default" onClick={() => set({ new: t === usual ? "place" : t.id })}>
+          Add {(t.name || t.id).toLowerCase()}
+        </Button>
+      ))}
       {adding && (
         <NewEntity
           parent={parent}

@@ -68,15 +68,24 @@ export function Cluster() {
   );
 }
 
+function copiesInWords(s: Schemas["SegmentCopies"] | undefined) {
+  if (!s) return { headline: "Unknown", note: "The ledger’s files have not been counted yet" };
+  if (!s.total) return { headline: "No files yet", note: "Older ledger lines move into files, whose copies are checked" };
+  if (!s.short) return { headline: "Complete", note: "Every ledger file has enough copies" };
+  const lost = s.unavailable ? `; ${s.unavailable.toLocaleString("en")} without any copy` : "";
+  return { headline: `${s.short.toLocaleString("en")} of ${s.total.toLocaleString("en")}`, note: `ledger files have too few copies${lost}` };
+}
+
 /** Whether the files of sealed ledger lines have enough verified copies. */
 function History({ of: s }: { of: Schemas["SegmentCopies"] | undefined }) {
   const [total, short, unavailable] = [Number(s?.total), Number(s?.short), Number(s?.unavailable)];
   const checked = s?.checked_at ? `Oldest check ${fromNow(s.checked_at)}` : "Last full check unknown";
+  const { headline, note } = copiesInWords(s);
   return (
-    <section className="tile" aria-label="Under-replicated">
-      <h2>Under-replicated</h2>
-      <strong className={unavailable ? "full" : short ? "warm" : undefined}>{s ? `${short.toLocaleString("en")} of ${total.toLocaleString("en")}` : "Unknown"}</strong>
-      <span className="note">{!s ? "The ledger’s segments have not been counted yet" : total ? `ledger segments${unavailable ? `; ${unavailable.toLocaleString("en")} without any copy` : ""}` : "No ledger segments yet"}</span>
+    <section className="tile" aria-label="Ledger copies">
+      <h2>Ledger copies</h2>
+      <strong className={unavailable ? "full" : short ? "warm" : undefined}>{headline}</strong>
+      <span className="note">{note}</span>
       {total > 0 && <span className="note">{checked}</span>}
     </section>
   );

@@ -135,10 +135,7 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
               {isAccountWide ? (
                 "Its rules stop applying to the whole account."
               ) : all.length ? (
-                <>
-                  Its rules stop applying to <b>{count(keys.length, "key")}</b> and{" "}
-                  <b>{count(entities.length, "place")}</b>, with everything below them.
-                </>
+                <Bound keys={keys} entities={entities} />
               ) : (
                 "It does not apply to any team or key."
               )}
@@ -150,6 +147,18 @@ export function PolicyPanel({ of: p, close }: { of: Policy; close: () => void })
       <Same cli={`policy get ${quote(account)} ${lastArgument(p.id!)}`} call={{ method: "GET", path: `/v1/accounts/${account}/policies/${p.id}` }} />
     </Beside>
   );
+}
+
+const mostNamed = 3;
+
+/** Whom a deleted policy leaves. */
+function Bound({ keys, entities }: { keys: string[]; entities: string[] }) {
+  const named = entities.slice(0, mostNamed);
+  const nameOf = useDistinctNames(named);
+  const parts = named.map(nameOf);
+  if (entities.length > mostNamed) parts.push(`${(entities.length - mostNamed).toLocaleString("en")} more`);
+  if (keys.length) parts.push(count(keys.length, "key"));
+  return <>Its rules stop applying to <b>{new Intl.ListFormat("en").format(parts)}</b>{entities.length > 0 && ", with everything below them"}.</>;
 }
 
 function Binding({ id, name, isKey, unbind }: { id: string; name: string; isKey: boolean; unbind?: () => void }) {

@@ -3,7 +3,7 @@ import { Alert, Badge, Button, Group, Select, Text } from "@mantine/core";
 import { IconCheck, IconShieldCheck } from "@tabler/icons-react";
 import { useMemo, useState, type ReactNode } from "react";
 import { To, useAddress } from "../address";
-import { costOfCall, placesOfCall, show, typed } from "../api/amount";
+import { costOfCall, placesOfCall, placesOfSum, show, typed } from "../api/amount";
 import { hasCredits } from "../api/credits";
 import { get, post } from "../api/client";
 import { useMay, useMe } from "../api/me";
@@ -130,7 +130,7 @@ function Proof({ of: d }: { of: NonNullable<Refused["denied_by"]> }) {
   const places = Math.max(placesOfCall(d.requested), placesOfCall(total - BigInt(d.limit)));
   const amount = (value: number | bigint) => <Amount capability={d.capability} value={value} />;
   return (
-    <Precision value={places}>
+    <Precision value={placesOfSum([d.used, d.reserved, d.requested], places)}>
       <table className="sum" aria-label="Proof">
         <tbody>
           <tr><th scope="row">Used</th><td>{amount(d.used)}</td></tr>

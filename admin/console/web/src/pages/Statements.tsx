@@ -206,7 +206,8 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
   const asksOfUnpriced = unpriced > 0 && billsCost && !settings?.accept_unpriced;
   const lacksChoice = (skipsUsage && !opensWithBalance) || (asksOfUnpriced && !acceptsUnpriced);
   const body = { month, layout: s.layout, opening_balance: opensWithBalance || undefined, accept_unpriced: acceptsUnpriced || undefined };
-  const rows = entity_type ? `each ${entity_type}` : depth ? `each team or customer at level ${depth}` : "the account";
+  const atDepth = depth === 1 ? "each top-level team or customer" : `each team or customer ${depth} levels below the account`;
+  const rows = entity_type ? `each ${entity_type}` : depth ? atDepth : "the account";
   const save = useChange((_: void, a) => post("/v1/accounts/{account}/statements", { account: a }, body), close);
   return (
     <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`}>

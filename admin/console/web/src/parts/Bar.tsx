@@ -1,4 +1,4 @@
-import { nameOf, show } from "../api/amount";
+import { nameOf, placesOfBudget, show } from "../api/amount";
 import { balanceText, creditTone, hasCredits, type Credits } from "../api/credits";
 import type { Balance } from "../api/queries";
 
@@ -21,7 +21,8 @@ export function Bar({ budget: b, big }: { budget: Budget; big?: boolean }) {
   const part = (n: Budget["used"]) => Math.min(100, (Number(n) / limit) * 100);
   const used = part(b.used);
   const percent = Math.min(100, Math.round(fullness(b) * 100));
-  const words = [`${show(b.capability, b.used)} used`, Number(b.reserved) ? `${show(b.capability, b.reserved)} reserved` : "", Number(b.in_doubt) ? `${show(b.capability, b.in_doubt)} in doubt` : "", `${show(b.capability, b.available ?? 0)} remaining`];
+  const text = (amount: Budget["used"]) => show(b.capability, amount, placesOfBudget(b));
+  const words = [`${text(b.used)} used`, Number(b.reserved) ? `${text(b.reserved)} reserved` : "", Number(b.in_doubt) ? `${text(b.in_doubt)} in doubt` : "", `${text(b.available ?? 0)} remaining`];
   return (
     <div className={big ? "bar big" : "bar"} role="meter" aria-label={`${nameOf(b.capability)} used`} aria-valuemin={0} aria-valuemax={100} aria-valuenow={percent}
       aria-valuetext={words.filter(Boolean).join(", ")}>

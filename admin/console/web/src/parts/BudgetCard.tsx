@@ -2,7 +2,7 @@
 import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
-import { show } from "../api/amount";
+import { placesOfBudget, show, showUsed } from "../api/amount";
 import { canTakeCredits, credited, hasCredits, isVendors } from "../api/credits";
 import { useChain, useMay, useMayBudget, useMe } from "../api/me";
 import { useNames } from "../api/names";
@@ -11,7 +11,7 @@ import { between, fromNow, moment } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { place } from "../place";
 import { Actions } from "./Actions";
-import { Amount } from "./Amount";
+import { Amount, Precision } from "./Amount";
 import { Bar, fullness, tone } from "./Bar";
 import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
@@ -39,6 +39,7 @@ function BudgetDetails({ budget: b, brief }: Props) {
   const [alerting, setAlerting] = useState(false);
   const isOperators = !useMe().operates && !!b.operator_managed;
   const may = useMayBudget(b.entity, b.subject) && !isVendors(b) && !isOperators;
+  const mayDelete = may && !b.default && !b.policy;
   const prepaid = hasCredits(b);
   const takesCredits = !place.root && canTakeCredits(b);
   const isForCredits = prepaid || (takesCredits && Number(b.limit) === 0);
@@ -58,11 +59,11 @@ function BudgetDetails({ budget: b, brief }: Props) {
         <Actions of={name} items={[
           { may: may && takesCredits && !brief, label: "Grant credits", run: () => setGranting(true) },
           { may: may && prepaid, label: "Alert on a low balance", run: () => setAlerting(true) },
-          { may: may && !b.default && !b.policy, label: "Delete", run: () => setDeleting(true), danger: true },
+          { may: mayDelete && prepaid, label: "Delete", run: () => setDeleting(true), danger: true },
         ]} />
       </header>
       {b.default && place.root && <div className="note">From a default for everyone</div>}
-      {b.default && !place.root && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
+      {b.default && !place.root && <div className="note">From a <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">default budget</To></div>}
       {b.operator_managed && <div className="note">The cluster’s operator has set this limit</div>}
       {b.subject && !b.default && !b.operator_managed && <div className="note">This is an exception to a default budget. Delete it to return to the default.</div>}
       {b.allocated && <div className="note">This amount is set aside from a higher-level budget or credit balance</div>}
@@ -74,7 +75,7 @@ function BudgetDetails({ budget: b, brief }: Props) {
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
       {prepaid && !brief && <CreditTimeline budget={b} may={may} />}
-      {!prepaid && <dl className="parts">
+      {!prepaid && <Precision value={placesOfBudget(b)}><dl className="parts">
         <div>
           <dt>
             <i className={`used ${tone(fullness(b))}`} />
@@ -92,12 +93,13 @@ function BudgetDetails({ budget: b, brief }: Props) {
         {b.unallocated != null && <div><dt>Unallocated</dt><dd><Amount capability={b.capability} value={b.unallocated} /></dd></div>}
         <div><dt>Limit</dt><dd>{b.limit == null ? "None" : <Amount capability={b.capability} value={b.limit} />}</dd></div>
         {!!b.carried && <div><dt>{b.carried < 0 ? "Overage from the last period" : "Carried over"}</dt><dd>{show(b.capability, b.carried)}</dd></div>}
-      </dl>}
+      </dl></Precision>}
       <LessAbove budget={b} />
       {b.entity !== place.root && <Guarantee pool={b} />}
       <Overspend budget={b} />
       {!!b.raised && <Raises id={b.assignment} capability={b.capability} may={may} />}
       {b.resets_at && <Text size="xs" c="dimmed">Resets {fromNow(b.resets_at)}, {moment(b.resets_at, zone)}</Text>}
+      {mayDelete && !prepaid && <SmallButton mt={6} color="gray" onClick={() => setDeleting(true)}>Delete budget</SmallButton>}
       {deleting && <Delete budget={b} name={name} close={() => setDeleting(false)} />}
     </section>
   );
@@ -114,7 +116,7 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
     <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close}
       same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
-        <li>{hasCredits(b) ? "Before you can delete this budget, its remaining credits must be spent or voided." : b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} Any default budget that this budget replaced applies again.</li>
+        <li>{hasCredits(b) ? "Before you can delete this budget, its remaining credits must be spent or voided." : b.limit == null ? "It has no limit." : <><b>{showUsed(b)}</b> of {show(b.capability, b.limit)} is used.</>} Any default budget that this budget replaced applies again.</li>
         {left && <li>{left[0] ? <>Of the other budgets that apply, {names.name(left[0].entity)} has the least remaining: <b>{show(b.capability, left[0].available!)}</b>.</> : <b>No other budget shown here limits its {noun(b.capability)}.</b>}</li>}
         <li><Held budgets={[b]} /> The ledger keeps every line.</li>
       </ul>

@@ -11,7 +11,7 @@ import { Bar, fullness, tone } from "./Bar";
 import { Name } from "./Name";
 
 /** Marks a budget that comes from a default. */
-export const FromDefault = ({ of: b }: { of: { default?: string } }) => (b.default ? <em className="others" title={`From the default budget “${b.default}”`}>default</em> : null);
+export const FromDefault = ({ of: b }: { of: { default?: string } }) => (b.default ? <em className="others" title="From a default budget">default</em> : null);
 
 /** The name of a metric, where an amount alone does not tell it. */
 function Unit({ of }: { of: string }) {

@@ -1,5 +1,5 @@
 // The fields of a budget, the same in every form: of an entity, a key, a policy and a default.
-import { Group, NumberInput, Select, TagsInput, Text } from "@mantine/core";
+import { Group, NumberInput, Select, Stack, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { decimalsOf, nameOf, parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
@@ -85,7 +85,10 @@ export function PeriodField({ label = "Period", recurring, value, onChange }: Pe
   );
 }
 
-export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; onChange: (d: Draft) => void; autoFocus?: boolean }) {
+type DraftProps = { value: Draft; onChange: (d: Draft) => void };
+
+/** What every budget needs: how much of what, and how often. */
+export function BudgetAmount({ value: d, onChange, autoFocus }: DraftProps & { autoFocus?: boolean }) {
   const capabilities = useCapabilities();
   return (
     <div className="budget-fields">
@@ -93,6 +96,16 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
         value={d.text} onChange={(text) => onChange({ ...d, text })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20.` : undefined} />
       <Select label="Metric" value={d.capability} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
       <PeriodField value={d.every} onChange={(every) => onChange({ ...d, every })} />
+    </div>
+  );
+}
+
+/** Whether a field of BudgetOptions differs from that of a new budget. Having no alerts is a default too. */
+export const hasOptions = (d: Draft) => d.models.length > 0 || d.soft || !["", blank().alerts].includes(d.alerts);
+
+export function BudgetOptions({ value: d, onChange }: DraftProps) {
+  return (
+    <div className="budget-fields">
       <TagsInput label="Models" placeholder={d.models.length ? "" : "All, or claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
       <Select label="At the limit" value={d.soft ? "soft" : "hard"} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Refuse calls" }, { value: "soft", label: "Only warn" }]} />
       <Field label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(text) => onChange({ ...d, alerts: text })} error={!thresholdsOf(d) && "Enter whole percentages."} />
@@ -100,22 +113,54 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
   );
 }
 
-/** A list of budgets in a form, which has at least `least` of them. */
-export function useBudgetList(initial: Budget[] | undefined, { least = 0, every = "month", note }: { least?: number; every?: Period; note?: string } = {}) {
+type ListOptions = { required?: boolean; every?: Period; note?: string };
+
+/**
+ * A list of budgets in a form. If a budget is `required`, `first` asks for its amount, and `fields` for all else.
+ * `isSet` and `hasError` are about `fields`.
+ */
+export function useBudgetList(initial: Budget[] | undefined, { required, every = "month", note }: ListOptions = {}) {
   const { zone } = useAccount();
   const fresh = { ...blank(every), capability: useMainCapability() };
+  const least = required ? 1 : 0;
   const [drafts, setDrafts] = useState(() => (initial?.length ? initial.map(draftOf) : Array.from({ length: least }, () => fresh)));
-  const fields = (
-    <div>
-      <Group justify="space-between"><Text size="sm" fw={500}>Budgets</Text><SmallButton onClick={() => setDrafts([...drafts, fresh])}>Add budget</SmallButton></Group>
-      {note && <Text size="xs" c="dimmed">{note}</Text>}
-      {drafts.map((d, i) => (
-        <div key={i} className="budget draft" role="group" aria-label={`Budget ${i + 1}`}>
-          <BudgetFields value={d} onChange={(to) => setDrafts(drafts.with(i, to))} />
-          {drafts.length > least && <RowButton aria-label={`Remove budget ${i + 1}`} onClick={() => setDrafts(drafts.toSpliced(i, 1))}>×</RowButton>}
-        </div>
-      ))}
-    </div>
+  const draftAt = (i: number) => ({ value: drafts[i]!, onChange: (to: Draft) => setDrafts(drafts.with(i, to)) });
+  const remove = (i: number) => drafts.length > least && (
+    <RowButton aria-label={`Remove budget ${i + 1}`} onClick={() => setDrafts(drafts.toSpliced(i, 1))}>×</RowButton>
   );
-  return { fields, budgets: drafts.map((d) => budgetOf(d, zone)), valid: drafts.every(complete) };
+  const first = required && (
+    <Group gap={4} align="start" wrap="nowrap">
+      <BudgetAmount {...draftAt(0)} />
+      {remove(0)}
+    </Group>
+  );
+  const fields = (
+    <>
+      {required && <BudgetOptions {...draftAt(0)} />}
+      <div>
+        <Group justify="space-between">
+          <Text size="sm" fw={500}>{required ? "Further budgets" : "Budgets"}</Text>
+          <SmallButton onClick={() => setDrafts([...drafts, fresh])}>Add budget</SmallButton>
+        </Group>
+        {note && <Text size="xs" c="dimmed">{note}</Text>}
+        {drafts.map((_, i) => i >= least && (
+          <div key={i} className="budget draft" role="group" aria-label={`Budget ${i + 1}`}>
+            <Stack gap={8} flex={1} miw={0}>
+              <BudgetAmount {...draftAt(i)} />
+              <BudgetOptions {...draftAt(i)} />
+            </Stack>
+            {remove(i)}
+          </div>
+        ))}
+      </div>
+    </>
+  );
+  return {
+    first,
+    fields,
+    isSet: drafts.length > least || drafts.some(hasOptions),
+    hasError: !drafts.every(thresholdsOf) || !drafts.slice(least).every(hasLimit),
+    budgets: drafts.map((d) => budgetOf(d, zone)),
+    valid: drafts.every(complete),
+  };
 }

@@ -8,7 +8,7 @@ import { edit, put, useNamedEdit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment, shortDate } from "../api/time";
-import { count, slug } from "../api/words";
+import { count, idOfName } from "../api/words";
 import { Beside } from "./Beside";
 import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
@@ -116,7 +116,7 @@ function Sent({ of: d, zone, replay }: { of: Delivery; zone: string; replay?: ()
 function ChannelForm({ of: c, close }: { of?: Channel; close: (id?: string) => void }) {
   const { id: account } = useAccount();
   const [name, setName] = useState("");
-  const id = c?.id ?? (/^[a-z0-9][\w-]*$/.test(name) ? name : slug(name));
+  const id = c?.id ?? idOfName(name);
   const [type, setType] = useState<Channel["type"]>(c?.type ?? "slack");
   const [url, setURL] = useState(c?.url ?? "");
   const [to, setTo] = useState(c?.to ?? []);

@@ -15,6 +15,7 @@ import { flags, quote, Same } from "./Same";
 import { SameBudget } from "./SameBudget";
 import { Failure, SavedWith } from "./Say";
 import { thresholdsOf } from "./BudgetFields";
+import { More } from "./More";
 
 const kinds = [
   { value: "", label: "Never expires" }, { value: "7", label: "Expires in 7 days" }, { value: "30", label: "Expires in 30 days" }, { value: "90", label: "Expires in 90 days" },
@@ -66,10 +67,7 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
         <Field label="Amount" value={text} onChange={setText} unit={b.capability} error={text && !amount ? "Enter a number above 0, such as 1000." : undefined} />
         <Select label="Lifetime" value={kind} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => sells || k.value !== "month")} />
       </Group>
-      <Group grow align="start" gap={8} mt={8}>
-        <Field label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={setReason} />
-        <Field label="Priority" description="The grant with the lowest number is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100."} />
-      </Group>
+      <Field mt={8} label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={setReason} />
       {sells && (
         <Field
           mt={8}
@@ -81,6 +79,9 @@ export function CreditForm({ budget: b, close }: { budget: Grantee; close?: () =
           error={isPriceWrong ? "Enter a number, such as 19.99." : undefined}
         />
       )}
+      <More hasError={!ordered}>
+        <Field label="Priority" description="The grant with the lowest number is spent first" inputMode="numeric" value={priority} onChange={setPriority} error={ordered ? undefined : "Enter 0 to 100."} />
+      </More>
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">This grant first pays off the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
       {!b.assignment && <Text size="sm" mt={8}>From now on, calls are refused once the credit balance is spent.</Text>}
       <Failure error={grant.error} />

@@ -30,6 +30,18 @@ export function useFirstOfType(type: Types) {
   };
 }
 
+/** What a field without a type offers before anything is typed: teams and projects, and then the first other places. */
+function useFirstPlaces(isWanted: boolean) {
+  const reads = useMe().can("entity:read");
+  async function read(account: string) {
+    const ofType = (type?: string) => get("/v1/accounts/{account}/entities", { account }, { type, limit: mostOffered });
+    const pages = await Promise.all([ofType("team"), ofType("project"), ofType()]);
+    const places = pages.flatMap((page) => page.items).filter((e) => e.type !== "key" && !e.archived);
+    return [...new Map(places.map((e) => [e.id, e])).values()];
+  }
+  return useAsk(["first places"], read, { enabled: isWanted && reads, refetchInterval: false }).data ?? [];
+}
+
 /** `meant` has the ids that the whole text can stand for. */
 type Matches = { text: string; options: Option[]; meant: string[] };
 
@@ -107,8 +119,10 @@ function Picker({ value, onChange, onChosen, many, type, clearable, ...look }: P
     enabled: asked !== "",
     refetchInterval: false,
   }).data;
-  const first = useFirstOfType(type)
-    .items.slice(0, mostOffered)
+  const firstOfType = useFirstOfType(type).items;
+  const firstPlaces = useFirstPlaces(!type && combobox.dropdownOpened && !text);
+  const first = (type ? firstOfType : firstPlaces)
+    .slice(0, mostOffered)
     .map((e): Option => ({ ...e, name: e.name ?? "", path: e.parent ? [e.parent] : [] }));
   const options = (text ? (matches?.options ?? []) : first).filter((option) => !kept.includes(option.id));
   const name = useDistinctNames(chosen);

@@ -17,6 +17,7 @@ import { Field } from "./controls";
 import { CostCenter } from "./CostCenter";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
+import { More } from "./More";
 import { SwitchForm, useMaySwitch } from "./Observing";
 import { quote, Same } from "./Same";
 import { useStructure, useTypes, useUnusedTypes } from "./useTypes";
@@ -98,6 +99,8 @@ export function NewEntity({ parent, firstType, onlyType, then, close }: NewEntit
   const isCustomer = type === "customer" && !place.root;
   const existing = isCustomer ? { by: "customer", page: "customers", q: { customer: id } } : { by: "place", page: "budgets", q: { entity: id }, close };
   const taken = creation.taken && <Taken says="This ID is taken. Choose another." {...existing} />;
+  const showsID = type === "customer" || !!place.root; // a vendor’s program names these by ID
+  const idField = <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={taken} required />;
   function showInTree() {
     set({ new: undefined, entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") });
     close();
@@ -109,7 +112,7 @@ export function NewEntity({ parent, firstType, onlyType, then, close }: NewEntit
         <Field label="Name" placeholder={type === "customer" ? "Globex" : "Research"} value={name} onChange={setName} required data-autofocus />
         {!onlyType && <Select label="Type" value={type} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />}
       </Group>
-      <Field label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={setID} error={taken} required />
+      {showsID ? idField : <More hasError={creation.taken}>{idField}</More>}
       <SaveButtons save={create} label="Create" disabled={!id || !type} close={close} />
       <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={call} />
     </FormDialog>

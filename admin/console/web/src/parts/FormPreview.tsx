@@ -1,5 +1,6 @@
 // A preview is drawn between a form's fields and its buttons. In a long form the buttons stay in view, and of the preview
 // only the warnings stay with them, so that it does not cover the fields.
+import { useCallback, useSyncExternalStore } from "react";
 import { createPortal } from "react-dom";
 import type { Call, Write } from "../api/edit";
 import { WritePreview } from "./Preview";
@@ -29,13 +30,28 @@ function buttonsNear(footer: HTMLElement): Element | undefined {
   return row?.matches(".mantine-Group-root") ? row : undefined;
 }
 
+/** Whether the form lacks input that it needs. Its calls then have stand-ins, such as a limit of 0, which nobody has chosen. */
+function useIsIncomplete(form: HTMLFormElement | null): boolean {
+  const subscribe = useCallback(
+    (notify: () => void) => {
+      const observer = new MutationObserver(notify);
+      if (form)
+        observer.observe(form, { subtree: true, childList: true, attributeFilter: ["disabled", "data-loading"] });
+      return () => observer.disconnect();
+    },
+    [form],
+  );
+  return useSyncExternalStore(subscribe, () => !!form?.querySelector("[type=submit]:disabled:not([data-loading])"));
+}
+
 export function FormPreview({ calls, footer }: { calls: Call[]; footer: HTMLElement }) {
+  const isIncomplete = useIsIncomplete(footer.closest("form"));
   const writes = calls
     .filter(hasPreview)
     .map(({ method, path, from, create_only, body }) => ({ method, path, from, create_only, body }) as Write);
   const last = writes.pop();
   const buttons = buttonsNear(footer);
-  if (!last || !buttons) return null;
+  if (!last || !buttons || isIncomplete) return null;
   const saysItsPurpose = last.method !== "PUT" || calls.length > 1; // a dialog's or a task's own text does
   return createPortal(
     <div className="form-preview">

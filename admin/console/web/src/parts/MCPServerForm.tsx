@@ -1,5 +1,5 @@
 // Everything that `bursar mcp-server set` takes.
-import { NumberInput, Stack, TagsInput } from "@mantine/core";
+import { NumberInput, TagsInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { typed } from "../api/amount";
@@ -15,6 +15,8 @@ import { objectionOf } from "./ConnectionTest";
 import { Check, Field, SmallButton } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
 import { useToolPrices } from "./MCPToolPrices";
+import { More } from "./More";
+import { NameField } from "./NameField";
 import { useCredential } from "./ProviderCredential";
 import { flags, quote, replacing, Same } from "./Same";
 import { Failure } from "./Say";
@@ -74,7 +76,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   const nameError = isTaken && <Taken by="server" page="providers" />;
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New MCP server"} size="lg" close={close} submit={() => { listing.reset(); save.submit(); }}>
-      {!was && <Field label="Name" placeholder="exa" value={id} onChange={(text) => setID(text.trim())} error={nameError} required data-autofocus />}
+      {!was && <NameField placeholder="exa" value={id} onChange={setID} error={nameError} data-autofocus />}
       <Field label="URL" description="The server’s Streamable HTTP endpoint. Do not put keys in the URL, because Bursar stores it unencrypted." placeholder="https://mcp.example.com/mcp" value={url} onChange={(text) => setURL(text.trim())} required />
       {credential.fields}
       {fields(<SmallButton disabled={!id || !url || !valid || !headersValid} loading={listing.isPending} onClick={() => listing.mutate()}>List its tools</SmallButton>)}
@@ -89,22 +91,19 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
           onChange={setAccounts}
         />
       )}
-      <Check
-        label="Every key needs a policy"
-        description="Customers’ keys always need a policy that allows this server’s tools by the server’s name. Turn this on to require that of your own keys too."
-        checked={needsPolicy}
-        onChange={setNeedsPolicy}
-      />
-      <details className="proof">
-        <summary>More options</summary>
-        <Stack gap="sm" mt="xs">
-          <Check label="Errors are free" description="A tool call is not charged if its result has isError set to true." checked={freeErrors} onChange={setFreeErrors} />
-          <NumberInput label="Longest silence" description="If the MCP server sends nothing for this long, the gateway ends the call. The call is still charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
-          <TagsInput label="Headers" description="If the server expects its key in a custom header instead of as a bearer token, add that header here. Values are stored encrypted and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
-            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
-          {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={dropsHeaders} onChange={setDropsHeaders} />}
-        </Stack>
-      </details>
+      <More isSet={needsPolicy || freeErrors || !!timeout || stored.length + headers.length > 0} hasError={!headersValid}>
+        <Check
+          label="Every key needs a policy"
+          description="Customers’ keys always need a policy that allows this server’s tools by the server’s name. Turn this on to require that of your own keys too."
+          checked={needsPolicy}
+          onChange={setNeedsPolicy}
+        />
+        <Check label="Errors are free" description="A tool call is not charged if its result has isError set to true." checked={freeErrors} onChange={setFreeErrors} />
+        <NumberInput label="Longest silence" description="If the MCP server sends nothing for this long, the gateway ends the call. The call is still charged." placeholder="120 seconds" suffix=" seconds" min={0.1} max={3600} decimalScale={3} value={timeout ? timeout / 1000 : ""} onChange={(v) => setTimeoutMS(Math.round(Number(v) * 1000) || undefined)} />
+        <TagsInput label="Headers" description="If the server expects its key in a custom header instead of as a bearer token, add that header here. Values are stored encrypted and never shown again." placeholder={headers.length ? "" : stored.length ? `Leave empty to keep: ${stored.join(", ")}` : "X-Api-Key: …"}
+          value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
+        {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={dropsHeaders} onChange={setDropsHeaders} />}
+      </More>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !url || !valid || !headersValid} close={close} />
       <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, ...form.how, body: shown }} />
     </FormDialog>

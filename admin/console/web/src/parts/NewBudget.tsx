@@ -8,7 +8,7 @@ import { useAccount, useChange, useMainCapability } from "../api/queries";
 import { periodOf } from "../api/time";
 import { place } from "../place";
 import { AlreadyUsed } from "./AlreadyUsed";
-import { blank, BudgetFields, budgetOf, thresholdsOf, type Draft } from "./BudgetFields";
+import { blank, BudgetAmount, budgetOf, BudgetOptions, hasOptions, thresholdsOf, type Draft } from "./BudgetFields";
 import { Check } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
@@ -17,6 +17,7 @@ import { flags, quote, Same } from "./Same";
 import { makeStrict, StrictBox, strictCommands } from "./Strict";
 import { WhatIf } from "./WhatIf";
 import { FollowsPeriod } from "./FollowsPeriod";
+import { More } from "./More";
 import { Taken } from "./Taken";
 import { put, useCreation } from "../api/edit";
 
@@ -66,18 +67,21 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   return (
     <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
       <EntityField label="For" placeholder="A team, a key, a customer…" value={entity} onChange={setEntity} error={top ? "You cannot add a budget at this level. Choose a team or user below it." : taken} required data-autofocus={!given || undefined} />
-      <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
+      <BudgetAmount value={draft} onChange={setDraft} autoFocus={!!given} />
       {!had && !ofPool && <FollowsPeriod entity={entity} budgets={[budget]} />}
       {above && <SetAside from={above} checked={allocating} onChange={setAllocating} />}
       {pool && <Available pool={pool} most={most!} asked={limit} />}
-      <Check
-        label="Count usage so far this period"
-        description={!mayBackfill && "A budget that never resets counts calls from now on."}
-        checked={wanted}
-        disabled={!mayBackfill}
-        onChange={setBackfill}
-      />
-      {offersStrict && <StrictBox checked={strict} onChange={setStrict} />}
+      <More isSet={hasOptions(draft) || !ticked || strict} hasError={!thresholdsOf(draft)}>
+        <BudgetOptions value={draft} onChange={setDraft} />
+        <Check
+          label="Count usage so far this period"
+          description={!mayBackfill && "A budget that never resets counts calls from now on."}
+          checked={wanted}
+          disabled={!mayBackfill}
+          onChange={setBackfill}
+        />
+        {offersStrict && <StrictBox checked={strict} onChange={setStrict} />}
+      </More>
       {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
       {limit !== undefined && <AlreadyUsed entity={entity} budgets={[budget]} backfill={wanted} />}
       <SaveButtons save={create} label="Create" disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)} close={close} />

@@ -10,6 +10,7 @@ import { useAccount, useChange } from "../api/queries";
 import { hourMinute, isoDay, momentOn } from "../api/time";
 import { Check, Field } from "./controls";
 import { FormDialog, SaveButtons } from "./Form";
+import { More } from "./More";
 import { flags, quote, Same } from "./Same";
 import { Result } from "./Say";
 
@@ -92,77 +93,79 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
           was.plan &&
           "The plan’s allowance no longer renews. The customer can use what is left until the period ends, and keeps any credit packs."}
       </Result>
-      <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <Moment
-          label="Billing day"
-          hint={hasPlan(was) ? "Enter any date on which the plan renews" : "If empty, the day the plan begins"}
-          value={anchor}
-          onChange={(at) => setAnchor(at || was.anchor)}
-        />
-        <Field
-          label="Overage limit"
-          description="The extra amount that the customer can use in each period after its credits run out"
-          placeholder="None"
-          inputMode="decimal"
-          value={overage}
-          error={isOverageWrong && "Enter a number, such as 500."}
-          onChange={setOverage}
-        />
-        <Field
-          label="Own price"
-          description={`Per seat, in ${currency ?? "your invoice currency"}`}
-          placeholder={terms?.price === undefined ? "The plan’s" : `The plan’s: ${priceText(terms.price, currency)}`}
-          inputMode="decimal"
-          value={price}
-          error={priceError(price)}
-          onChange={setPrice}
-        />
-        <Select
-          {...longPicker}
-          label="Next change"
-          description="A trial’s end, a downgrade or a cancellation"
-          value={then ? then.plan || cancel : stay}
-          onChange={chooseNext}
-          data={[{ value: stay, label: "None" }, { value: cancel, label: "Cancel the plan" }, ...plans]}
-        />
-        {then && (
+      <More isSet={hasPlan(was)} hasError={isOverageWrong || !!priceError(price)}>
+        <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
           <Moment
-            label="Changes on"
-            hint="If the time is in the past, the change applies at once"
-            value={then.at}
-            onChange={(at) => setThen({ ...then, at })}
+            label="Billing day"
+            hint={hasPlan(was) ? "Enter any date on which the plan renews" : "If empty, the day the plan begins"}
+            value={anchor}
+            onChange={(at) => setAnchor(at || was.anchor)}
+          />
+          <Field
+            label="Overage limit"
+            description="The extra amount that the customer can use in each period after its credits run out"
+            placeholder="None"
+            inputMode="decimal"
+            value={overage}
+            error={isOverageWrong && "Enter a number, such as 500."}
+            onChange={setOverage}
+          />
+          <Field
+            label="Own price"
+            description={`Per seat, in ${currency ?? "your invoice currency"}`}
+            placeholder={terms?.price === undefined ? "The plan’s" : `The plan’s: ${priceText(terms.price, currency)}`}
+            inputMode="decimal"
+            value={price}
+            error={priceError(price)}
+            onChange={setPrice}
+          />
+          <Select
+            {...longPicker}
+            label="Next change"
+            description="A trial’s end, a downgrade or a cancellation"
+            value={then ? then.plan || cancel : stay}
+            onChange={chooseNext}
+            data={[{ value: stay, label: "None" }, { value: cancel, label: "Cancel the plan" }, ...plans]}
+          />
+          {then && (
+            <Moment
+              label="Changes on"
+              hint="If the time is in the past, the change applies at once"
+              value={then.at}
+              onChange={(at) => setThen({ ...then, at })}
+            />
+          )}
+          {then?.plan && (
+            <Seats
+              label="Seats after the change"
+              hint="The number of seats on the next plan"
+              value={then.quantity ?? 1}
+              onChange={(quantity) => setThen({ ...then, quantity })}
+            />
+          )}
+        </SimpleGrid>
+        {then?.plan && !!overageLimit && (
+          <Check
+            label="End overage with that change"
+            checked={then.overage_limit === undefined ? overageEndsUnasked : then.overage_limit === 0}
+            onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : overageLimit })}
           />
         )}
-        {then?.plan && (
-          <Seats
-            label="Seats after the change"
-            hint="The number of seats on the next plan"
-            value={then.quantity ?? 1}
-            onChange={(quantity) => setThen({ ...then, quantity })}
+        {canExtend && (
+          <Check
+            label="Extend the current period to that day"
+            description="Use this to extend a trial, for example. No credits are added. Any plan change that is due before that day is postponed until then."
+            checked={extend}
+            onChange={setExtend}
           />
         )}
-      </SimpleGrid>
-      {then?.plan && !!overageLimit && (
         <Check
-          label="End overage with that change"
-          checked={then.overage_limit === undefined ? overageEndsUnasked : then.overage_limit === 0}
-          onChange={(on) => setThen({ ...then, overage_limit: on ? 0 : overageLimit })}
+          label="Paused"
+          description="While the plan is paused, it does not renew, and the customer cannot use its allowance or overage. Credit packs can still be spent."
+          checked={paused}
+          onChange={setPaused}
         />
-      )}
-      {canExtend && (
-        <Check
-          label="Extend the current period to that day"
-          description="Use this to extend a trial, for example. No credits are added. Any plan change that is due before that day is postponed until then."
-          checked={extend}
-          onChange={setExtend}
-        />
-      )}
-      <Check
-        label="Paused"
-        description="While the plan is paused, it does not renew, and the customer cannot use its allowance or overage. Credit packs can still be spent."
-        checked={paused}
-        onChange={setPaused}
-      />
+      </More>
       <SaveButtons
         save={save}
         label="Save"

@@ -1,4 +1,4 @@
-import { Checkbox, Code, Group, Modal, NumberInput, SegmentedControl, Select, Stack, TagsInput, Text } from "@mantine/core";
+import { Checkbox, Code, Group, Modal, NumberInput, SegmentedControl, Select, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
 import { useNamedEdit } from "../api/edit";
@@ -10,6 +10,8 @@ import { useCheckedSave } from "./CheckedSave";
 import { ConnectionTest, objectionOf, testConnection } from "./ConnectionTest";
 import { Check, Field } from "./controls";
 import { Form, SaveButtons } from "./Form";
+import { More } from "./More";
+import { NameField } from "./NameField";
 import { useProviderBudget } from "./ProviderBudget";
 import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
@@ -138,7 +140,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const nameError = isTaken && <Taken by="provider" page="providers" />;
   const address = (
     <Group grow align="start">
-      {!p && <Field label="Name" placeholder="azure-eu" value={id} onChange={setID} error={nameError} required />}
+      {!p && <NameField placeholder="azure-eu" value={id} onChange={setID} error={nameError} />}
       {kind !== "demo" && (
         <Field label="Base URL" placeholder={isCloud(kind) ? "Only for a private endpoint" : "https://api.example.com/v1"} value={url} onChange={setURL} required={!isCloud(kind)} />
       )}
@@ -155,63 +157,60 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       {credential.fields}
       {asksModels && modelList}
       {price.fields}
-      <details className="proof" open={!!p}>
-        <summary>More options</summary>
-        <Stack gap="sm" mt={6}>
-          {!asksAddress && address}
-          {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
-          {budget.field}
-          {!asksModels && modelList}
-          <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
-            error={badAlias && "Write each alias as alias = provider’s model name, such as fast = gpt-4o-mini."} />
-          <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
-            description="Calls for these aliases do not go to a provider that serves all models, except that an account’s own provider can serve a shared provider’s alias. A name may end with *, as in groq/* = *" />
-          {isHosted && (
-            <Check
-              label="Serve new models before their price is known"
-              description="Calls are charged at the most similar model’s price, and corrected once the real price is known"
-              checked={standIns}
-              onChange={setStandIns}
-            />
-          )}
-          {kind !== "demo" && (
-            <Check label="Translate for clients of other APIs" checked={translate} onChange={setTranslate}
-              description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
-          )}
-          {translate && kind === "bedrock" && (
-            <Select
-              label="API for GPT"
-              value={gptAPI ?? "openai"}
-              onChange={(v) => setGPTAPI(v === "converse" ? v : "openai")}
-              data={[
-                { value: "openai", label: "OpenAI’s, unchanged" },
-                { value: "converse", label: "Converse (no reasoning effort or prompt caching)" },
-              ]}
-            />
-          )}
-          {translate && (
-            <TagsInput label="Quirks" description="Adjustments that translated calls need for this server, if Bursar does not know its models" splitChars={[]}
-              placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
-              error={incomplete(quirkPairs) && "Write each quirk as: name = value."} />
-          )}
-          {(kind === "openai" || kind === "azure") && (
-            <Group grow align="start">
-              <Select label="APIs that it speaks" value={apis} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
-              <Checkbox.Group label="Over WebSockets" value={sockets} onChange={setSockets}>
-                <Group mt={8}><Checkbox value="responses" label="Responses" /><Checkbox value="realtime" label="Realtime" /></Group>
-              </Checkbox.Group>
-            </Group>
-          )}
+      <More isSet={!!p} hasError={badAlias || incomplete(quirkPairs) || !options.valid || !budget.valid}>
+        {!asksAddress && address}
+        {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
+        {budget.field}
+        {!asksModels && modelList}
+        <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
+          error={badAlias && "Write each alias as alias = provider’s model name, such as fast = gpt-4o-mini."} />
+        <Check label="Serve only these names" checked={aliasesOnly} onChange={setAliasesOnly}
+          description="Calls for these aliases do not go to a provider that serves all models, except that an account’s own provider can serve a shared provider’s alias. A name may end with *, as in groq/* = *" />
+        {isHosted && (
+          <Check
+            label="Serve new models before their price is known"
+            description="Calls are charged at the most similar model’s price, and corrected once the real price is known"
+            checked={standIns}
+            onChange={setStandIns}
+          />
+        )}
+        {kind !== "demo" && (
+          <Check label="Translate for clients of other APIs" checked={translate} onChange={setTranslate}
+            description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
+        )}
+        {translate && kind === "bedrock" && (
+          <Select
+            label="API for GPT"
+            value={gptAPI ?? "openai"}
+            onChange={(v) => setGPTAPI(v === "converse" ? v : "openai")}
+            data={[
+              { value: "openai", label: "OpenAI’s, unchanged" },
+              { value: "converse", label: "Converse (no reasoning effort or prompt caching)" },
+            ]}
+          />
+        )}
+        {translate && (
+          <TagsInput label="Quirks" description="Adjustments that translated calls need for this server, if Bursar does not know its models" splitChars={[]}
+            placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
+            error={incomplete(quirkPairs) && "Write each quirk as: name = value."} />
+        )}
+        {(kind === "openai" || kind === "azure") && (
           <Group grow align="start">
-            <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
-            <NumberInput label="Weight" description="Share of calls among providers of equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-            <Select label="On disconnect" description="Choose “Drain the stream” if the provider bills the whole response even after a client disconnects" value={finish} onChange={(v) => setFinish(v as typeof finish)}
-              data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
+            <Select label="APIs that it speaks" value={apis} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
+            <Checkbox.Group label="Over WebSockets" value={sockets} onChange={setSockets}>
+              <Group mt={8}><Checkbox value="responses" label="Responses" /><Checkbox value="realtime" label="Realtime" /></Group>
+            </Checkbox.Group>
           </Group>
-          <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />
-          {options.fields}
-        </Stack>
-      </details>
+        )}
+        <Group grow align="start">
+          <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
+          <NumberInput label="Weight" description="Share of calls among providers of equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
+          <Select label="On disconnect" description="Choose “Drain the stream” if the provider bills the whole response even after a client disconnects" value={finish} onChange={(v) => setFinish(v as typeof finish)}
+            data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
+        </Group>
+        <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />
+        {options.fields}
+      </More>
       {!tested && <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />}
       <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
       {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}

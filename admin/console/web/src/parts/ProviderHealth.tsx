@@ -19,11 +19,11 @@ export const healthHeads = (
 
 type Shown = Omit<Health, "provider"> & { dropped?: number };
 
-/** The same in one cell, for a table with little room. */
-export function HealthCell({ of: h }: { of?: Shown }) {
-  if (!h) return <td className="text dim">No requests</td>;
+/** The same in one cell, for a table with little room. `unit` is what the service is sent, as a singular and a plural. */
+export function HealthCell({ of: h, unit = ["request", "requests"] }: { of?: Shown; unit?: [string, string] }) {
+  if (!h) return <td className="text dim">No {unit[1]}</td>;
   const errors = Number(h.errors);
-  const numbers = [counted(Number(h.requests), "request"), errors > 0 && counted(errors, "error"), h.latency_p50_ms > 0 && duration(Number(h.latency_p50_ms))];
+  const numbers = [counted(Number(h.requests), ...unit), errors > 0 && counted(errors, "error"), h.latency_p50_ms > 0 && duration(Number(h.latency_p50_ms))];
   if (h.dropped) numbers.push(`${counted(Number(h.dropped), "record")} dropped`);
   return <td className="text"><Status of={h} /><Text size="xs" c="dimmed" mt={2}>{numbers.filter(Boolean).join(" · ")}</Text></td>;
 }

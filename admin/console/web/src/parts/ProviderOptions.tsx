@@ -1,5 +1,5 @@
 // The part of the provider form that most providers leave empty: how calls are priced, and extra request headers.
-import { Group, Stack, TagsInput } from "@mantine/core";
+import { Group, TagsInput } from "@mantine/core";
 import { useState } from "react";
 import { parseDecimal } from "../api/decimal";
 import type { Provider } from "../api/providers";
@@ -39,29 +39,26 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
     header: sent.map(([name]) => `${name}=…`), "no-headers": remove && !sent.length,
   });
   const fields = (
-    <details className="proof" open={!!(p?.price_prefix || p?.price_factor || p?.price_as || stored.length)}>
-      <summary>Pricing and headers</summary>
-      <Stack gap="sm" mt={6}>
-        <Group grow align="start">
-          <Field label="Price prefix" description="Prices are looked up as PREFIX/MODEL first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={setPrefix} />
-          {p?.price_factor && (
-            <Field
-              label="Price factor"
-              description="0.85 is the same as 15% off under Prices → Discounts"
-              placeholder="1"
-              inputMode="decimal"
-              value={factor}
-              onChange={setFactor}
-              error={errors.factor}
-            />
-          )}
-        </Group>
-        <TagsInput label="Price models as" description="For models that have a different name on the Prices page" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
-        <TagsInput label="Headers" placeholder={headers.length ? "" : "OpenAI-Project: proj_…"} splitChars={[]} value={headers} onChange={setHeaders} error={errors.headers}
-          description={`Sent with each request. Encrypted at rest, and never shown again.${stored.length ? ` Stored: ${stored.join(", ")}. They stay unless you enter new ones, which replace them all.` : ""}`} />
-        {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={remove} onChange={setRemove} />}
-      </Stack>
-    </details>
+    <>
+      <Group grow align="start">
+        <Field label="Price prefix" description="Prices are looked up as PREFIX/MODEL first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={setPrefix} />
+        {p?.price_factor && (
+          <Field
+            label="Price factor"
+            description="0.85 is the same as 15% off under Prices → Discounts"
+            placeholder="1"
+            inputMode="decimal"
+            value={factor}
+            onChange={setFactor}
+            error={errors.factor}
+          />
+        )}
+      </Group>
+      <TagsInput label="Price models as" description="For models that have a different name on the Prices page" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
+      <TagsInput label="Headers" placeholder={headers.length ? "" : "OpenAI-Project: proj_…"} splitChars={[]} value={headers} onChange={setHeaders} error={errors.headers}
+        description={`Sent with each request. Encrypted at rest, and never shown again.${stored.length ? ` Stored: ${stored.join(", ")}. They stay unless you enter new ones, which replace them all.` : ""}`} />
+      {stored.length > 0 && !headers.length && <Check label="Remove the stored headers" checked={remove} onChange={setRemove} />}
+    </>
   );
   return { fields, body, shown, cli, valid: !Object.values(errors).some(Boolean) };
 }

@@ -11,6 +11,9 @@ import { Confirm } from "./Confirm";
 import { Check, EditOrDelete, Field, SmallButton } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog } from "./Form";
+import { More } from "./More";
+import { Name } from "./Name";
+import { NameField } from "./NameField";
 import { HealthCell } from "./ProviderHealth";
 import { Failure, Loading, Note } from "./Say";
 import { quote, replacing, Same } from "./Same";
@@ -38,9 +41,9 @@ export function Sinks() {
             <tr key={s.id}>
               <th scope="row">{s.id} <Badge size="sm" variant="light" color="gray">{s.type}</Badge></th>
               <td className="text dim">{s.url}</td>
-              <td className="text">{s.sample == null || s.sample === 1 ? "All" : `${Math.round(s.sample * 1000) / 10} %`}{s.entity ? ` of ${s.entity}` : ""}</td>
+              <td className="text">{s.sample == null || s.sample === 1 ? "All" : `${Math.round(s.sample * 1000) / 10} %`}{s.entity && <> of <Name id={s.entity} /></>}</td>
               <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange" miw="max-content">prompts and responses</Badge> : "no content"}</td>
-              <HealthCell of={health.find((h) => h.own && h.id === s.id)} />
+              <HealthCell unit={["batch", "batches"]} of={health.find((h) => h.own && h.id === s.id)} />
               <td>{writes && <EditOrDelete name={s.id} edit={() => setEditing(s)} remove={() => setDeleting(s)} />}</td>
             </tr>
           ))}</tbody>
@@ -90,23 +93,25 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   return (
     <FormDialog title={s ? `Edit “${s.id}”` : "New export"} size="lg" close={close} submit={() => save.mutate()}>
       <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
-      {type === "otlp" && (
-        <SegmentedControl
-          aria-label="Encoding"
-          value={encoding ?? "protobuf"}
-          onChange={(v) => setEncoding(v as typeof encoding)}
-          data={[{ value: "protobuf", label: "Protobuf" }, { value: "json", label: "OTLP/JSON" }]}
-        />
-      )}
       <Group grow align="start">
-        {!s && <Field label="Name" placeholder="langfuse" value={id} onChange={setID} error={nameError} required data-autofocus />}
+        {!s && <NameField placeholder="langfuse" value={id} onChange={setID} error={nameError} data-autofocus />}
         <Field label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={setURL} required />
       </Group>
       <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
         description="Encrypted at rest, and never shown again." error={!headersValid && "Write each header as Name: value."} />
-      <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
-      <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={0} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
-      <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}, with the member’s and the end user’s names. The audit trail records that you chose this.` : withoutContent} checked={content} onChange={setContent} color="orange" />
+      <More isSet={chosenEncoding === "json" || entity !== "" || percent < 100 || content}>
+        {type === "otlp" && (
+          <SegmentedControl
+            aria-label="Encoding"
+            value={encoding ?? "protobuf"}
+            onChange={(v) => setEncoding(v as typeof encoding)}
+            data={[{ value: "protobuf", label: "Protobuf" }, { value: "json", label: "OTLP/JSON" }]}
+          />
+        )}
+        <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
+        <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={0} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
+        <Check label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}, with the member’s and the end user’s names. The audit trail records that you chose this.` : withoutContent} checked={content} onChange={setContent} color="orange" />
+      </More>
       <Failure error={save.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url || !headersValid}>{s ? "Save" : "Create"}</Button></Group>
       <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, ...form.how, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />

@@ -1,7 +1,7 @@
 // What an entity can spend now, given every hard budget at and above it. The server works that out; see
 // admin/internal/budgets/spendable.go.
 import { Text } from "@mantine/core";
-import { nameOf, show } from "../api/amount";
+import { nameOf, show, showRemaining } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { hasCredits } from "../api/credits";
 import { useChain } from "../api/me";
@@ -34,7 +34,7 @@ export function whyNoMore(s: Partial<Spending>): string {
 
 /** An amount with its unit, such as "50 credits" or "$2.00". */
 function withUnit(s: Spending): string {
-  const amount = show(s.capability, s.spendable ?? 0);
+  const amount = showRemaining(s.capability, s.spendable ?? 0);
   return s.capability === "usd" ? amount : `${amount} ${noun(s.capability)}`;
 }
 
@@ -51,7 +51,7 @@ export function SpendableCell({ of: s, entity }: { of: Spending | undefined; ent
   const why = isLimitedFromAbove(s, entity) ? `, because ${whyNoMore(s)}` : "";
   return (
     <span role="gridcell" className={`right ${isSpent(s) ? "full" : ""}`} title={withUnit(s) + why}>
-      <Amount capability={s.capability} value={s.spendable} />
+      <Amount remaining capability={s.capability} value={s.spendable} />
       {isSpent(s) && <small className="unit-below">stopped</small>}
       {!isSpent(s) && s.capability !== main && s.capability !== "usd" && (
         <small className="unit-below">{nameOf(s.capability).toLowerCase()}</small>

@@ -17,6 +17,7 @@ import { FormDialog, SaveButtons } from "../../parts/Form";
 import { flags, quote, replacing, Same } from "../../parts/Same";
 import { useOfferedTypes, useTypesInView } from "../../parts/useTypes";
 import { FollowsPeriod } from "../../parts/FollowsPeriod";
+import { More } from "../../parts/More";
 import { place } from "../../place";
 import { Taken } from "../../parts/Taken";
 
@@ -56,7 +57,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const [idle, setIdle] = useState<number | string>(was?.idle_days ?? "");
   const [lead, setLead] = useState(was?.approval_limits?.usd ? typed("usd", was.approval_limits.usd) : "");
   const [typedID, setID] = useState<string>();
-  const list = useBudgetList(was?.budgets, { least: 1, every: place.root ? "month" : "day" });
+  const list = useBudgetList(was?.budgets, { required: true, every: place.root ? "month" : "day" });
   const name = kind.slice(kind.indexOf(":") + 1) || tag;
   const who = kind.startsWith("type:") ? { type: name } : { subject: name, max: Number(max) || undefined, idle_days: Number(idle) || undefined };
   const id = was?.id ?? idInView ?? typedID ?? slug(`${under} each ${name}`);
@@ -91,12 +92,13 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } },
           ),
         );
-  const isTaken = duplicate || form.taken;
+  const isTaken = (duplicate && list.valid) || form.taken; // the ID is suggested, so the error waits for a limit
+  const hasOptions = list.isSet || !countsSoFar || lead !== "" || max !== "" || idle !== "";
   const nameError = isTaken && (
-    <Taken says="This ID is taken." by="default" page="budgets" q={{ view: "defaults", default: id }} />
+    <Taken says="A default budget has this ID already. Edit that budget, or choose another ID." by="default" page="budgets" q={{ view: "defaults", default: id }} />
   );
   return (
-    <FormDialog title={was ? `Edit “${place.root ? `Each ${each(was)}` : was.id}”` : "New default budget"} size="lg" close={() => close()} submit={save.submit}>
+    <FormDialog title={was ? `Edit “Each ${each(was)}”` : "New default budget"} size="lg" close={() => close()} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         <Select label="For" value={kind} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
           ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
@@ -107,26 +109,29 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
       {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
       {tooHigh && <Text size="sm" role="alert">Only a higher-level admin can set this default budget for your whole team. Choose a part of the team, or set a default budget for each key instead.</Text>}
       {kind === "tag:" && <Field label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={setTag} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores."} />}
-      {list.fields}
+      {list.first}
       {!was && <FollowsPeriod entity={under} budgets={budgets} />}
-      {!was && (
-        <Check
-          label="Count usage so far this period"
-          description="This option does not affect budgets that never reset. They count only new calls."
-          checked={countsSoFar}
-          onChange={setCountsSoFar}
-        />
-      )}
       {!wrongTag && <DefaultReplay of={body} />}
-      {delegates && <Field label="Leads may approve up to" description={`The most that a team’s lead or team admins can add to one ${name}’s budget in each period.`} placeholder="Only owners approve" unit="usd"
-        value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50."} />}
-      {"subject" in who && !place.root && (
-        <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-          <NumberInput label="Maximum count" description="At most this many values of the tag get budgets. After that, calls with a new value are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
-          <NumberInput label="Idle days" description="A budget is removed after this many days without spend, unless it has spend in its current period, a changed limit or credits" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
-        </SimpleGrid>
-      )}
-      {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={nameError} />}
+      <More isSet={hasOptions} hasError={list.hasError || wrongLead || isTaken}>
+        {list.fields}
+        {!was && (
+          <Check
+            label="Count usage so far this period"
+            description="This option does not affect budgets that never reset. They count only new calls."
+            checked={countsSoFar}
+            onChange={setCountsSoFar}
+          />
+        )}
+        {delegates && <Field label="Leads may approve up to" description={`The most that a team’s lead or team admins can add to one ${name}’s budget in each period.`} placeholder="Only owners approve" unit="usd"
+          value={lead} onChange={setLead} error={wrongLead && "Enter an amount above 0, such as 50."} />}
+        {"subject" in who && !place.root && (
+          <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+            <NumberInput label="Maximum count" description="At most this many values of the tag get budgets. After that, calls with a new value are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
+            <NumberInput label="Idle days" description="A budget is removed after this many days without spend, unless it has spend in its current period, a changed limit or credits" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
+          </SimpleGrid>
+        )}
+        {!was && !place.root && <Field label="ID" required value={id} onChange={setID} error={nameError} />}
+      </More>
       {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept."}</Text>}
       <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
       {list.valid && <Same cli={was?.team_limits?.length ? undefined : budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, "no-backfill": backfill === false, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}${replacing(form.how)}`}

@@ -52,7 +52,7 @@ export function Defaults() {
 }
 
 const columns: Column<Default>[] = [
-  { name: "For", width: "minmax(7rem, 1.2fr)", cell: (d) => <><b className="who">Each {each(d)}</b> <small>{place.root ? !d.customer_managed && "set by your vendor" : d.id}</small></> },
+  { name: "For", width: "minmax(7rem, 1.2fr)", cell: (d) => <><b className="who">Each {each(d)}</b> <small>{place.root && !d.customer_managed && "set by your vendor"}</small></> },
   { name: "Under", width: "minmax(5rem, 1fr)", mid: true, cell: (d) => <Name id={d.under} /> },
   { name: "Budgets", width: "minmax(7rem, 2fr)", cell: defaultText },
   { name: "In use by", width: "6rem", right: true, wide: true, cell: (d) => d.values?.toLocaleString("en") ?? "–" },
@@ -91,7 +91,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {d.subject ? <Values of={d} may={may} /> : <Note>Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to change its limit.</Note>}
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
-        <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} then={close} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
+        <Confirm title={`Delete the default budget for each ${each(d)}?`} action="Delete" close={() => setDoing(undefined)} then={close} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
           Limits that were changed individually are kept, and so is the ledger.
         </Confirm>
       )}

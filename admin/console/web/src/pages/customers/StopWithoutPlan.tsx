@@ -46,7 +46,7 @@ export function StopWithoutPlan() {
       {isOpen && (
         <Confirm title="Stop customers without a plan?" action="Stop them" close={() => setOpen(false)} same={same}>
           Every current and future customer can make calls only while it has {noun(capability)} from a plan or a grant.
-          To undo this, delete the default budget “no-plan” under Budgets.
+          To undo this, delete the default budget for each customer under Budgets.
         </Confirm>
       )}
     </>

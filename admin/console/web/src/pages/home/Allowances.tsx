@@ -1,13 +1,14 @@
 // Budgets as their holder sees them: what remains, when it resets, and a way to ask for more.
 import { Button } from "@mantine/core";
 import { useAddress } from "../../address";
+import { placesOfBudget } from "../../api/amount";
 import { hasCredits } from "../../api/credits";
 import type { Allowance } from "../../api/home";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
 import { dayAndTime, fromNow } from "../../api/time";
 import { budgetName, noun, quantity } from "../../api/words";
-import { Amount } from "../../parts/Amount";
+import { Amount, Precision } from "../../parts/Amount";
 import { Bar } from "../../parts/Bar";
 import { CreditOutlook, GrantList } from "../../parts/Credits";
 import { isUsedUp, whatIsRefused, type Stop } from "../../parts/Stopped";
@@ -56,10 +57,10 @@ export function Allowances({ all, others, listed }: { all: Allowance[]; others?:
       {all.map((a, i) => (
         <li key={i} aria-label={`${budgetName(a)}, ${whose(a)}`}>
           <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · only warns"}{a.unmet && " · no key is charged to it"}</small></div>
-          <div className="right">
+          <div className="right"><Precision value={hasCredits(a) ? undefined : placesOfBudget(a)}>
             {a.remaining == null ? "Unlimited" : <b className={Number(a.remaining) === 0 ? "full" : undefined}><Amount capability={a.capability} value={a.remaining} /> {a.capability !== "usd" && noun(a.capability)} remaining</b>}
-            {a.used != null && !hasCredits(a) && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used</small>}
-          </div>
+            {a.used != null && !hasCredits(a) && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used{Number(a.reserved) > 0 && <>, <Amount capability={a.capability} value={a.reserved} /> reserved</>}</small>}
+          </Precision></div>
           {a.limit != null && !hasCredits(a) && <Bar budget={{ entity: a.name, capability: a.capability, limit: a.limit, used: a.used ?? 0, reserved: a.reserved ?? 0, in_doubt: 0, available: a.remaining }} />}
           <small>{hasCredits(a) ? <CreditOutlook of={a} /> : <Resets at={a.resets_at} />}{!listed?.includes(a) && <Raised of={a} />}</small>
           {!!a.credit_grants?.length && <details className="credit-history"><summary>History</summary><GrantList grants={a.credit_grants} capability={a.capability} /></details>}

@@ -1,4 +1,4 @@
-import { Alert, Group, Modal, MultiSelect, Select } from "@mantine/core";
+import { Alert, Modal, MultiSelect, Select } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { useMaxKeyDays } from "../../api/choices";
@@ -13,6 +13,7 @@ import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { Check, Field } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
+import { More } from "../../parts/More";
 import { flags, quote, Same } from "../../parts/Same";
 import { useStructure } from "../../parts/useTypes";
 import { optsOut } from "../policies/rules";
@@ -52,10 +53,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   }
   return (
     <FormDialog title={chooses || fixed ? "New key" : "New personal key"} size="lg" close={() => close()} submit={() => create.mutate()}>
-      <Group grow align="start">
-        <Field label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={setName} required data-autofocus />
-        <ExpiryField day={day} onChange={setDay} maxDays={maxDays} />
-      </Group>
+      <Field label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={setName} required data-autofocus />
       {own
         ? <Select
           {...longPicker}
@@ -68,20 +66,23 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
         />
         : <EntityField label="Charged to" description={goesByProjects ? "Usually a project." : "Usually a team."} value={text} onChange={setText} required />}
       {chooses && me.sees("home") && <Check label="This is my personal key" checked={personal} onChange={setPersonal} />}
-      {chooses && bindable.length > 0 && <MultiSelect
-        {...longPicker}
-        label="Policies"
-        placeholder={policies.length ? "" : "None"}
-        value={policies}
-        onChange={setPolicies}
-        data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))}
-      />}
       {!chooses && !fixed && (
         <Alert variant="light" p="xs">
           Your own limit also applies to this key, even if the key has a larger budget. To run a service, ask an owner or an admin for a shared key.
         </Alert>
       )}
-      {list.fields}
+      <More isSet={!!day || !!maxDays || policies.length > 0 || list.isSet} hasError={list.hasError}>
+        <ExpiryField day={day} onChange={setDay} maxDays={maxDays} />
+        {chooses && bindable.length > 0 && <MultiSelect
+          {...longPicker}
+          label="Policies"
+          placeholder={policies.length ? "" : "None"}
+          value={policies}
+          onChange={setPolicies}
+          data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))}
+        />}
+        {list.fields}
+      </More>
       <SaveButtons save={create} label="Create" disabled={!name || !entity || !list.valid || expiry === undefined} close={() => close()} />
       {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-at": day, policy: policies, own, ...budget })}`}
         call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body }} />}

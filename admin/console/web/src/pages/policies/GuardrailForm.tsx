@@ -1,5 +1,5 @@
 // Everything that `bursar guardrail set` takes.
-import { JsonInput, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { JsonInput, NumberInput, SegmentedControl, Select, SimpleGrid, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useNamedEdit } from "../../api/edit";
@@ -7,8 +7,10 @@ import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
 import { useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
-import { Check, Field } from "../../parts/controls";
+import { Check } from "../../parts/controls";
 import { FormDialog, SaveButtons } from "../../parts/Form";
+import { More } from "../../parts/More";
+import { NameField } from "../../parts/NameField";
 import { useCredential } from "../../parts/ProviderCredential";
 import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Taken } from "../../parts/Taken";
@@ -69,12 +71,14 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     provider: g.providers, params: params && JSON.stringify(params), header: headers.map((h) => `${headerOf(h)[0]}=VALUE`), "credential-file": credential.value && "credential.txt",
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(Object.keys(body.headers).map((name) => [name, "…"])) };
+  const options = [g.fail_open, g.providers?.length, g.timeout_ms, was?.header_names?.length, headers.length, bedrock ? g.url : params];
+  const hasOptions = options.some(Boolean);
   const isTaken = exists || form.taken;
   const nameError = isTaken && <Taken by="guardrail" page="policies" q={{ view: "guardrails" }} />;
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" close={close} submit={save.submit}>
       <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
-      {!was && <Field label="Name" placeholder="pii" value={id} onChange={setID} error={nameError} required data-autofocus />}
+      {!was && <NameField placeholder="pii" value={id} onChange={setID} error={nameError} data-autofocus />}
       {bedrock ? (
         <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
           <TextInput label="Guardrail ID or ARN" required {...text("guardrail_id")} />
@@ -88,19 +92,16 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
         <Select label="On a finding" value={g.mode} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
       </SimpleGrid>
       <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streamed responses arrive in chunks of about 1 KB of text."}</Text>
-      {g.mode !== "observe" && <Check label="Fail open" description="Allow calls without a scan if the scanning service fails. If unchecked, those calls are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
-      <details className="proof">
-        <summary>More options</summary>
-        <Stack gap="sm" mt="xs">
-          <TagsInput label="Only for these providers" description="A call is scanned only if it could reach one of these providers, including by failover. If you list any providers, MCP calls are not scanned." placeholder={g.providers ? "" : "All calls"}
-            value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
-          <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
-          <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
-            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
-          {bedrock ? <TextInput label="Endpoint" placeholder="The region’s default endpoint" {...text("url")} />
-            : <JsonInput label="Parameters for the service" description="This JSON is sent to the scanning service as additional_provider_specific_params. Do not put secrets in it." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object."} />}
-        </Stack>
-      </details>
+      <More isSet={hasOptions} hasError={!headersValid || params === null}>
+        {g.mode !== "observe" && <Check label="Fail open" description="Allow calls without a scan if the scanning service fails. If unchecked, those calls are refused." color="orange" checked={!!g.fail_open} onChange={(on) => change({ fail_open: on })} />}
+        <TagsInput label="Only for these providers" description="A call is scanned only if it could reach one of these providers, including by failover. If you list any providers, MCP calls are not scanned." placeholder={g.providers ? "" : "All calls"}
+          value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
+        <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
+        <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
+          value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write each header as Name: value."} />
+        {bedrock ? <TextInput label="Endpoint" placeholder="The region’s default endpoint" {...text("url")} />
+          : <JsonInput label="Parameters for the service" description="This JSON is sent to the scanning service as additional_provider_specific_params. Do not put secrets in it." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object."} />}
+      </More>
       <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />
       <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, ...form.how, body: shown }} />
     </FormDialog>

@@ -11,6 +11,7 @@ import { isoDay, span } from "../../api/time";
 import { count } from "../../api/words";
 import { Check } from "../../parts/controls";
 import { FormDialog } from "../../parts/Form";
+import { More } from "../../parts/More";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Note } from "../../parts/Say";
 import { OtherPrices } from "./PricePanel";
@@ -88,16 +89,18 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
       <SegmentedControl aria-label="Pricing" value={isAlias ? "alias" : "own"} onChange={setMode} data={[{ value: "own", label: "Its own prices" }, { value: "alias", label: "Same as another model" }]} />
       {isAlias ? <TextInput label="Use the prices of" placeholder="gpt-4o" value={alias} onChange={(e) => setAlias(e.currentTarget.value)} />
         : <Fields fields={fields} focus={!!of} change={(key, text) => setTyped({ ...typed, [key]: text })} />}
-      {!isAlias && others > 0 && (
-        <div>
-          <Check label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={setKeep} />
-          <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
-        </div>
-      )}
-      {!isAlias && <TagsInput label="Add or change other prices" description="Enter each price as key = number, such as output_cost_per_image = 0.04. Use USD per million for tokens, characters and pixels, and USD per item for everything else." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
-        value={tags} onChange={setTags} error={malformed && "Write each price as: key = number."} />}
-      <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
-        description={now && !now.used ? "Optional. This is the model’s first price, so it also applies to earlier calls when you reprice them." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
+      <More isSet={!keep || tags.length > 0 || day !== ""} hasError={malformed}>
+        {!isAlias && others > 0 && (
+          <div>
+            <Check label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={setKeep} />
+            <OtherPrices entry={base} />
+          </div>
+        )}
+        {!isAlias && <TagsInput label="Add or change other prices" description="Enter each price as key = number, such as output_cost_per_image = 0.04. Use USD per million for tokens, characters and pixels, and USD per item for everything else." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
+          value={tags} onChange={setTags} error={malformed && "Write each price as: key = number."} />}
+        <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
+          description={now && !now.used ? "Optional. This is the model’s first price, so it also applies to earlier calls when you reprice them." : `If empty, the new price applies from now, and past calls keep their cost.${mayReprice ? " To reprice past calls, choose an earlier day." : ""}`} />
+      </More>
       <Note>
         The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them, except that calls charged at a similar model’s price are corrected automatically.
         {base.aliases && now?.used?.model === model && ` The model’s other names keep the old price: ${base.aliases.join(", ")}.`}

@@ -11,6 +11,7 @@ import { useCheckedSave } from "../../parts/CheckedSave";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
+import { NameField } from "../../parts/NameField";
 import { objectionTo, previewOf } from "../../parts/Preview";
 import { Failure, Loading } from "../../parts/Say";
 import { Copyable, flags, lastArgument, quote, replacing, Same } from "../../parts/Same";
@@ -126,7 +127,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   return (
     <FormDialog title={p ? `Edit “${p.id}”` : "New identity provider"} size="lg" close={close} submit={save.submit}>
       <Group grow align="start">
-        {!p && <TextInput label="Name" placeholder="e.g. okta" value={id} onChange={(e) => setID(e.currentTarget.value)} error={nameError} required data-autofocus />}
+        {!p && <NameField placeholder="e.g. okta" value={id} onChange={setID} error={nameError} data-autofocus />}
         <TextInput label="Issuer" placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
       </Group>
       <Group grow align="start">

@@ -5,6 +5,7 @@ import { get, type Schemas } from "../../api/client";
 import { useNamedEdit } from "../../api/edit";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
+import { useNames } from "../../api/names";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { trustPresets } from "../../api/trusts";
 import { Card } from "../../parts/Card";
@@ -12,7 +13,9 @@ import { Confirm } from "../../parts/Confirm";
 import { EditOrDelete, Field, SmallButton } from "../../parts/controls";
 import { EntityField } from "../../parts/EntityField";
 import { FormDialog } from "../../parts/Form";
+import { More } from "../../parts/More";
 import { Name } from "../../parts/Name";
+import { NameField } from "../../parts/NameField";
 import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Taken } from "../../parts/Taken";
@@ -94,7 +97,9 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
     setSubjects(chosen ? [chosen.subject] : []);
   }
   const keys = useAsk(["keys to trust"], (a) => get("/v1/accounts/{account}/keys", { account: a }, { limit: 1000 }), { refetchInterval: false });
-  const choices = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status === "active").map((k) => ({ value: k.id!, label: `${k.name} (${k.entity})` })) ?? [];
+  const usable = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status === "active") ?? [];
+  const { name } = useNames([key, ...usable.map((k) => k.entity)]);
+  const choices = usable.map((k) => ({ value: k.id!, label: `${k.name} (${name(k.entity)})` }));
   const jwks = keySet(pasted), exists = !t && taken.includes(id);
   const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
   const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(allClaims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
@@ -109,7 +114,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
       {t?.unsafe && <Alert color="red" title="People outside your company can spend through this trust">{t.unsafe}</Alert>}
       {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
       <Group grow align="start">
-        {!t && <Field label="Name" placeholder="ci" value={id} onChange={setID} error={nameError} required data-autofocus />}
+        {!t && <NameField placeholder="ci" value={id} onChange={setID} error={nameError} data-autofocus />}
         <Field label="Audience" placeholder={`bursar:${account}`} value={audience} onChange={setAudience} required />
       </Group>
       {preset && <Field label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={setOwner} error={!!owner && ownerWrong && preset.owner.fix} required />}
@@ -127,12 +132,14 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
         description="This key’s budgets and policies apply to the calls."
         value={key}
         onChange={setKey}
-        data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices}
+        data={key && !choices.some((c) => c.value === key) ? [{ value: key, label: name(key) }, ...choices] : choices}
         nothingFoundMessage="Create a key first"
         required
       />}
-      <TagsInput label="Tags from claims" description="Enter tag=claim to tag each call with a value from its JWT. Callers cannot forge these tags. You can then set a default budget per value, such as one per job." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
-      <JsonInput label="Public keys (JWKS)" description="Leave this empty unless Bursar cannot reach the issuer, for example in a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
+      <More isSet={subjects.length > 0 || pasted !== ""} hasError={!subjects.every(isPair) || jwks === null}>
+        <TagsInput label="Tags from claims" description="Enter tag=claim to tag each call with a value from its JWT. Callers cannot forge these tags. You can then set a default budget per value, such as one per job." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write each entry as tag=claim."} />
+        <JsonInput label="Public keys (JWKS)" description="Leave this empty unless Bursar cannot reach the issuer, for example in a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
+      </More>
       <Failure error={save.error ?? keys.error} />
       <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
       <Same cli={cli + replacing(form.how)} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, ...form.how, body }} />
