@@ -360,6 +360,8 @@ const (
 	// LeadsRuleWholeMembers: Whoever is in charge of a member suspends them, signs them out and revokes their keys in the
 	// whole account, and nobody does so in a part of it.
 	LeadsRuleWholeMembers Rule = 14
+	// ExemptionsOutliveLimits: An exception without a limit stays when the limit that stood in for it is deleted.
+	ExemptionsOutliveLimits Rule = 14
 	// ExhaustionRepeats: An early refusal, a near one and each limit that is reached have a budget.exhausted each, which no
 	// channel hears as a threshold. An unallocated rest has no alerts.
 	ExhaustionRepeats Rule = 14

@@ -33,6 +33,8 @@ type unlisted struct {
 	key  *client.Key // key is the stored API key, if the object is a key that --prune removes.
 	// depth is the entity's depth in the tree, for a budget that is allocated from an ancestor's budget; otherwise 0.
 	depth int
+	// isUnlimited is true for a budget without a limit.
+	isUnlimited bool
 }
 
 // survey is a read-only search of the cluster, or of one account, for stored objects that the file does not list. After
@@ -192,6 +194,7 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 		u := unlisted{Kind: k.plural(), Account: v.account, ID: cmp.Or(idOf(x), name), Name: name, kind: k}
 		if budget, ok := x.(*client.Assignment); ok {
 			u.Name = v.describeBudget(ctx, budget, name)
+			u.isUnlimited = budget.Limit == nil
 			for id := budget.Entity; id != "" &&
 				budget.Mode == string(schema.Allocated); id = cli.TextOf(v.tree.get(ctx, id).Parent) {
 				u.depth++

@@ -126,7 +126,35 @@ func (c *Command) prune(ctx context.Context, k *kong.Context, s *cli.Conn, file 
 		}
 	}
 	done.Others = groupOthers(left)
-	return done.report(s, removeAll(ctx, s, due, done))
+	err = removeAll(ctx, s, due, done)
+	return done.report(s, errors.Join(err, file.restoreExemptions(ctx, s, done.Removed)))
+}
+
+// restoreExemptions writes the file's unlimited budgets again in each account that has lost a limit. Deleting a limit
+// ends the exemption from a default that it stood in for, but an exemption that the file lists must stay.
+func (f *configuration) restoreExemptions(ctx context.Context, s *cli.Conn, removed []unlisted) error {
+	for _, account := range f.Accounts {
+		isLimitOfAccount := func(u unlisted) bool {
+			return u.Account == account.ID && u.kind.key == "assignments" && !u.isUnlimited
+		}
+		if !slices.ContainsFunc(removed, isLimitOfAccount) {
+			continue
+		}
+		var unlimited []client.Assignment
+		for i, budget := range account.Assignments {
+			if budget.Limit == nil && f.marks[&account.Assignments[i]] != createOnly {
+				budget.Entity = cmp.Or(budget.Entity, account.ID)
+				unlimited = append(unlimited, budget)
+			}
+		}
+		for batch := range slices.Chunk(unlimited, MaxBulk) {
+			s.Lists.Forget()
+			if _, err := PutBudgets(s, ctx, account.ID, batch); err != nil {
+				return fmt.Errorf("budgets: %w", err)
+			}
+		}
+	}
+	return nil
 }
 
 // splitOthers divides unlisted objects into those that --prune removes and those that --prune keeps.
@@ -154,10 +182,12 @@ func printRemovals(w, warnings io.Writer, all []unlisted) {
 }
 
 // inRemovalOrder sorts objects for removal: keys before the budgets that limit them, and a budget that is allocated
-// from another budget before that other budget.
+// from another budget before that other budget. Unlimited budgets go before limits, whose removal would end them.
 func inRemovalOrder(all []unlisted) (ordered []unlisted) {
 	for _, k := range slices.Backward(Kinds()) {
 		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
+		unlimited := slices.DeleteFunc(slices.Clone(due), func(u unlisted) bool { return !u.isUnlimited })
+		due = append(unlimited, slices.DeleteFunc(due, func(u unlisted) bool { return u.isUnlimited })...)
 		sorting.StablyBy(due, func(a, b unlisted) int { return cmp.Compare(b.depth, a.depth) })
 		ordered = append(ordered, due...)
 	}

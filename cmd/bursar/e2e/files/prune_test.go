@@ -168,3 +168,26 @@ accounts:
 	s.prunes(fmt.Sprintf(file, "mapped"), "--prune=policies,guardrails,roles", "guardrails old", "policies old", "roles old")
 	contains(t, s.apply(2, fmt.Sprintf(file, "old")), `The role "old" is neither`)
 }
+
+func TestPruningALimitLeavesAnExemptionOnlyIfTheFileListsIt(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const (
+		file = `
+entity_types: [{id: team}]
+accounts:
+- id: acme
+  name: Acme
+  entities: [{id: web, type: team}]
+  defaults: [{id: teams, type: team, budgets: [requests=20/day]}]
+  budgets: [%s]
+`
+		exemption = `{entity: web, metric: requests, limit: unlimited, cadence: day}`
+		limit     = `{entity: web, metric: requests, limit: 500, cadence: month}`
+	)
+	for _, kept := range []string{exemption, ""} {
+		s.apply(0, fmt.Sprintf(file, limit+", "+exemption))
+		s.apply(0, fmt.Sprintf(file, kept), "--prune", "--yes")
+		s.apply(0, fmt.Sprintf(file, kept), "--dry-run", "--exit-code")
+	}
+}

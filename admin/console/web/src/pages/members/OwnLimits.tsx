@@ -12,6 +12,9 @@ import { Note } from "../../parts/Say";
 
 const isSetByHand = (l: Limit) => l.id.startsWith("asg_") && !l.default && !l.policy;
 
+const callsOf = (l: Limit) => String([l.capability, l.models ?? [], "in", l.scope ?? []]);
+const countSameCalls = (a: Limit, b: Limit) => callsOf(a) === callsOf(b);
+
 export function OwnLimits({ member, name }: { member: string; name: string }) {
   const { id: account } = useAccount();
   const { own, chain } = useLimits({ member, name });
@@ -19,7 +22,13 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
   const [ending, setEnding] = useState<Limit>();
   const limits = own.filter(isSetByHand);
   if (isLoading || !limits.length) return null;
-  const actionOf = (l: Limit) => (hasDefault(l) ? "Return to the default" : "Remove limit");
+  /** An exemption from a default ends with the last limit that stands in for it. */
+  function returnsToDefault(l: Limit): boolean {
+    const others = limits.filter((other) => other !== l && countSameCalls(other, l));
+    const areExemptions = others.every((other) => other.base === undefined) && others.some(hasDefault);
+    return hasDefault(l) || (l.base !== undefined && areExemptions);
+  }
+  const actionOf = (l: Limit) => (returnsToDefault(l) ? "Return to the default" : "Remove limit");
   const step = ending && endStep(account, ending, false);
   return (
     <>
@@ -33,14 +42,14 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
       ))}
       {step && (
         <Confirm
-          calm={hasDefault(ending)}
+          calm={returnsToDefault(ending)}
           title={`${actionOf(ending)}?`}
           action={actionOf(ending)}
           close={() => setEnding(undefined)}
           then={() => setEnding(undefined)}
           same={{ cli: step.cli, call: step.write }}
         >
-          {hasDefault(ending)
+          {returnsToDefault(ending)
             ? `${name} returns to the default limit, including later changes to it. Their usage so far still counts.`
             : `This budget no longer limits the calls of ${name}. Their other budgets still apply.`}
         </Confirm>
