@@ -109,6 +109,8 @@ type Invitation struct {
 	Link      string    `json:"link,omitempty"`
 	ExpiresAt time.Time `json:"expires_at"`
 	NotMailed bool      `json:"not_mailed,omitempty" doc:"its mail is still waiting, or has failed; inviting again sends another"`
+
+	ReplacesLink bool `json:"replaces_link,omitempty" doc:"only in the response that invites: the person had an earlier link, which no longer works"`
 }
 
 // Me says who the caller is and what he may do in each of his accounts.

@@ -58,8 +58,11 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 		return nil, api.InvalidField("email", "Enter the email address of the person to invite.")
 	}
 	invite, secret := h.newInvite(ctx, in.Account, in.Body.Email, in.Body.Name, domainGrants(in.Body.Roles))
+	hadLink := false
 	h.Machine().View(func(v *fsm.View) {
-		invite.SetEnd(people.Of(v).MemberByAnyAddress(in.Account, in.Body.Email), endDateOf(in.Body.EndsAt))
+		known := people.Of(v).MemberByAnyAddress(in.Account, in.Body.Email)
+		invite.SetEnd(known, endDateOf(in.Body.EndsAt))
+		hadLink = hasLink(known)
 	})
 	if err := h.Propose(ctx, people.Body(invite)); err != nil {
 		return nil, err
@@ -78,11 +81,19 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 		out.Body.Warnings = roleWarnings(h.Machine(), in.Account, invite.Grants)
 	}
 	if err == nil && invited {
-		out.Body.Invitation = &client.Invitation{ExpiresAt: api.Moment(invite.Invitation.ExpiresAt)}
+		out.Body.Invitation = &client.Invitation{ExpiresAt: api.Moment(invite.Invitation.ExpiresAt), ReplacesLink: hadLink}
 		outcome := awaitMail(func(until time.Time) bool { return h.mailInvitation(ctx, secret, mail.Message{HandBackUntil: until}) })
 		h.showOutcome(out.Body.Invitation, outcome, secret)
 	}
 	return out, err
+}
+
+// hasLink reports whether a member has an invitation that has not expired. m may be nil.
+func hasLink(m *people.Member) bool {
+	if m == nil || m.Removed || m.Invitation == nil {
+		return false
+	}
+	return m.Invitation.ExpiresAt > api.Now()
 }
 
 // newInvite returns the command by which the caller invites somebody, and the secret of its link.

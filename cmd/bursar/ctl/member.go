@@ -112,6 +112,9 @@ func (c *memberInviteCmd) Run(ctx context.Context, k *kong.Context) error {
 		m, err := s.InviteMember(ctx, c.Account, client.Member{Email: c.Email, Name: c.Name, Roles: c.held(c.Account), EndsAt: c.EndsAt.OrNil()})
 		s.Absolute(m.Invitation)
 		s.PrintWarnings(m.Warnings...)
+		if m.Invitation != nil && m.Invitation.ReplacesLink {
+			s.PrintWarnings(m.Email + " was already invited. Their earlier link no longer works, so they need the new one.")
+		}
 		return cli.Table(s, append([]cli.Column[client.Member]{invitationColumn}, memberColumns...)).One(m, err)
 	})
 }
