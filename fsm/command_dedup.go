@@ -70,6 +70,15 @@ func (r *remembered) outcome() Outcome {
 	return o
 }
 
+// OutcomeOf returns the outcome of the command with an ID, if that command is among the latest.
+func (v *View) OutcomeOf(commandID string) (_ Outcome, isRemembered bool) {
+	r := v.s.memory.byID[commandID]
+	if r == nil {
+		return Outcome{}, false
+	}
+	return r.outcome(), true
+}
+
 // learn remembers the outcome of the entry's command, if the command has an id and is not a repeat.
 func (t *txn) learn(o Outcome) {
 	m := &t.s.memory

@@ -50,12 +50,15 @@ func (c *FakeCluster) Propose(ctx context.Context, actor schema.Actor, body fsm.
 	if c.fail != nil {
 		return 0, c.fail
 	}
-	return c.Apply(actor, body)
+	return c.applyAs(cluster.CommandID(ctx), actor, body)
 }
 
 // Apply commits a command without the hooks and the lock.
 func (c *FakeCluster) Apply(actor schema.Actor, body fsm.Body) (uint64, error) {
-	id := ulid.Make().String()
+	return c.applyAs(ulid.Make().String(), actor, body)
+}
+
+func (c *FakeCluster) applyAs(id string, actor schema.Actor, body fsm.Body) (uint64, error) {
 	if _, hot := body.(fsm.Reconcile); hot {
 		id = ""
 	}

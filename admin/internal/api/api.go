@@ -71,7 +71,8 @@ type Config struct {
 	PurgeAfter time.Duration // for which a deleted account can be undeleted; 0: fsm.DefaultPurgeAfter
 }
 
-// API is what all routes of one node share. It has no state of its own that another node would miss.
+// API is what all routes of one node share. Apart from the responses that it keeps for repeats, it has no
+// state of its own that another node would miss.
 type API struct {
 	cluster Cluster
 	machine *fsm.Machine
@@ -97,6 +98,8 @@ type API struct {
 	streams chan struct{} // has a place for each long list that is being sent
 
 	rankings rankings
+
+	keyed keyedWrites
 
 	listing listing.Cache
 	moves   *fsm.MoveIndex

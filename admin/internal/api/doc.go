@@ -25,6 +25,7 @@
 //	permission_books.go   the cost centers that ledger:book may set
 //	permission_usage.go   the sums for which usage:read is enough
 //	input*.go             the form: what the OpenAPI document says is what is accepted; the memory for bodies
+//	idempotency.go        a write that is repeated under its Idempotency-Key takes effect once
 //	put*.go               every PUT: only creating, the fields that stay, and warnings of what it clears or all accounts share
 //	response_*.go         pages, rankings and streams of lists; no null but where the document allows one
 //	problem*.go           every error, and its words for the caller

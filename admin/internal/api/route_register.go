@@ -81,6 +81,11 @@ func (a *API) register(rt *Route, op *huma.Operation, handler any) {
 			a.Refuse(w, r, err)
 			return
 		}
+		ctx, keyed, isRepeat := a.beginWrite(ctx, rt, w, r, body)
+		if isRepeat {
+			return
+		}
+		defer a.keyed.finish(keyed)
 		handle := func(ctx context.Context) (any, error) {
 			given, err := bound.input.read(r, body)
 			if err != nil {
@@ -109,7 +114,9 @@ func (a *API) register(rt *Route, op *huma.Operation, handler any) {
 		if bound.hasSecretURLs {
 			a.maskURLs(ctx, rt, r.PathValue("account"), reflect.ValueOf(made).Elem().FieldByIndex(bound.output.body))
 		}
-		bound.output.write(w, r, reflect.ValueOf(made).Elem(), Caller(ctx).screen)
+		keyed.respond(w, func(w http.ResponseWriter) {
+			bound.output.write(w, r, reflect.ValueOf(made).Elem(), Caller(ctx).screen)
+		})
 	})
 }
 

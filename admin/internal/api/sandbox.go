@@ -112,6 +112,7 @@ func requestAsCaller(ctx context.Context, method, target string, body []byte) (*
 	r := Caller(ctx).sent.Clone(ctx)
 	r.Method, r.URL, r.RequestURI = method, u, target
 	r.Header.Del(HeaderIfNoneMatch) // it was about another request
+	r.Header.Del(HeaderIdempotencyKey)
 	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	return r, nil
 }

@@ -51,7 +51,7 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	}
 	var firstNew uint64
 	a.machine.View(func(v *fsm.View) { firstNew = v.NextAssignment() })
-	index, err := a.cluster.Propose(ctx, who.actor, body)
+	index, err := a.cluster.Propose(a.withCommandID(ctx), who.actor, body)
 	if err == nil && read != nil {
 		read.Index = index // nothing had changed until then, and the edit's next command must not trip over this one
 	}

@@ -10,6 +10,7 @@ var bugs = slices.Concat(
 	sellerBugs,
 	priceMeaningBugs,
 	carrierBugs,
+	repeatBugs,
 	backendBugs,
 	vendorErrorBugs,
 	bookingBugs,
