@@ -14,6 +14,7 @@ import { Budgets } from "./pages/Budgets";
 import { Refusals } from "./pages/Refusals";
 import { Requests } from "./pages/Requests";
 import { Boundary } from "./parts/Boundary";
+import { DiscardGuard } from "./parts/DiscardGuard";
 import { Freshness } from "./parts/Freshness";
 import { Empty, Note, Waiting } from "./parts/Say";
 import { place } from "./place";
@@ -93,6 +94,7 @@ function Frame() {
   if (!me.known || !ready) return hasFailed ? <CannotLoad /> : <Waiting />;
   return (
     <>
+      <DiscardGuard />
       {shown.length > 1 && <nav className="embed-pages" aria-label="Pages">{shown.map((p) => <Link key={p.id} to="/$account/$page" params={{ account, page: p.id }} search={{}} aria-current={p.id === page ? "page" : undefined}>{p.name}</Link>)}</nav>}
       <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}><Outlet /></Reachable></main>
       <Freshness />

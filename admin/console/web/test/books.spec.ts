@@ -38,6 +38,8 @@ test("a provider's bill is dropped in, and only its difference is listed", async
   await expect.poll(() => barriers(page)).toEqual([]);
   await row.getByRole("link").click();
   await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(items[0].events + 1));
+  await page.goBack();
+  await expect(row).toContainText("−$1.25");
 });
 
 test("a bill in UTF-16 with unknown columns and euros is read once the rate is given", async ({ page }) => {

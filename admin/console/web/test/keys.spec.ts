@@ -55,6 +55,8 @@ test("keys of one name are told apart, and several are bound to a policy at once
   await dialog.getByRole("combobox", { name: "Policy" }).click();
   await page.getByRole("option", { name: "No o3" }).click();
   await dialog.getByRole("button", { name: "Bind", exact: true }).click();
+  await expect(dialog).toContainText("“No o3” applies to 2 keys");
+  await dialog.getByRole("button", { name: "Done" }).click();
   await expect(dialog).toBeHidden();
   await expect.poll(() => mayCall("o3")).toEqual([false, false, true]);
 

@@ -1,6 +1,7 @@
 // One typed client for the control plane. Paths, parameters and answers come from the OpenAPI document.
 import createClient from "openapi-fetch";
 import { toJSON } from "./amount";
+import { withIdempotencyKeys } from "./idempotency";
 import { parseExact } from "./json";
 import type { components, paths } from "./schema";
 
@@ -52,7 +53,7 @@ async function exactFetch(request: Request): Promise<Response> {
 
 const headers = (): Record<string, string> => (bearer ? { Authorization: `Bearer ${bearer}` } : {});
 
-export const api = createClient<paths>({ baseUrl: node, fetch: exactFetch, bodySerializer: toJSON, querySerializer: { array: { style: "form", explode: false } } });
+export const api = createClient<paths>({ baseUrl: node, fetch: withIdempotencyKeys(exactFetch), bodySerializer: toJSON, querySerializer: { array: { style: "form", explode: false } } });
 api.use({
   onRequest({ request }) {
     for (const [name, value] of Object.entries(headers())) request.headers.set(name, value);

@@ -5,6 +5,7 @@ import { useAddress } from "../address";
 import { noAccount } from "../place";
 import { learnUnits } from "./amount";
 import { api, get, take, type Problem, type Schemas } from "./client";
+import { forgetUnanswered } from "./idempotency";
 import { namedLine } from "./pseudonyms";
 import type { paths } from "./schema";
 
@@ -63,6 +64,7 @@ export function useChange<I, O>(change: (input: I, account: string) => Promise<O
       }
     },
     onSuccess: async (output, input) => {
+      forgetUnanswered();
       then?.(output, input);
       await new Promise((closed) => setTimeout(closed, 50)); // what is gone now is not asked for again
       await queries.invalidateQueries();

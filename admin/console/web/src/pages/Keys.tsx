@@ -13,6 +13,7 @@ import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
 import { Table } from "../parts/Table";
+import { useKept } from "../parts/useKept";
 import { columnsOf, filtersOf, latestFirst, useSpend, type Used } from "./keys/columns";
 import { KeyPanel, statusOf } from "./keys/KeyPanel";
 import { useKeyLimits } from "./keys/limits";
@@ -45,7 +46,7 @@ export function Keys() {
   );
   const open = listed ?? far.data;
   const makes = me.can("key:write") || me.can("key:own");
-  const [selected, select] = useState<string[]>([]);
+  const [selected, select] = useKept<string[]>("selected keys", []);
   const [isBinding, setBinding] = useState(false);
   const selection = {
     ids: selected,
@@ -53,10 +54,6 @@ export function Keys() {
     name: (k: Used) => (k.id && !k.parent && k.status !== "revoked" ? k.name : undefined),
     action: <Button onClick={() => setBinding(true)}>Bind {count(selected.length, "key")} to a policy</Button>,
   };
-  function finishBinding() {
-    setBinding(false);
-    select([]);
-  }
   return (
     <div className="page fill">
       <Head title="Keys" note={keys.data?.next && `Only the first ${mostRead.toLocaleString("en")} keys are shown. Choose a team to see others.`}>
@@ -78,7 +75,7 @@ export function Keys() {
           )} />
         {open && <KeyPanel key={open.id} of={open} limit={limits.get(open.id!)} placeName={nameOfPlace(open.entity)} close={() => set({ key: undefined })} />}
       </div>
-      {isBinding && <BindKeys keys={selected} then={finishBinding} close={() => setBinding(false)} />}
+      {isBinding && <BindKeys keys={selected} then={() => select([])} close={() => setBinding(false)} />}
       {query.new === "key" && makes && <NewKey entity={query.entity} close={(key) => set({ new: undefined, key }, { replace: true })} />}
     </div>
   );

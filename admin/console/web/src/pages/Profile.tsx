@@ -151,14 +151,15 @@ function Tokens() {
   const me = useMe();
   const { data, error } = useAsk(["my tokens"], () => get("/v1/me/tokens"), { refetchInterval: false });
   const [making, setMaking] = useState(false);
+  const [opened, setOpened] = useState(0); // a repeat after a lost response must be the same request
   const [name, setName] = useState("");
   const [may, setMay] = useState<string[]>([]);
   const [hours, setHours] = useState("2160");
-  const make = useChange((_: void) => take(api.POST("/v1/me/tokens", { body: { name, account, permissions: may, expires_at: hours ? new Date(Date.now() + Number(hours) * 3_600_000).toISOString() : null } })));
+  const make = useChange((_: void) => take(api.POST("/v1/me/tokens", { body: { name, account, permissions: may, expires_at: hours ? new Date(opened + Number(hours) * 3_600_000).toISOString() : null } })));
   const end = useChange((id: string) => del("/v1/me/tokens/{id}", { id }));
   const close = () => { setMaking(false); setName(""); setMay([]); make.reset(); };
   return (
-    <Card title="Personal tokens" note="for the CLI and the API, with at most your own permissions" tools={<SmallButton onClick={() => setMaking(true)}>New token</SmallButton>}>
+    <Card title="Personal tokens" note="for the CLI and the API, with at most your own permissions" tools={<SmallButton onClick={() => { setOpened(Date.now()); setMaking(true); }}>New token</SmallButton>}>
       <Failure error={error ?? end.error} />
       {data?.items.length === 0 && <Note>None yet.</Note>}
       <dl className="parts">{data?.items.map((t) => <div key={t.id}><dt><b>{t.name}</b> <small>{t.account}: {t.permissions.map((p) => permissions[p] ?? p).join(", ")}{t.expires_at ? `; expires ${fromNow(t.expires_at)}` : ""}{t.created_at ? `; created ${date(t.created_at, zone)}` : ""}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Revoke ${t.name}`} onClick={() => end.mutate(t.id!)}>Revoke</Button></dd></div>)}</dl>

@@ -18,6 +18,7 @@ import { Copyable, flags, quote, Same } from "./Same";
 import { Failure, Waiting } from "./Say";
 import { useMe } from "../api/me";
 import { NewCostReport } from "./CostReports";
+import { useKept } from "./useKept";
 
 const maxBillBytes = 3_000_000; // in base64 it must fit into a request of 4 MiB
 const columnHints = { date: /date|day|time/i, model: /model|item|sku/i, cost: /cost|amount|usd|charge/i };
@@ -27,7 +28,7 @@ type Dropped = { name: string; at: number; bytes?: Uint8Array }; // without byte
 
 export function Bill() {
   const { id: account } = useAccount();
-  const [file, setFile] = useState<Dropped>();
+  const [file, setFile] = useKept<Dropped | undefined>("bill", undefined);
   const addsReports = useMe().holds("provider:write");
   const [over, setOver] = useState(false);
   const read = async (f?: File | null) => { if (f) setFile({ name: f.name, at: Date.now(), bytes: f.size > maxBillBytes ? undefined : new Uint8Array(await f.arrayBuffer()) }); };
@@ -50,21 +51,21 @@ export function Bill() {
 
 function Comparison({ name, at, bytes }: Required<Dropped>) {
   const { id: account } = useAccount();
-  const [columns, setColumns] = useState<string[]>([]);
+  const [columns, setColumns] = useKept<string[]>(`bill ${at} columns`, []);
   const [file] = useState(() => base64(bytes));
-  const [map, setMap] = useState<Record<string, string | null>>({}); // empty until the node says that it does not know the columns
+  const [map, setMap] = useKept<Record<string, string | null>>(`bill ${at} map`, {}); // empty until the node says that it does not know the columns
   const known = Object.keys(map).length === 0;
-  const [mark, setMark] = useState<"point" | "comma" | null>(null);
-  const [rates, setRates] = useState<string[]>([]);
-  const [dates, setDates] = useState<string | null>(null);
-  const [timezone, setTimezone] = useState("UTC");
-  const [aliases, setAliases] = useState<string[]>([]);
-  const [chosenProviders, setProviders] = useState<string[]>();
-  const [format, setFormat] = useState("");
+  const [mark, setMark] = useKept<"point" | "comma" | null>(`bill ${at} mark`, null);
+  const [rates, setRates] = useKept<string[]>(`bill ${at} rates`, []);
+  const [dates, setDates] = useKept<string | null>(`bill ${at} dates`, null);
+  const [timezone, setTimezone] = useKept(`bill ${at} timezone`, "UTC");
+  const [aliases, setAliases] = useKept<string[]>(`bill ${at} aliases`, []);
+  const [chosenProviders, setProviders] = useKept<string[] | undefined>(`bill ${at} chosenProviders`, undefined);
+  const [format, setFormat] = useKept(`bill ${at} format`, "");
   const spentAt = useSpentProviders();
   const providers = chosenProviders ?? billedIn(format, spentAt);
-  const [only, setOnly] = useState<string[]>([]);
-  const [typed, setTyped] = useState("0.01");
+  const [only, setOnly] = useKept<string[]>(`bill ${at} only`, []);
+  const [typed, setTyped] = useKept(`bill ${at} typed`, "0.01");
   const [tolerance] = useDebouncedValue(typed, 400);
   const how = {
     map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])),
@@ -74,7 +75,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const ready = known || !!(map.date && map.cost);
   const { data, error } = useAsk(["bill", at, how], (a) => post("/v1/accounts/{account}/reconciliations", { account: a }, { file, ...how }),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
-  const [needsHelp, setNeedsHelp] = useState(false); // a bill that the node recognizes needs no field
+  const [needsHelp, setNeedsHelp] = useKept(`bill ${at} needsHelp`, false); // a bill that the node recognizes needs no field
   if (error && !needsHelp) setNeedsHelp(true);
   if (data?.format && !format) setFormat(data.format);
   const offered = [...new Set(error?.columns)].filter(Boolean);

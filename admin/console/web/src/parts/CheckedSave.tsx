@@ -8,6 +8,9 @@ import { Warning } from "./Warning";
 
 export type Objection = { title: string; says: ReactNode };
 
+/** Whether the result of a change is an objection, so that nothing was saved. */
+export const isObjection = (result: unknown) => !!(result as Objection | undefined)?.says;
+
 type Options = {
   /** What the form would save. An objection goes away when this changes. */
   of: unknown;

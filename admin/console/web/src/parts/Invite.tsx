@@ -10,7 +10,7 @@ import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useNameOfRole, useRoles, type Held } from "../api/roles";
 import { usePlacesOfType } from "../api/teams";
 import { fromNow, startOfTyped } from "../api/time";
-import { inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
+import { inviteAll, ManyInvited, maxInvited, ReplacedLinks } from "../pages/members/InviteMany";
 import { Field } from "./controls";
 import { EntityField } from "./EntityField";
 import { FormDialog, SaveButtons } from "./Form";
@@ -85,8 +85,9 @@ export function Invite({ close }: { close: () => void }) {
   if (made) {
     const link = made.invitation?.link;
     return (
-      <Modal opened onClose={done} title={made.invitation ? `${made.name || made.email} is invited` : `${made.name || made.email} has the role`}>
+      <Modal opened onClose={done} closeOnClickOutside={!link} title={made.invitation ? `${made.name || made.email} is invited` : `${made.name || made.email} has the role`}>
         <Stack gap="sm">
+          <ReplacedLinks of={[{ email: made.email!, member: made }]} />
           {link ? (
             <>
               <Alert color="teal" variant="light" p="sm">

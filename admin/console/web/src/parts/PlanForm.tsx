@@ -13,6 +13,7 @@ import { FormDialog, SaveButtons } from "./Form";
 import { More } from "./More";
 import { flags, quote, Same } from "./Same";
 import { Result } from "./Say";
+import { usePerChoice } from "./usePerChoice";
 
 /** Choices of a list that are no policy's id. */
 const cancel = " cancel";
@@ -27,26 +28,26 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
   const [plan, setPlan] = useState(hasPlan(was) ? was.plan : offered[0]!.id!);
   const [seats, setSeats] = useState(was.quantity ?? 1);
   const [anchor, setAnchor] = useState(was.anchor);
-  const [then, setThen] = useState(was.then);
+  // A pending change would undo the choice of another plan, and an own price was agreed for one plan.
+  const [then, setThen] = usePerChoice(plan, plan === was.plan ? was.then : undefined);
   const [paused, setPaused] = useState(!!was.paused);
-  const [overage, setOverage] = useState(was.overage_limit ? typed(was.capability!, was.overage_limit) : "");
-  const [price, setPrice] = useState(String(was.price ?? ""));
+  const formerPlan = was.plan || was.period?.plan || "";
+  const endsOverage = losesOveragePrice(formerPlan, plan);
+  const storedOverage = was.overage_limit && !endsOverage ? typed(was.capability!, was.overage_limit) : "";
+  const [overage, setOverage] = usePerChoice(hasOveragePrice(plan || formerPlan) ? "priced" : "free", storedOverage);
+  const pricedPlan = plan || formerPlan;
+  const [price, setPrice] = usePerChoice(pricedPlan, pricedPlan === formerPlan ? String(was.price ?? "") : "");
   const [extend, setExtend] = useState(false);
   const canExtend = !!was.period && anchor !== was.anchor && Date.parse(anchor!) > Date.parse(was.period.end);
   const terms = offered.find((p) => p.id === (plan || then?.plan))?.allowance;
   const capability = terms?.capability ?? was.capability ?? "usd";
   const overageLimit = parseAmount(capability, overage) as number | undefined;
   const isOverageWrong = overage !== "" && overageLimit === undefined;
-  // A pending change would undo the choice, and an own price was agreed for one plan.
-  function choosePlan(next: string) {
-    setPlan(next);
-    setThen(next === was.plan ? was.then : undefined);
-    if (next && next !== (was.plan || was.period?.plan)) setPrice("");
-    if (losesOveragePrice(plan || was.period?.plan, next)) setOverage("");
+  function hasOveragePrice(id: string | undefined) {
+    return offered.find((p) => p.id === id)?.allowance?.overage_price !== undefined;
   }
   function losesOveragePrice(from: string | undefined, to: string) {
-    const isPriced = (id?: string) => offered.find((p) => p.id === id)?.allowance?.overage_price !== undefined;
-    return !!to && isPriced(from) && !isPriced(to);
+    return !!to && hasOveragePrice(from) && !hasOveragePrice(to);
   }
   const overageEndsUnasked = !!then && losesOveragePrice(plan, then.plan);
   const body: Plan = {
@@ -61,7 +62,6 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
   };
   const form = useEdit(hasPlan(was), body);
   // Overage ends with its price, so a limit that is typed again must count as a change.
-  const endsOverage = losesOveragePrice(was.plan || was.period?.plan, plan);
   const from = form.from && endsOverage ? { ...form.from, overage_limit: undefined } : form.from;
   const write = { ...put(["accounts", account, "entities", entity, "plan"], body), from };
   const save = useChange<void, Plan>(() => send(write) as Promise<Plan>, close);
@@ -79,7 +79,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
           {...longPicker}
           label="Plan"
           value={plan || cancel}
-          onChange={(v) => v && choosePlan(v === cancel ? "" : v)}
+          onChange={(v) => v && setPlan(v === cancel ? "" : v)}
           data={[...plans, { value: cancel, label: was.plan ? "None: cancel now" : "None yet" }]}
         />
         {plan && <Seats label="Seats" value={seats} onChange={setSeats} />}

@@ -40,16 +40,18 @@ const aliasOf = (text: string) => text.split("=").map((s) => s.trim()) as [strin
 
 export function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const [preset, setPreset] = useState("openai");
+  const [visited, setVisited] = useState([preset]);
+  if (!visited.includes(preset)) setVisited([...visited, preset]);
   return (
     <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg">
       {!p && <Select label="Provider" mb="sm" value={preset} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
-      {/* Another preset starts from nothing, so that no credential goes to another provider. */}
-      <Fields key={preset} of={p} preset={p ? "other" : preset} close={close} />
+      {/* Each preset keeps its own fields, so that no credential goes to another provider. */}
+      {visited.map((id) => <Fields key={id} of={p} preset={p ? "other" : id} isShown={id === preset} close={close} />)}
     </Modal>
   );
 }
 
-function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close: () => void }) {
+function Fields({ of: p, preset, isShown, close }: { of?: Provider; preset: string; isShown: boolean; close: () => void }) {
   const { id: account } = useAccount();
   const me = useMe();
   const start = presets[preset]!;
@@ -136,6 +138,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
       onChange={setModels}
     />
   );
+  if (!isShown) return null;
   const isTaken = exists || form.taken;
   const nameError = isTaken && <Taken by="provider" page="providers" />;
   const address = (

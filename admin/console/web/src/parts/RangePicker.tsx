@@ -46,7 +46,7 @@ export function RangePicker({ standard = "month" }: { standard?: string }) {
       <Menu.Dropdown>
         {Object.entries(ranges).map(([id, label]) => <Menu.Item key={id} onClick={() => choose(id)} fw={id === now.name ? 650 : undefined}>{label}</Menu.Item>)}
         <Menu.Divider />
-        <form className="custom-range" onSubmit={(e) => { e.preventDefault(); if (ordered) choose(byHours ? between(...byHours) : `${from}..${to}`); }}>
+        <form data-filter className="custom-range" onSubmit={(e) => { e.preventDefault(); if (ordered) choose(byHours ? between(...byHours) : `${from}..${to}`); }}>
           <Group gap={6} grow>
             <Field size="xs" type="date" label="From" value={from} max={to} onChange={setFrom} required />
             <Field size="xs" type="date" label="To" value={to} min={from} onChange={setTo} required />

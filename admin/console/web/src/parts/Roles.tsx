@@ -62,7 +62,11 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const [name, setName] = useState(r?.name ?? "");
   const [chosenTier, setTier] = useState(r?.tier);
   const tier = chosenTier ?? ["project", "team"].find((id) => types.some((t) => t.id === id)) ?? "account";
-  const [chosen, setChosen] = useState(r?.permissions ?? []);
+  const [ticked, setTicked] = useState(r?.permissions ?? []);
+  // Permissions that the tier lacks are left out, and return with a tier that has them.
+  const fitsTier = (p: (typeof ticked)[number]) => permissionsAt(tier).includes(p) || (tier === r?.tier && r.permissions.includes(p));
+  const chosen = ticked.filter(fitsTier);
+  const setChosen = (next: typeof ticked) => setTicked([...next, ...ticked.filter((p) => !fitsTier(p))]);
   const id = r?.id ?? slug(name).replaceAll("-", "_");
   const body = { name, tier, permissions: chosen };
   const form = useNamedEdit(!!r, body, id);
@@ -72,7 +76,7 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
     <FormDialog title={r ? `Edit “${r.name}”` : "New role"} size="lg" close={close} submit={() => save.mutate()}>
       <Group grow align="start">
         <Field label="Name" placeholder="Key manager" value={name} onChange={setName} error={nameError} required data-autofocus />
-        <Select label="Held at" value={tier} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
+        <Select label="Held at" value={tier} onChange={(v) => v && setTier(v)} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
       </Group>
       <MultiSelect label="Permissions" description="Each permission includes read access: a member who can approve requests can also see them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
         data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />

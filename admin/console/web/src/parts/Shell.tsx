@@ -13,6 +13,7 @@ import { NoAccount } from "../pages/setup/NoAccount";
 import { Setup } from "../pages/setup/Setup";
 import { noAccount } from "../place";
 import { AccountMenu } from "./AccountMenu";
+import { DiscardGuard } from "./DiscardGuard";
 import { Freshness } from "./Freshness";
 import { Guarded } from "./Guarded";
 import { Mark } from "./Mark";
@@ -46,6 +47,7 @@ function Shell() {
   useEffect(() => { document.title = [here?.name, name, "Bursar"].filter(Boolean).join(" · "); }, [here, name]);
   return (
     <AppShell header={{ height: 52 }} navbar={{ width: 212, breakpoint: "sm", collapsed: { mobile: !menu } }}>
+      <DiscardGuard />
       <a className="skip" href="#main" onClick={(e) => { e.preventDefault(); document.getElementById("main")?.focus(); }}>Skip to the page</a>
       <AppShell.Header className="header">
         <Group gap="xs" wrap="nowrap" miw={0}>

@@ -16,7 +16,7 @@ export function SubjectFilter() {
     set({ subject, line: undefined });
   };
   return (
-    <form onSubmit={(e) => { e.preventDefault(); apply(); }}>
+    <form data-filter onSubmit={(e) => { e.preventDefault(); apply(); }}>
       <Field size="xs" w={170} aria-label="Tag" placeholder="End user or tag (name:value)" value={text} error={wrong && "e.g. end_user:u-17"}
         onChange={(text) => { setText(text); setWrong(false); }} />
     </form>

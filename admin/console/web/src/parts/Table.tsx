@@ -13,7 +13,7 @@ import {
   useTable,
   type ColumnDef,
 } from "@tanstack/react-table";
-import { useEffect, type ComponentProps, type ReactNode } from "react";
+import type { ComponentProps, ReactNode } from "react";
 import { useAddress } from "../address";
 import { mostDrawn } from "../api/lists";
 import { withHints } from "../api/secrets";
@@ -100,14 +100,19 @@ function selectionColumn<T>({ ids, change, name }: Selection<T>, rows: T[], id: 
   };
 }
 
-/** A row that a search or a filter hides is unticked, so that no action reaches it unseen. */
-function useOnlyShownSelected<T>(selection: Selection<T> | undefined, rows: T[] | undefined, id: (row: T) => string) {
-  useEffect(() => {
-    if (!selection?.ids.length || !rows) return;
-    const shown = new Set(rows.map(id));
-    const kept = selection.ids.filter((one) => shown.has(one));
-    if (kept.length < selection.ids.length) selection.change(kept);
-  });
+/** Ticks outlast a search or a filter, so this says how many of them are out of sight. */
+function SelectionTools({ of: selection, shown }: { of: Omit<Selection<never>, "name">; shown: string[] }) {
+  const inSight = new Set(shown);
+  const hidden = selection.ids.filter((id) => !inSight.has(id)).length;
+  return (
+    <>
+      {selection.action}
+      <Button variant="subtle" color="gray" onClick={() => selection.change([])}>
+        Clear selection
+      </Button>
+      {hidden > 0 && <span className="note">{hidden.toLocaleString("en")} selected but not shown</span>}
+    </>
+  );
 }
 
 const features = tableFeatures({
@@ -198,7 +203,6 @@ export function Table<T extends object>(props: Props<T>) {
     set({ sort, order: sort === by ? reversed : undefined }, { replace: true });
   };
   const found = useRows(props, { id: by, desc: !ascending });
-  useOnlyShownSelected(selection, all && found, props.id);
   const isNarrowed = !!query.search || filters.some(({ id }) => query[id]);
   const counted = isNarrowed ? found : [...found, ...remainders];
   const search = useDebouncedCallback((text: string) => set({ search: withHints(text) }, { replace: true }), 200);
@@ -239,7 +243,7 @@ export function Table<T extends object>(props: Props<T>) {
               data={f.options.map(({ value, label }) => ({ value, label }))}
             />
           ))}
-          {!!selection?.ids.length && selection.action}
+          {!!selection?.ids.length && <SelectionTools of={selection} shown={found.map(props.id)} />}
           <span className="note" aria-live="polite">
             {paged?.hasMore && "First "}
             {isNarrowed && !paged && `${found.length.toLocaleString("en")} of `}

@@ -5,7 +5,7 @@ import { useState, type ReactNode } from "react";
 import { node } from "../api/client";
 import { useCreation } from "../api/edit";
 import { count } from "../api/words";
-import { inviteAll, type Invited } from "../pages/members/InviteMany";
+import { inviteAll, ReplacedLinks, type Invited } from "../pages/members/InviteMany";
 import { useCheckedSave, type Objection } from "../parts/CheckedSave";
 import { Form, SaveButtons } from "../parts/Form";
 import { Copyable, Same } from "../parts/Same";
@@ -39,7 +39,7 @@ export function TaskForm({ title, about, action, valid, steps, invitees, check, 
     },
   });
   return (
-    <Modal opened onClose={result ? done : close} title={title} size="lg" closeOnClickOutside={false}>
+    <Modal opened onClose={result ? done : close} title={title} size="lg" closeOnClickOutside={!result}>
       {result ? (
         <Stack gap="sm">
           <Alert role="status" color="teal" variant="light" p="sm" icon={<IconCircleCheck size={18} />}>{result.outcome}</Alert>
@@ -79,6 +79,7 @@ function Invitations({ all }: { all: Invited[] }) {
           {failed.map((f) => <div key={f.email}><b>{f.email}</b> was not added. {f.failure}</div>)}
         </Alert>
       )}
+      <ReplacedLinks of={all} />
       {mailed > 0 && <Text size="sm">{count(mailed, "invitation is", "invitations are")} on the way by email.</Text>}
       {links.length > 0 && <><Text size="sm">Send each person their link, because the cluster sends no mail. The links are shown only now, and each works once.</Text><Copyable text={links.join("\n")} label="Secret" /></>}
     </>

@@ -36,7 +36,7 @@ const importMembers = (account: string, body: Schemas["MemberImport"]) =>
 export function Import({ close }: { close: () => void }) {
   const [result, setResult] = useState<Result>();
   return (
-    <Modal opened onClose={close} title="Import members" size="xl" closeOnClickOutside={false}>
+    <Modal opened onClose={close} title="Import members" size="xl" closeOnClickOutside={!result}>
       {result ? <Imported result={result} close={close} /> : <Form done={setResult} close={close} />}
     </Modal>
   );

@@ -1,11 +1,12 @@
 // Adds bindings to a policy: from its panel, or for the keys that are selected.
-import { Button, Group, Select } from "@mantine/core";
+import { Button, Group, Modal, Select, Stack } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { get, type Schemas } from "../../api/client";
 import { put, send } from "../../api/edit";
 import { longPicker, mostDrawn } from "../../api/lists";
 import { useMe } from "../../api/me";
+import { useNames } from "../../api/names";
 import { isKeyRules, usePolicies } from "../../api/policies";
 import { live, useAccount, useAsk } from "../../api/queries";
 import { stoppedByPolicy } from "../../api/stops";
@@ -14,13 +15,16 @@ import { Objected, useCheckedSave } from "../../parts/CheckedSave";
 import { EntitiesField } from "../../parts/EntityField";
 import { FormDialog, SaveButtons } from "../../parts/Form";
 import { objectionTo } from "../../parts/Preview";
-import { Failure, Note, Warnings } from "../../parts/Say";
+import { Failure, Note, Result, Warnings } from "../../parts/Say";
 import { writeOf } from "../../tasks/steps";
 import { SameSteps } from "../../tasks/TaskForm";
 import { bindingOf, optsOut, rules, type Policy } from "./rules";
 import { bindStep } from "./useAppliesTo";
 
 type Bindings = Schemas["Bindings"];
+
+/** How many of the selected keys the form names. */
+const mostNamed = 10;
 
 const readBindings = (account: string, id: string) =>
   get("/v1/accounts/{account}/policies/{id}/bindings", { account, id });
@@ -81,6 +85,7 @@ export function BindTo({ policy }: { policy: Policy }) {
         </Button>
       </Group>
       <Failure error={bind.error} />
+      {bind.saved && !ids.length && <Result>The policy is bound, and applies from the next call.</Result>}
       <Warnings of={warnings} />
       {bind.objection && <Objected to={bind.objection} />}
     </>
@@ -94,10 +99,37 @@ export function BindKeys({ keys, then, close }: { keys: string[]; then: () => vo
   const offered = data?.items.filter((p) => isForKeys(p) && isBindable(p));
   const [chosen, choose] = useState<string | null>(null);
   const policy = offered?.find((p) => p.id === chosen);
-  const bind = useBind(policy, keys, then);
+  const named = keys.slice(0, mostNamed);
+  const { name } = useNames(named);
+  const [bound, setBound] = useState<{ keys: number; warnings: Bindings["warnings"] }>();
+  const bind = useBind(policy, keys, (stored) => {
+    setBound({ keys: keys.length, warnings: stored.warnings });
+    then();
+  });
+  if (bound) {
+    return (
+      <Modal opened onClose={close} title={`${count(bound.keys, "key")} bound`}>
+        <Stack gap="sm">
+          <Result>
+            “{policy?.name || chosen}” applies to {count(bound.keys, "key")} from the next call.
+          </Result>
+          <Warnings of={bound.warnings} />
+          <Group justify="end">
+            <Button onClick={close} data-autofocus>
+              Done
+            </Button>
+          </Group>
+        </Stack>
+      </Modal>
+    );
+  }
   return (
     <FormDialog title={`Bind ${count(keys.length, "key")} to a policy`} close={close} submit={bind.submit}>
       <Failure error={error} />
+      <Note>
+        {named.map((id) => name(id)).join(", ")}
+        {keys.length > named.length && ` and ${keys.length - named.length} more`}
+      </Note>
       <Select
         {...longPicker}
         label="Policy"

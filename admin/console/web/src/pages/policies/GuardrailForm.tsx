@@ -43,6 +43,11 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   const [headers, setHeaders] = useState<string[]>([]);
   const [paramsText, setParamsText] = useState(was?.params ? JSON.stringify(was.params) : "");
   const change = (to: Partial<Guardrail>) => setGuardrail({ ...g, ...to });
+  const [otherURL, setOtherURL] = useState<Guardrail["url"]>(); // of the service that is not chosen
+  function chooseService(type: Guardrail["type"]) {
+    setOtherURL(g.url);
+    change({ type, url: otherURL });
+  }
   const text = (name: "url" | "region" | "guardrail_id" | "guardrail_version") => ({ value: g[name] ?? "", onChange: (e: { currentTarget: { value: string } }) => change({ [name]: e.currentTarget.value.trim() || undefined }) });
   const bedrock = g.type === "bedrock", params = bedrock ? undefined : objectIn(paramsText);
   // A stored credential never goes to another address.
@@ -77,7 +82,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   const nameError = isTaken && <Taken by="guardrail" page="policies" q={{ view: "guardrails" }} />;
   return (
     <FormDialog title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" close={close} submit={save.submit}>
-      <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
+      <SegmentedControl aria-label="Service" value={g.type} onChange={chooseService} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
       {!was && <NameField placeholder="pii" value={id} onChange={setID} error={nameError} data-autofocus />}
       {bedrock ? (
         <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">

@@ -16,7 +16,7 @@ export const optsOut = (p: Policy): boolean => !!p.allow_unpriced || !!p.share_o
 
 const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${items.join(", ")}` : "");
 
-const sharers = { key: " per key", member: " per member", binding: ", shared" };
+const sharers = { key: " per key", member: " per member", binding: " per binding" };
 
 /** At least one unit. */
 const tenthOf = (limit: number) => ((BigInt(limit) + 9n) / 10n) as unknown as number;

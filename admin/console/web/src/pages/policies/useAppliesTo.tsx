@@ -36,7 +36,9 @@ export function useAppliesTo(id: string, policy: Policy, stored?: Schemas["Bindi
   const bindings = { keys: [...(stored?.keys ?? []), ...added.keys], entities: [...kept, ...added.entities] };
   const everybody = bindings.entities.includes(account);
   const hasOnlyKeys = bindings.keys.length > 0 && bindings.entities.length === 0;
+  const eachBinding = policy.allowance ? "for each customer" : "for each chosen team or key";
   const sharing: Sharing = {
+    bindingLabel: everybody || policy.default ? "shared by everybody" : eachBinding,
     implied: policy.default || hasOnlyKeys ? "key" : "binding",
     ofNew: everybody ? "key" : undefined,
     ofStored: everybody && !wasForEverybody ? "key" : undefined,

@@ -17,6 +17,8 @@ export type Sharing = {
   ofNew?: Per;
   /** What it writes into stored limits without a `per`. */
   ofStored?: Per;
+  /** Who gets one limit if it is for each binding. Two bindings never share a limit. */
+  bindingLabel: string;
 };
 
 type Draft = Pick<Rate, "capability" | "every" | "per"> & { limit: string; burst: string; isNew?: boolean };
@@ -28,10 +30,10 @@ const metrics = [
   { value: "usd", label: "dollars" },
 ];
 const periods = ["second", "minute", "hour", "day"].map((value) => ({ value, label: `per ${value}` }));
-const sharers = [
+const sharersOf = (sharing: Sharing) => [
   { value: "key", label: "for each key" },
   { value: "member", label: "for each member" },
-  { value: "binding", label: "shared" },
+  { value: "binding", label: sharing.bindingLabel },
 ];
 
 function draftOf(r: Rate): Draft {
@@ -64,6 +66,7 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
           key={i}
           of={d}
           per={sharing && (perOf(d) ?? sharing.implied)}
+          sharers={sharing ? sharersOf(sharing) : []}
           change={(to) => setDrafts(drafts.with(i, { ...d, ...to }))}
           remove={() => setDrafts(drafts.toSpliced(i, 1))}
         />
@@ -80,11 +83,24 @@ export function useRates(initial: Rate[] = [], sharing?: Sharing) {
   return { fields, limits, valid: !drafts.some(hasWrongLimit) && !drafts.some(hasWrongBurst) };
 }
 
-type RowProps = { of: Draft; per: Per; change: (to: Partial<Draft>) => void; remove: () => void };
+type RowProps = {
+  of: Draft;
+  per: Per;
+  sharers: typeof metrics;
+  change: (to: Partial<Draft>) => void;
+  remove: () => void;
+};
 
-function Row({ of: d, per, change, remove }: RowProps) {
+function Row({ of: d, per, sharers, change, remove }: RowProps) {
   const choice = (label: string, value: string, data: typeof metrics, to: (value: string) => Partial<Draft>) => (
-    <Select size="xs" w={135} aria-label={label} value={value} data={data} onChange={(v) => change(to(v!))} />
+    <Select
+      size="xs"
+      w={data === sharers ? 215 : 135}
+      aria-label={label}
+      value={value}
+      data={data}
+      onChange={(v) => change(to(v!))}
+    />
   );
   return (
     <Group gap={8} mt={6}>
@@ -97,7 +113,7 @@ function Row({ of: d, per, change, remove }: RowProps) {
         flex={1}
         miw={70}
       />
-      {choice("Rate metric", d.capability, metrics, (to) => ({ capability: to as Rate["capability"], burst: "" }))}
+      {choice("Rate metric", d.capability, metrics, (to) => ({ capability: to as Rate["capability"] }))}
       {choice("Rate period", d.every, periods, (to) => ({ every: to as Rate["every"] }))}
       {per && choice("Sharing", per, sharers, (to) => ({ per: to as Per }))}
       <Field

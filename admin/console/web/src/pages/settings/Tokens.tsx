@@ -13,6 +13,7 @@ import { Form, SaveButtons } from "../../parts/Form";
 import { Loading, Note } from "../../parts/Say";
 import { Copyable, quote, Same } from "../../parts/Same";
 import { usePaged } from "../../parts/usePaged";
+import { usePerChoice } from "../../parts/usePerChoice";
 
 type Token = Schemas["Token"];
 
@@ -83,15 +84,12 @@ function NewToken({ close }: { close: () => void }) {
   const [name, setName] = useState("");
   const [role, setRole] = useState<keyof typeof roles>("service");
   const [onlyHere, setOwn] = useState(true);
-  const [may, setMay] = useState<string[]>([]);
+  const [may, setMay] = usePerChoice<string[]>(role, []);
   const own = role === "backend" || (onlyHere && role !== "backup");
   const choices = permissionsOf(role);
   const body = { name, role, account: own ? account : null, permissions: may.length > 0 ? may : undefined };
   const chooseRole = (next: string | null) => {
-    if (next !== null) {
-      setRole(next as typeof role);
-      setMay([]);
-    }
+    if (next !== null) setRole(next as typeof role);
   };
   const create = useChange((_: void) => take(api.POST("/v1/tokens", { body })));
   return (

@@ -19,6 +19,7 @@ import { NameField } from "../../parts/NameField";
 import { flags, quote, replacing, Same } from "../../parts/Same";
 import { Failure, Loading, Note } from "../../parts/Say";
 import { Taken } from "../../parts/Taken";
+import { usePerChoice } from "../../parts/usePerChoice";
 
 type Trust = Schemas["Trust"];
 
@@ -74,27 +75,24 @@ function keySet(text: string): Trust["jwks"] | null {
 function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undefined)[]; close: () => void }) {
   const { id: account } = useAccount();
   const [id, setID] = useState(t?.id ?? "");
-  const [issuer, setIssuer] = useState(t?.issuer ?? "");
-  const [audience, setAudience] = useState(t?.audience ?? "");
+  const [source, setSource] = useState("other");
+  const usual = trustPresets[source];
+  const [issuer, setIssuer] = usePerChoice(source, t?.issuer ?? usual?.issuer ?? "");
+  const [audience, setAudience] = usePerChoice(source, t?.audience ?? (usual ? `bursar:${account}` : ""));
   const [claims, setClaims] = useState(texts(t?.claims));
   const [asMember, setAsMember] = useState(!!t?.member_claim);
   const [key, setKey] = useState(t?.key ?? null);
   const [memberClaim, setMemberClaim] = useState(t?.member_claim ?? "email");
   const [entity, setEntity] = useState(t?.entity ?? "");
-  const [subjects, setSubjects] = useState(texts(t?.subjects));
+  const [subjects, setSubjects] = usePerChoice(source, usual ? [usual.subject] : texts(t?.subjects));
   const [pasted, setPasted] = useState(t?.jwks ? JSON.stringify(t.jwks) : "");
-  const [source, setSource] = useState("other");
-  const [owner, setOwner] = useState("");
+  const [owner, setOwner] = usePerChoice(source, "");
   const preset = trustPresets[source], ownerWrong = !!preset && !preset.owner.form.test(owner.trim());
   const allClaims = preset && !ownerWrong ? [...claims, preset.claim(owner.trim())] : claims; // last, so that no other claim replaces it
   function choose(next: string) {
     const chosen = trustPresets[next];
     if (!id || id === source) setID(chosen ? next : "");
     setSource(next);
-    setOwner("");
-    setIssuer(chosen?.issuer ?? "");
-    setAudience(chosen ? `bursar:${account}` : "");
-    setSubjects(chosen ? [chosen.subject] : []);
   }
   const keys = useAsk(["keys to trust"], (a) => get("/v1/accounts/{account}/keys", { account: a }, { limit: 1000 }), { refetchInterval: false });
   const usable = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status === "active") ?? [];

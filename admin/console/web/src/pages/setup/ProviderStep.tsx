@@ -13,6 +13,7 @@ import { Failure } from "../../parts/Say";
 import { StepForm } from "./Frame";
 import { Taken } from "../../parts/Taken";
 import { put, useCreation } from "../../api/edit";
+import { usePerChoice } from "../../parts/usePerChoice";
 
 const presets = {
   openai: known.openai!, anthropic: known.anthropic!, custom: { ...known.other!, label: "OpenAI-compatible" }, demo: { ...known.demo!, label: "Demo" },
@@ -26,7 +27,7 @@ export function ProviderStep({ next }: { next: () => void }) {
   const [preset, setPreset] = useState<keyof typeof presets>("openai");
   const [name, setName] = useState("custom");
   const [url, setURL] = useState("");
-  const [key, setKey] = useState("");
+  const [key, setKey] = usePerChoice(preset, "");
   const [translate, setTranslate] = useState(false);
   const [refresh, setRefresh] = useState(false);
   const [selfHosted, setSelfHosted] = useState(false);
@@ -59,7 +60,7 @@ export function ProviderStep({ next }: { next: () => void }) {
         {save.data && <Button size="sm" variant="default" disabled={!price.valid} onClick={() => save.mutate(false)}>Save anyway</Button>}
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
       </>}>
-      <Radio.Group aria-label="Provider" error={!custom && taken} value={preset} onChange={(v) => { setPreset(v); setKey(""); save.reset(); }}>
+      <Radio.Group aria-label="Provider" error={!custom && taken} value={preset} onChange={(v) => { setPreset(v); save.reset(); }}>
         <Group gap="md">{Object.entries(presets).map(([value, p]) => <Radio key={value} value={value} label={p.label} />)}</Group>
       </Radio.Group>
       {custom && <Field type="url" label="Base URL" description="Ollama, vLLM, OpenRouter and others" placeholder="http://localhost:11434/v1" autoFocus required withAsterisk={false} value={url} onChange={setURL} />}

@@ -70,7 +70,7 @@ export function BillImport({ close }: { close: () => void }) {
   const name = quote(vendor || "VENDOR");
   const command = clear ? `clear ${name}` : `import ${vendor && `${name} `}${quote(file?.name ?? "FILE")}${how}`;
   return (
-    <Modal opened onClose={close} title="Book a vendor’s bill" size="xl" closeOnClickOutside={false}>
+    <Modal opened onClose={close} title="Book a vendor’s bill" size="xl">
       <Form
         submit={() => preview.data && save.mutate()}
         onDragOver={(e) => e.preventDefault()}

@@ -11,6 +11,7 @@ import { Field } from "../controls";
 import { FormDialog, SaveButtons } from "../Form";
 import { Same } from "../Same";
 import { Result } from "../Say";
+import { usePerChoice } from "../usePerChoice";
 
 /** Of a shared budget, the limit may be unknown. */
 type Asked = Parameters<typeof budgetName>[0] & {
@@ -40,20 +41,19 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
   const proposal = proposalFor(b, needs);
   const overage = b.limit == null ? 0n : BigInt(b.used ?? 0) - BigInt(b.limit);
   const leadCanHelp = ofLead > 0n && ofLead > overage && !needs;
-  const [text, setText] = useState(typed(b.capability, leadCanHelp && ofLead < proposal ? ofLead : proposal));
-  const [hours, setHours] = useState(b.resets_at ? "" : "24");
+  const proposed = typed(b.capability, leadCanHelp && ofLead < proposal ? ofLead : proposal);
+  const [text, setText] = usePerChoice(b.assignment ?? "", proposed);
+  const [hours, setHours] = usePerChoice(b.assignment ?? "", b.resets_at ? "" : "24");
   const [reason, setReason] = useState("");
-  const [opened] = useState(Date.now);
+  const [opened] = useState(Date.now); // a repeat after a lost response must be the same request
   const amount = parseAmount(b.capability, text);
-  const body = (from: number) => ({
+  const body = {
     assignment: b.assignment,
     amount: (amount ?? 0n) as unknown as number,
-    until: hours ? new Date(from + Number(hours) * hourMS).toISOString() : undefined,
+    until: hours ? new Date(opened + Number(hours) * hourMS).toISOString() : undefined,
     reason,
-  });
-  const ask = useChange<void, Schemas["Request"]>(() =>
-    post("/v1/accounts/{account}/requests", { account }, body(Date.now())),
-  );
+  };
+  const ask = useChange<void, Schemas["Request"]>(() => post("/v1/accounts/{account}/requests", { account }, body));
   const pending = useRequests("pending").data?.find((r) => r.assignment === b.assignment && r.review?.may_withdraw);
   const sent = ask.data ?? pending;
   if (sent) {
@@ -114,7 +114,7 @@ export function AskForMore({ budget: b, needs, close, children }: Props) {
         </Result>
       )}
       <SaveButtons save={ask} label="Send request" disabled={!amount} close={close} />
-      <Same call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body: body(opened) }} />
+      <Same call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body }} />
     </FormDialog>
   );
 }

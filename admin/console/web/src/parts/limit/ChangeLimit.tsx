@@ -1,7 +1,7 @@
 // The one way to a limit of a person, a key, a team or a customer. Whoever cannot change any may ask for more.
 import { Button, Loader, Modal, SegmentedControl, Select } from "@mantine/core";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { useState, type ReactNode } from "react";
+import { Activity, useState, type ReactNode } from "react";
 import { mayChange, remainingOf, useLimits, type Holder, type Limit } from "../../api/limits";
 import { useMe } from "../../api/me";
 import { useNames } from "../../api/names";
@@ -29,6 +29,8 @@ export function ChangeLimit({ of, refused, eachMember, secondary }: Props) {
   const queries = useQueryClient();
   const [isOpen, setOpen] = useState(false);
   const [whose, setWhose] = useState("shared");
+  const [hasSeenEach, setSeenEach] = useState(false);
+  if (whose === "each" && !hasSeenEach) setSeenEach(true);
   const [chosen, choose] = useState(refused?.budget ?? null);
   // The dialog states what is used, and a change that was just saved may have replaced the budget.
   const refresh = useMutation({ mutationFn: () => queries.invalidateQueries(), onSettled: () => setOpen(true) });
@@ -53,6 +55,7 @@ export function ChangeLimit({ of, refused, eachMember, secondary }: Props) {
   function open() {
     choose(refused?.budget ?? null);
     setWhose("shared");
+    setSeenEach(false);
     refresh.mutate();
   }
   const close = () => setOpen(false);
@@ -70,7 +73,7 @@ export function ChangeLimit({ of, refused, eachMember, secondary }: Props) {
         {sets ? "Change limit" : "Ask for more"}
       </Button>
       {isOpen && !sets && (
-        <AskForMore key={limit.id} budget={{ ...asked, remaining: remainingOf(limit) }} needs={needs} close={close}>
+        <AskForMore budget={{ ...asked, remaining: remainingOf(limit) }} needs={needs} close={close}>
           {choice}
         </AskForMore>
       )}
@@ -86,13 +89,12 @@ export function ChangeLimit({ of, refused, eachMember, secondary }: Props) {
               data={whoseLimit}
             />
           )}
-          {whose === "each" ? (
-            eachMember?.(close)
-          ) : (
-            <LimitForm key={limit.id} limit={limit} limits={limits} needs={needs} close={close}>
+          <Activity mode={whose === "each" ? "hidden" : "visible"}>
+            <LimitForm limit={limit} limits={limits} needs={needs} close={close}>
               {choice}
             </LimitForm>
-          )}
+          </Activity>
+          {hasSeenEach && <Activity mode={whose === "each" ? "visible" : "hidden"}>{eachMember?.(close)}</Activity>}
         </Modal>
       )}
     </>

@@ -1,5 +1,4 @@
 // What is typed into "Change limit", and the writes that it means.
-import { useState } from "react";
 import { parseAmount, roundUp, show, typed } from "../../api/amount";
 import { get } from "../../api/client";
 import { useHasDefault, useInheritedDefaults } from "../../api/defaults";
@@ -12,6 +11,7 @@ import { bucketAt, periodOf, startOfTyped } from "../../api/time";
 import { periods } from "../../api/words";
 import { place } from "../../place";
 import { allocatable, useBudgetAbove, usePools } from "../Pool";
+import { usePerChoice } from "../usePerChoice";
 import { createStep, endStep, raise, raiseStep, setStep } from "./steps";
 
 export type Limits = ReturnType<typeof useLimits>;
@@ -51,7 +51,7 @@ function beyondLead({ may, capability, resetsAt }: Limit, by: bigint, duration: 
 export function useLimitChange(limit: Limit, { own, chain }: Limits, needs?: bigint) {
   const { id: account, zone } = useAccount();
   const me = useMe();
-  const [draft, setDraft] = useState<Draft>({ day: "", reason: "" });
+  const [draft, setDraft] = usePerChoice<Draft>(limit.id, { day: "", reason: "" });
   const durations = durationsOf(limit);
   const duration = draft.duration ?? (durations.includes("always") ? "always" : durations[0]!);
   const lasts = duration === "always";
