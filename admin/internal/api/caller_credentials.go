@@ -28,7 +28,27 @@ var errUnknownToken = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "The
 
 // Identify finds the caller by the token in a request, or else by its cookie. A caller without either
 // learns no more than 401.
-func (a *API) Identify(r *http.Request) (who Identity, err error) {
+//
+// A node that is behind, as after a restart, may not know a good token or session yet, and a 401 makes clients discard
+// theirs. So such a node catches up before it refuses one. If it cannot, the error is a 503.
+func (a *API) Identify(r *http.Request) (Identity, error) {
+	who, err := a.identifyByReplica(r)
+	if !hasStatus(err, http.StatusUnauthorized) || !a.hasCredentials(r) {
+		return who, err
+	}
+	if err := a.CatchUp(r.Context()); err != nil {
+		return Identity{}, err
+	}
+	return a.identifyByReplica(r)
+}
+
+// hasCredentials reports whether a request presents a token or a session, whether good or not.
+func (a *API) hasCredentials(r *http.Request) bool {
+	return r.Header.Get("Authorization") != "" || a.browser(nil, r).Cookie(CookieSession) != ""
+}
+
+// identifyByReplica is Identify by what this node has applied so far.
+func (a *API) identifyByReplica(r *http.Request) (who Identity, err error) {
 	header, found := r.Header.Get("Authorization"), false
 	if id, ok := r.Context().Value(trustedKey{}).(*VerifiedToken); ok {
 		a.machine.View(func(v *fsm.View) { who, found = trustedToken(v, id) })

@@ -45,6 +45,9 @@ func (a *API) admitHolder(r *http.Request, within string, in *nodeapi.HolderRequ
 	if isOAuth(r.URL.Path) {
 		return r.WithContext(context.WithValue(r.Context(), withinKey{}, within)), nil
 	}
+	if err := a.CatchUp(r.Context()); err != nil { // the key may be new
+		return nil, err
+	}
 	recognise := func(v *fsm.View) (Identity, bool) { return KeyCaller(v, in.Key) }
 	if _, isKey := access.KeyDigest([]byte(in.Key)); !isKey && strings.Count(in.Key, ".") == 2 {
 		id, err := a.IdentifyToken(r.Context(), in.Key, within)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -251,6 +252,12 @@ func ProblemOf(err error) *Problem {
 	}
 	p.cause = err
 	return p
+}
+
+// hasStatus reports whether an error is a Problem with one of some statuses.
+func hasStatus(err error, statuses ...int) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && slices.Contains(statuses, p.Status)
 }
 
 // internalProblem is the problem of a fault of ours, which it does not describe.

@@ -18,13 +18,19 @@ import (
 // It looks the caller up twice. A node that was cut off may still have a token that has been revoked,
 // or a role that has been taken away. After the barrier it does not.
 func (a *API) guard(rt *Route, op *huma.Operation, w http.ResponseWriter, r *http.Request) (ctx context.Context, body []byte, err error) {
-	cluster := cmp.Or(a.origin, a) // a sandbox has no sessions or tokens
+	cluster := cmp.Or(a.origin, a)                       // a sandbox has no sessions or tokens
+	stale := r.URL.Query().Get("consistency") == "stale" // readInput refuses a write with this parameter
+	needsBarrier := !rt.Local && !stale
 	who, err := cluster.admit(rt, r)
+	if needsBarrier && hasStatus(err, http.StatusForbidden, http.StatusNotFound) { // the role or the account may be new
+		if err = cluster.CatchUp(r.Context()); err == nil {
+			who, err = cluster.admit(rt, r)
+		}
+	}
 	if err == nil {
 		body, err = a.readInput(rt, op, w, r)
 	}
-	stale := r.URL.Query().Get("consistency") == "stale" // a write with this parameter has been refused already
-	if err == nil && !rt.Local && !stale {
+	if err == nil && needsBarrier {
 		if err = a.Barrier(r.Context()); err == nil {
 			who, err = cluster.admit(rt, r)
 		}

@@ -126,6 +126,15 @@ func (a *API) Barrier(ctx context.Context) error {
 	return a.machine.WaitApplied(ctx, index)
 }
 
+// CatchUp is Barrier for a node that is not ready. Writes wait for every ready node, so a ready node asks nobody, and
+// wrong tokens put no load on the leader.
+func (a *API) CatchUp(ctx context.Context) error {
+	if a.ready == nil || a.ready() == nil {
+		return nil
+	}
+	return a.Barrier(ctx)
+}
+
 // PriceTime returns the present time for the price book. A change is effective from the cluster's
 // time on, which may be ahead of this node's.
 func PriceTime(v *fsm.View) int64 { return max(Now(), v.Now()) }

@@ -26,6 +26,10 @@ func (h *Handlers) consoleRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /console", func(w http.ResponseWriter, r *http.Request) { api.LeadTo(w, "console/") })
 	mux.HandleFunc("GET "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
 		_, err := h.Identify(r) // an answer either way: a browser reports every 401 as an error of the page
+		if err != nil && api.ProblemOf(err).Status == http.StatusServiceUnavailable {
+			h.Refuse(w, r, err)
+			return
+		}
 		w.Header().Set("Content-Type", api.TypeJSON)
 		fmt.Fprintf(w, `{"signed_in":%t}`+"\n", err == nil)
 	})

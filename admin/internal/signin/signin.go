@@ -187,6 +187,12 @@ func (h *Handlers) signOut(ctx context.Context, _ *api.Nothing) (*api.Done, erro
 // endBrowsersSession ends the session of the request's cookie. Without one there is nothing to end.
 func (h *Handlers) endBrowsersSession(ctx context.Context) error {
 	b := api.BrowserOf(ctx)
+	if b.Cookie(api.CookieSession) == "" {
+		return nil
+	}
+	if err := h.CatchUp(ctx); err != nil { // or a session that this node does not know yet would live on
+		return err
+	}
 	x, p := h.SessionOf(b)
 	if x == nil {
 		return nil

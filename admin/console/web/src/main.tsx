@@ -48,12 +48,25 @@ const login = loginQuery();
 
 const silent = { code: "unreachable", title: "No response", detail: "The node is not responding. Is it running?" } as Problem;
 
+const resumeEveryMS = 2_000;
+
 function Console({ token, invitation: invited, setup, reset }: { token?: string; invitation?: string; setup?: string; reset?: string }) {
   const [state, setState] = useState<"asking" | "in" | "out">("asking");
   const [invitation, setInvitation] = useState(invited);
   const [link, setLink] = useState(setup);
   const [resetting, setResetting] = useState(reset);
   const [problem, setProblem] = useState<Problem>();
+  // A node that is down or behind cannot tell whether the browser is signed in.
+  const isUndecided = !token && !!problem && state === "out";
+  useEffect(() => {
+    if (!isUndecided) return;
+    const resumed = (isSignedIn: boolean) => {
+      setProblem(undefined);
+      if (isSignedIn) setState("in");
+    };
+    const timer = setInterval(() => void session.resume().then(resumed, () => {}), resumeEveryMS);
+    return () => clearInterval(timer);
+  }, [isUndecided]);
   useEffect(() => {
     session.onEnd(() => { queries.clear(); setLink(undefined); setState("out"); });
     void (async () => {

@@ -111,9 +111,10 @@ async function replaceSession(path: string, body: unknown) {
 export const session = {
   onEnd(then: () => void) { signedOut = then; },
   begin() { signIns++; },
-  /** Whether the browser is signed in already. */
+  /** Whether the browser is signed in already. It throws if the node cannot tell yet. */
   async resume(): Promise<boolean> {
     const answer = await fetch(`${node}/console/session`, { headers: headers() });
+    if (!answer.ok) throw (await answer.json()) as Problem;
     const { signed_in: yes } = (await answer.json()) as { signed_in: boolean };
     if (yes) await health();
     return yes;

@@ -86,10 +86,10 @@ export const useAccounts = (waiting = false) => useQuery({ queryKey: ["accounts"
 export const useFoundAccounts = (search: string, limit: number) =>
   useQuery({ queryKey: ["accounts", "found", search, limit], queryFn: () => take(api.GET("/v1/accounts", { params: { query: { search, limit } } })), enabled: search !== "", placeholderData: keepPreviousData });
 
-/** The account in the address; its zone is the one that days and months begin in. */
-export function useAccount() {
+/** The account in the address; its zone is the one that days and months begin in. With `isLive`, it follows what others change. */
+export function useAccount({ isLive = false } = {}) {
   const { account } = useAddress();
-  const all = useAccounts();
+  const all = useAccounts(isLive);
   const listed = all.data?.items.find((a) => a.id === account);
   const further = !listed && !!all.data?.next && account !== "" && account !== noAccount; // it may come after the first ones
   const one = useQuery<Schemas["Account"], Problem>({
@@ -100,6 +100,7 @@ export function useAccount() {
     initialData: listed,
     initialDataUpdatedAt: 0,
     ...slow,
+    refetchInterval: isLive && live,
   });
   const found = listed ?? one.data;
   const isRefused = one.error?.status === 404 || one.error?.status === 403;

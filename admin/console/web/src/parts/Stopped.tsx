@@ -33,7 +33,7 @@ export function Stopped({ back, children }: { back?: WayBack; children: ReactNod
 const askVendor = "Contact support to have calls allowed again.";
 
 export function Frozen() {
-  const { name, frozen } = useAccount();
+  const { name, frozen } = useAccount({ isLive: true });
   const may = useMe().holds("account:write");
   if (!frozen) return null;
   if (place.root) return <Stopped>All calls are refused for now. {askVendor}</Stopped>;
