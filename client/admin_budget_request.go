@@ -67,6 +67,8 @@ type Review struct {
 
 	ApprovalLimit int64 `json:"approval_limit,omitempty" doc:"the most that the caller may approve, as the member's lead; omitted: any amount, if they may decide"`
 	MayRaise      bool  `json:"may_raise,omitempty" doc:"it is the caller's own request, and they may raise the budget themselves"`
+
+	ApprovalUntil *time.Time `json:"approval_until,omitempty" doc:"when the raise would end if the caller approves it as the member's lead: as requested, or sooner if the budget resets"`
 }
 
 // Approval is the body of POST …/requests/{id}/approve. What is left out is as it was asked for.

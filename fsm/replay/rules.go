@@ -362,6 +362,8 @@ const (
 	LeadsRuleWholeMembers Rule = 14
 	// ExemptionsOutliveLimits: An exception without a limit stays when the limit that stood in for it is deleted.
 	ExemptionsOutliveLimits Rule = 14
+	// LeadsNeedAKey: A member without a key has no leads, not even in their own team.
+	LeadsNeedAKey Rule = 14
 	// ExhaustionRepeats: An early refusal, a near one and each limit that is reached have a budget.exhausted each, which no
 	// channel hears as a threshold. An unallocated rest has no alerts.
 	ExhaustionRepeats Rule = 14

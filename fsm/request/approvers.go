@@ -169,7 +169,8 @@ func mayGiveOfPool(v fsm.ModuleView, rights *people.Rights, r *Request) bool {
 }
 
 // Workplaces returns the entities at which a member has both a role and a key that they have chosen to have there.
-// A role is not enough, because any project's admin can give one to anybody.
+// A role is not enough, because any project's admin can give one to anybody. A member without such a key, like a new hire,
+// works in their own team, which only a move changes.
 func Workplaces(v fsm.ModuleView, m *people.Member) (places []string) {
 	for _, g := range m.Grants {
 		for k := range access.Of(v).Owned(m.Account, m.ID) {
@@ -179,7 +180,15 @@ func Workplaces(v fsm.ModuleView, m *people.Member) (places []string) {
 			}
 		}
 	}
-	return places
+	if len(places) > 0 || v.Old(replay.LeadsNeedAKey) { // alerts go to leads, and old entries must write the same
+		return places
+	}
+	team := m.Team()
+	hasRoleInTeam := slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return g.Entity == team })
+	if team == m.Account || !hasRoleInTeam {
+		return nil
+	}
+	return []string{team}
 }
 
 // chosen reports whether a member has chosen where an own key is. A trust makes a sign-in key without asking them,

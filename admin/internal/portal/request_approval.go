@@ -101,7 +101,12 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
 		return d, api.Forbidden("You cannot approve %[2]s, because you can add at most %[1]s more to this budget in this period. Approve a smaller amount, or ask an owner to review the request.", v.Amount(x.Capability, upTo), v.Amount(x.Capability, amount))
 	}
-	_, end := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
-	d.Until = min(cmp.Or(d.Until, x.Until), end)
+	d.Until = endOfLeadsRaise(v, x, cmp.Or(d.Until, x.Until))
 	return d, nil
+}
+
+// endOfLeadsRaise returns when a raise ends that a lead approves until some time. The request's budget must exist.
+func endOfLeadsRaise(v *fsm.View, x *request.Request, until int64) int64 {
+	_, resets := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
+	return min(until, resets)
 }

@@ -107,6 +107,9 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	if !mine || x.IsOfOutsider(r.v) {
 		authority := request.AuthorityOf(r.v, rights, x)
 		out.Review.MayDecide, out.Review.ApprovalLimit = authority.Decides(), authority.UpTo
+		if authority.UpTo > 0 {
+			out.Review.ApprovalUntil = api.MomentOrNull(endOfLeadsRaise(r.v, x, x.Until))
+		}
 		if r.who.IsView() && budget != nil && !r.v.ViewMayRaise(budget) {
 			out.Review.MayDecide = false
 		}
