@@ -11,6 +11,7 @@
 //
 //	api         the kernel: routing, callers, permissions, input and errors
 //	accounts    accounts, entities, entity types and capabilities; erasure
+//	attention   whether a problem is solved, for the lists of the other packages
 //	budgets     budgets, defaults, raises, credits and balances
 //	keys        API keys, trusted tokens and policies
 //	ledger      ledger lines, usage, statements and reconciliation

@@ -95,10 +95,10 @@ func (m *Machine) spellingsOf(account, subject, value string) (all []string, has
 // from and to are Unix milliseconds; 0 means no bound. An event that named several entities counts
 // under each of them. Errors: *Error with CodeConflict for a sum beyond int64.
 func (m *Machine) Unattributed(
-	ctx context.Context, account string, from, to int64, after uint64,
+	ctx context.Context, account string, from, to int64, after uint64, omits func(entity string) bool,
 ) (page *ledger.UnattributedPage, err error) {
 	err = m.ReadLedger(ctx, account, func(l *ledger.Reader) error {
-		page, err = l.Unattributed(from, to, after)
+		page, err = l.Unattributed(from, to, after, omits)
 		return err
 	})
 	return page, err

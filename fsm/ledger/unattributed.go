@@ -40,8 +40,9 @@ const (
 )
 
 // Unattributed adds up one page of the unattributed events with times in [from, to), oldest first. after is 0 for the
-// first page, and otherwise the previous page's Next.
-func (r *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, error) {
+// first page, and otherwise the previous page's Next. omits, which may be nil, selects entity IDs to leave out. An
+// event is left out if all of its IDs are.
+func (r *Reader) Unattributed(from, to int64, after uint64, omits func(entity string) bool) (*UnattributedPage, error) {
 	total, entities := &schema.Rollup{}, map[string]*schema.Rollup{}
 	f := Filter{Unattributed: true, From: from, To: to, OldestFirst: true}
 	for read := 0; read < maxUnattributedLines && len(entities) < maxUnattributedEntities; {
@@ -51,11 +52,17 @@ func (r *Reader) Unattributed(from, to int64, after uint64) (*UnattributedPage, 
 		}
 		for i := range lines {
 			e, events := &lines[i].Event, lines[i].EventDelta()
-			total.AddEvent(e, events)
 			named := slices.Clone(e.Entities)
 			if len(named) == 0 {
 				named = append(named, "")
 			}
+			if omits != nil {
+				named = slices.DeleteFunc(named, omits)
+			}
+			if len(named) == 0 {
+				continue
+			}
+			total.AddEvent(e, events)
 			sorting.Strings(named)
 			for _, id := range slices.Compact(named) {
 				if entities[id] == nil {

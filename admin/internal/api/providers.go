@@ -42,6 +42,11 @@ func Routable(v *fsm.View, account string, sellers *seller.Directory) (all []gat
 	return all
 }
 
+// IsInEnvironment reports whether this node's environment has a provider with an id, replaced or not.
+func (a *API) IsInEnvironment(id string) bool {
+	return slices.ContainsFunc(a.LocalProviders(nil, nil), func(p gateway.Provider) bool { return p.FromEnvironment && p.ID == id })
+}
+
 // LocalProviders returns Config.Local, less those that one of some stored providers replaces. sellers may be nil.
 func (a *API) LocalProviders(beside []gateway.Provider, sellers *seller.Directory) (all []gateway.Provider) {
 	if a.local == nil {

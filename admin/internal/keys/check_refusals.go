@@ -32,6 +32,7 @@ type listRefusalsInput struct {
 	Subject   string    `query:"subject" address:"subject" doc:"only calls with this subject, such as end_user:u-17"`
 	PerCaller int       `query:"per_caller" minimum:"0" maximum:"1000" doc:"at most so many of one key or entity from each node, so that one cannot fill the list; 0: no bound"`
 	To        time.Time `query:"to" doc:"only refusals before this time"`
+	Unsolved  bool      `query:"unsolved" doc:"leave out the refusals whose cause is gone, and all but the 200 latest causes; a page may then be short"`
 	Limit     int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After     string    `query:"after" doc:"the next cursor of the previous page"`
 }
@@ -58,6 +59,9 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 		Before: from.before, Limit: from.listed + in.Limit + 1,
 	})
 	all, next := from.page(all, in.Limit)
+	if in.Unsolved {
+		all = h.attention.UnsolvedRefusals(ctx, in.Account, all)
+	}
 	all = h.refusalsSeen(ctx, in.Account, all)
 	var page client.List[client.RefusedCheck]
 	h.Machine().View(func(v *fsm.View) {

@@ -1,6 +1,6 @@
 // Package keys serves what admits a call: API keys, trusted tokens and policies.
 //
-// Of the packages beside it, it may import api, budgets and ledger.
+// Of the packages beside it, it may import api, attention, budgets and ledger.
 //
 //	routes.go             the handlers and their routes
 //	key.go                API keys

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/enforcer"
@@ -18,11 +19,13 @@ type Handlers struct {
 
 	ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
+
+	attention *attention.Judge
 }
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config, b *budgets.Handlers, l *ledger.Handlers) *Handlers {
-	return &Handlers{API: a, budgets: b, ledger: l, ask: c.Ask, refusals: c.Refusals}
+	return &Handlers{API: a, attention: attention.New(a, c), budgets: b, ledger: l, ask: c.Ask, refusals: c.Refusals}
 }
 
 // Register adds the routes to the API.

@@ -2,7 +2,7 @@
 //
 // Package statement lays out statements, and package bill reads bills.
 //
-// Of the packages beside it, it may import api.
+// Of the packages beside it, it may import api and attention.
 //
 //	routes.go          the handlers and their routes
 //	line*.go           ledger lines: lists, exports, parts and corrections

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -23,19 +24,20 @@ func (h *Handlers) rejectedRoutes() {
 			if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
-			return h.listRejected(ctx, in.Account, in.Code, in.Limit), nil
+			return h.listRejected(ctx, in.Account, in.Code, in.Limit, in.Unsolved), nil
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/rejected", ID: "list-rejected-without-account", Tag: "ledger",
 		Summary: "List the latest rejected events that name an unknown account, from every live node", Reach: api.OfAll},
 		func(ctx context.Context, in *listUnclaimedInput) (*api.Response[client.RejectedEvents], error) {
-			return h.listRejected(ctx, "", in.Code, in.Limit), nil
+			return h.listRejected(ctx, "", in.Code, in.Limit, false), nil
 		})
 }
 
 type listRejectedInput struct {
-	Account string `path:"account"`
-	Code    string `query:"code" doc:"only those that were rejected by this code"`
-	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	Account  string `path:"account"`
+	Code     string `query:"code" doc:"only those that were rejected by this code"`
+	Limit    int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	Unsolved bool   `query:"unsolved" doc:"only the last day's events that have not been accepted since"`
 }
 
 type listUnclaimedInput struct {
@@ -44,16 +46,19 @@ type listUnclaimedInput struct {
 }
 
 // listRejected merges the answers of the nodes. only selects a code; "": all.
-func (h *Handlers) listRejected(ctx context.Context, account, only string, limit int) *api.Response[client.RejectedEvents] {
+func (h *Handlers) listRejected(ctx context.Context, account, only string, limit int, onlyUnsolved bool) *api.Response[client.RejectedEvents] {
 	var names api.Nodes
 	index, _ := h.View(func(v *fsm.View) error {
 		names = api.NodesOf(v)
 		return nil
 	})
-	ctx, cancel := context.WithTimeout(ctx, rejectedWait)
+	asking, cancel := context.WithTimeout(ctx, rejectedWait)
 	defer cancel()
 	out := client.RejectedEvents{Items: []client.RejectedEvent{}, Codes: map[string]int64{}, Nodes: []client.RejectingNode{}}
-	for _, n := range h.rejected(ctx, account) {
+	for _, n := range h.rejected(asking, account) {
+		if onlyUnsolved {
+			n.RejectedReply = h.unsolvedRejections(ctx, account, n.RejectedReply)
+		}
 		node := client.RejectingNode{Node: names.Name(n.Node)}
 		if !n.Silent {
 			since := api.Moment(n.Since)
@@ -76,6 +81,22 @@ func (h *Handlers) listRejected(ctx context.Context, account, only string, limit
 	})
 	out.Items = out.Items[:min(len(out.Items), limit)]
 	return &api.Response[client.RejectedEvents]{Index: index, Body: out}
+}
+
+// unsolvedRejections takes the solved events out of a node's reply. A node counts more events than it keeps, and those
+// older events count only as long as none of the kept ones is solved.
+func (h *Handlers) unsolvedRejections(ctx context.Context, account string, all enforcer.RejectedReply) enforcer.RejectedReply {
+	unsolved := enforcer.RejectedReply{Since: all.Since, Codes: map[string]int64{}}
+	for _, x := range all.Events {
+		if !h.attention.IsSolved(ctx, account, attention.Rejection{Rejected: &x}) {
+			unsolved.Events = append(unsolved.Events, x)
+			unsolved.Codes[x.Code]++
+		}
+	}
+	if len(unsolved.Events) == len(all.Events) {
+		return all
+	}
+	return unsolved
 }
 
 func wireRejected(x *enforcer.Rejected, node string) client.RejectedEvent {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/ledger"
@@ -18,10 +19,11 @@ func (h *Handlers) unattributedRoutes() {
 }
 
 type sumUnattributedInput struct {
-	Account string    `path:"account"`
-	From    time.Time `query:"from" doc:"only events at or after this time"`
-	To      time.Time `query:"to" doc:"only events before this time"`
-	After   string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
+	Account  string    `path:"account"`
+	From     time.Time `query:"from" doc:"only events at or after this time"`
+	To       time.Time `query:"to" doc:"only events before this time"`
+	Unsolved bool      `query:"unsolved" doc:"only the last 7 days' events, and not the names that an entity has got since"`
+	After    string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
 }
 
 func (h *Handlers) sumUnattributed(ctx context.Context, in *sumUnattributedInput) (*api.Response[client.Unattributed], error) {
@@ -37,7 +39,12 @@ func (h *Handlers) sumUnattributed(ctx context.Context, in *sumUnattributedInput
 	if err != nil {
 		return nil, err
 	}
-	page, err := h.Machine().Unattributed(ctx, in.Account, from, to, after)
+	var isSolved func(name string) bool
+	if in.Unsolved {
+		from = max(from, api.Now()-attention.QuietName.Milliseconds())
+		isSolved = func(name string) bool { return h.attention.IsSolved(ctx, in.Account, attention.UnknownName(name)) }
+	}
+	page, err := h.Machine().Unattributed(ctx, in.Account, from, to, after, isSolved)
 	if err != nil {
 		return nil, err
 	}

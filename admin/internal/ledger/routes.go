@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/insight"
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/enforcer"
 )
 
@@ -18,6 +19,8 @@ type Handlers struct {
 	verifies   chan struct{} // has a place for each verification in progress
 	drafts     chan struct{} // the same for statements that are being added up
 	statements chan struct{} // the same for statements until their last byte is sent
+
+	attention *attention.Judge
 }
 
 // New returns the handlers. They serve nothing before Register.
@@ -25,6 +28,7 @@ func New(a *api.API, c api.Config) *Handlers {
 	return &Handlers{
 		API:        a,
 		Sums:       NewSums(c.Machine, c.Engine),
+		attention:  attention.New(a, c),
 		cache:      c.Cache,
 		rejected:   c.Rejected,
 		verifies:   make(chan struct{}, maxVerifications),

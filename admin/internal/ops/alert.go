@@ -27,11 +27,12 @@ func (h *Handlers) alertRoutes() {
 }
 
 type listAlertsInput struct {
-	Account string `path:"account"`
-	Entity  string `query:"entity" doc:"only alerts for this entity and its descendants"`
-	Event   string `query:"event" doc:"an event, such as budget.exhausted, or a group, such as budget.*"`
-	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"the next cursor of the previous page"`
+	Account  string `path:"account"`
+	Entity   string `query:"entity" doc:"only alerts for this entity and its descendants"`
+	Event    string `query:"event" doc:"an event, such as budget.exhausted, or a group, such as budget.*"`
+	Unsolved bool   `query:"unsolved" doc:"leave out the spikes and the retirements whose cause is gone; a page may then be short"`
+	Limit    int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	After    string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Response[client.List[client.Alert]], error) {
@@ -99,6 +100,9 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 			}
 			return page, api.SeqCursor(next), err
 		})
+	if err == nil && in.Unsolved {
+		alerts, err = h.unsolvedAlerts(ctx, in.Account, alerts)
+	}
 	if err != nil {
 		return nil, err
 	}

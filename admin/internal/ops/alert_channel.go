@@ -10,11 +10,13 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
@@ -43,7 +45,12 @@ func (h *Handlers) channelRoutes() {
 		Summary: "Retry a finished delivery under the same id", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, h.replayDelivery)
 }
 
-func (h *Handlers) listChannels(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Channel]], error) {
+type listChannelsInput struct {
+	Account  string `path:"account"`
+	Unsolved bool   `query:"unsolved" doc:"only failing channels, and no webhook that was edited after its last attempt"`
+}
+
+func (h *Handlers) listChannels(ctx context.Context, in *listChannelsInput) (*api.Response[client.List[client.Channel]], error) {
 	out := &api.Response[client.List[client.Channel]]{Body: client.List[client.Channel]{Items: []client.Channel{}}}
 	index, err := h.View(func(v *fsm.View) error {
 		may := api.Sees(ctx, v, in.Account, "alert:read")
@@ -56,6 +63,12 @@ func (h *Handlers) listChannels(ctx context.Context, in *api.AccountInput) (*api
 	})
 	for i := range out.Body.Items {
 		err = cmp.Or(err, h.noteFailing(in.Account, &out.Body.Items[i]))
+	}
+	if in.Unsolved {
+		isSolved := func(c client.Channel) bool {
+			return h.attention.IsSolved(ctx, in.Account, attention.Channel{Channel: &c})
+		}
+		out.Body.Items = slices.DeleteFunc(out.Body.Items, isSolved)
 	}
 	out.Index = index
 	return out, err

@@ -1,7 +1,7 @@
 // Package portal serves self-service: what a member, an API key or an embedded view sees of its own budgets, and
 // how it gets more.
 //
-// Of the packages beside it, it may import api, budgets, keys, ledger and members.
+// Of the packages beside it, it may import api, attention, budgets, keys, ledger and members.
 //
 //	routes.go             the handlers and their routes
 //	home.go               a member's keys and budgets

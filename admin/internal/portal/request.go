@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/server"
@@ -145,11 +147,12 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 }
 
 type listRequestsInput struct {
-	Account string `path:"account"`
-	State   string `query:"state" enum:"pending,approved,denied,withdrawn,expired" doc:"only those in this state"`
-	Order   string `query:"order" enum:"asc,desc" default:"asc" doc:"desc: newest first"`
-	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"the next cursor of the previous page"`
+	Account  string `path:"account"`
+	State    string `query:"state" enum:"pending,approved,denied,withdrawn,expired" doc:"only those in this state"`
+	Unsolved bool   `query:"unsolved" doc:"only pending requests that can still be approved; a page may then be short"`
+	Order    string `query:"order" enum:"asc,desc" default:"asc" doc:"desc: newest first"`
+	Limit    int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	After    string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (h *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*api.Response[client.List[client.Request]], error) {
@@ -192,6 +195,11 @@ func (h *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*ap
 		}
 		return x.StatusAt(at) == request.Pending && request.AuthorityOf(v, who.In(in.Account), x).Decides()
 	})
+	if in.Unsolved {
+		items = slices.DeleteFunc(items, func(x request.Request) bool {
+			return h.attention.IsSolved(ctx, in.Account, attention.Request{Request: &x})
+		})
+	}
 	out := &api.Response[client.List[client.Request]]{Index: index}
 	h.Machine().View(func(v *fsm.View) { out.Body = api.ListOf(items, next, wireFor(ctx, v, in.Account, arrivals)) })
 	for i := range out.Body.Items {

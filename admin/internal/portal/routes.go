@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/admin/internal/keys"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
@@ -20,11 +21,13 @@ type Handlers struct {
 
 	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []lease.NodeNum)
 	children childPace
+
+	attention *attention.Judge
 }
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config, b *budgets.Handlers, k *keys.Handlers, l *ledger.Handlers) *Handlers {
-	return &Handlers{API: a, budgets: b, keys: k, ledger: l, refusals: c.Refusals}
+	return &Handlers{API: a, attention: attention.New(a, c), budgets: b, keys: k, ledger: l, refusals: c.Refusals}
 }
 
 // Register adds the routes to the API.

@@ -1,6 +1,6 @@
 // Package providers serves what gateways call, and what that costs: providers, MCP servers, guardrails, log exports and prices.
 //
-// Of the packages beside it, it may import api and budgets.
+// Of the packages beside it, it may import api, attention and budgets.
 //
 //	routes.go          the handlers and their routes
 //	provider*.go       providers, their health and their connection tests

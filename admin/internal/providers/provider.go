@@ -226,7 +226,7 @@ func storedGPTAPI(p, old *stored.Provider) string {
 
 func (h *Handlers) deleteProvider(ctx context.Context, account string, in *deleteProviderInput) (*api.Done, error) {
 	// A namesake from the environment takes over the provider's calls, and so needs its budgets.
-	hasSuccessor := h.isInEnvironment(in.ID)
+	hasSuccessor := h.IsInEnvironment(in.ID)
 	setsBudgets := account == "" || h.Allow(ctx, account, "assignment:write", account) == nil
 	c := stored.Command{DeleteProvider: &stored.Name{Account: account, ID: in.ID}}
 	c.WithBudgets = setsBudgets && !in.KeepBudgets && !hasSuccessor

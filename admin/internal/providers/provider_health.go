@@ -4,66 +4,50 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
-	stored "github.com/bursar-dev/bursar/fsm/gateway"
-	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
 func (h *Handlers) providerHealthRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/provider-health", ID: "list-provider-health", Tag: "providers",
 		Summary: "Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory", Reach: api.OfAll},
-		func(ctx context.Context, _ *struct{}) (*api.Response[client.List[client.ProviderHealth]], error) {
-			return h.providerHealth(ctx, "")
+		func(ctx context.Context, in *healthInput) (*api.Response[client.List[client.ProviderHealth]], error) {
+			return h.providerHealth(ctx, "", in.Unsolved)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/provider-health", ID: "list-account-provider-health", Tag: "providers",
 		Summary: "Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory", Reach: api.OfAccount, Needs: "provider:read"},
-		func(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.ProviderHealth]], error) {
-			return h.providerHealth(ctx, in.Account)
+		func(ctx context.Context, in *accountHealthInput) (*api.Response[client.List[client.ProviderHealth]], error) {
+			return h.providerHealth(ctx, in.Account, in.Unsolved)
 		})
 }
 
-func (h *Handlers) providerHealth(ctx context.Context, account string) (*api.Response[client.List[client.ProviderHealth]], error) {
-	out, err := listHealth(ctx, h, account, "", func(s *enforcer.ProviderStats) enforcer.ProviderStats { return *s })
+type healthInput struct {
+	Unsolved bool `query:"unsolved" doc:"only those that are failing or have lost records, and were not edited after their last error"`
+}
+
+type accountHealthInput struct {
+	Account  string `path:"account"`
+	Unsolved bool   `query:"unsolved" doc:"only those that are failing or have lost records, and were not edited after their last error"`
+}
+
+func (h *Handlers) providerHealth(ctx context.Context, account string, onlyUnsolved bool) (*api.Response[client.List[client.ProviderHealth]], error) {
+	out, err := listHealth(ctx, h, account, "", onlyUnsolved, func(s *enforcer.ProviderStats) enforcer.ProviderStats { return *s })
 	if err != nil {
 		return nil, err
 	}
 	all := []client.ProviderHealth{}
 	for i := range out.Body.Items {
-		if s := &out.Body.Items[i]; !h.isDeleted(account, s) {
-			all = append(all, wireProviderHealth(s))
-		}
+		all = append(all, wireProviderHealth(&out.Body.Items[i]))
 	}
-	if account != "" {
+	if account != "" && !onlyUnsolved {
 		h.Machine().View(func(v *fsm.View) { all = h.withStops(ctx, v, account, all) })
 	}
 	return &api.Response[client.List[client.ProviderHealth]]{Index: out.Index, Body: client.List[client.ProviderHealth]{Items: all}}, nil
-}
-
-// lastCallsEnd is how long after a provider's deletion the calls that were in progress may still report.
-const lastCallsEnd = 10 * time.Minute
-
-// isDeleted reports whether some requests went to a provider that has been deleted since. Nodes keep their numbers for
-// an hour. Only the audit trail tells such a provider from one in a gateway's own file.
-func (h *Handlers) isDeleted(account string, s *enforcer.ProviderStats) bool {
-	owner := ""
-	if s.Own {
-		owner = account
-	}
-	var exists bool
-	h.Machine().View(func(v *fsm.View) { exists = stored.Of(v).Provider(owner, s.Provider) != nil })
-	isOfEnvironment := !s.Own && h.isInEnvironment(s.Provider)
-	if exists || isOfEnvironment {
-		return false
-	}
-	since := fsm.AuditFilter{Action: "provider.delete", Target: s.Provider, From: s.At - lastCallsEnd.Milliseconds()}
-	deletions, _, _ := h.Machine().ListAudit(since, 0, api.PageMax) // without the trail, the provider stays listed
-	return slices.ContainsFunc(deletions, func(e schema.AuditEntry) bool { return e.Account == owner })
 }
 
 // withStops marks the providers whose budgets are used up. It adds those that have had no request since.
@@ -86,14 +70,23 @@ func (h *Handlers) withStops(ctx context.Context, v *fsm.View, account string, a
 }
 
 // listHealth lists the health of one kind of service, as nodeapi.ProviderReport names it; "": of providers.
-func listHealth[W any](ctx context.Context, h *Handlers, account, service string, wire func(*enforcer.ProviderStats) W) (*api.Response[client.List[W]], error) {
+// It leaves out the services that were deleted.
+func listHealth[W any](ctx context.Context, h *Handlers, account, service string, onlyUnsolved bool, wire func(*enforcer.ProviderStats) W) (*api.Response[client.List[W]], error) {
 	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccountOrNone(v, account) })
 	if err != nil {
 		return nil, err
 	}
 	var all []enforcer.ProviderStats
 	if h.providerStats != nil {
-		all = slices.DeleteFunc(h.providerStats(ctx, account), func(s enforcer.ProviderStats) bool { return s.Service != service })
+		all = slices.DeleteFunc(h.providerStats(ctx, account), func(s enforcer.ProviderStats) bool {
+			if s.Service != service {
+				return true
+			}
+			if onlyUnsolved {
+				return h.attention.IsSolved(ctx, account, attention.Service{ProviderStats: &s})
+			}
+			return h.attention.IsDeleted(account, &s)
+		})
 	}
 	return &api.Response[client.List[W]]{Index: index, Body: api.ListOf(all, "", wire)}, nil
 }

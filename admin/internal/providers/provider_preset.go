@@ -50,11 +50,6 @@ func (h *Handlers) fromEnvironment(v *fsm.View) []gateway.Provider {
 	return slices.DeleteFunc(local, func(p gateway.Provider) bool { return !p.FromEnvironment })
 }
 
-// isInEnvironment reports whether this node's environment has a provider with an id, replaced or not.
-func (h *Handlers) isInEnvironment(id string) bool {
-	return slices.ContainsFunc(h.LocalProviders(nil, nil), func(p gateway.Provider) bool { return p.FromEnvironment && p.ID == id })
-}
-
 func wireFromEnvironment(p gateway.Provider) client.Provider {
 	return client.Provider{
 		ID: p.ID, Kind: p.Kind, Preset: p.Preset, BaseURL: p.BaseURL, OnHangup: p.Hangup(), StandInPrices: p.StandInPrices,

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/attention"
 	"github.com/bursar-dev/bursar/enforcer"
 )
 
@@ -12,11 +13,13 @@ type Handlers struct {
 	*api.API
 	providerStats func(ctx context.Context, account string) []enforcer.ProviderStats // nil: nothing is known
 	trials        trials
+
+	attention *attention.Judge
 }
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config) *Handlers {
-	return &Handlers{API: a, providerStats: c.Providers}
+	return &Handlers{API: a, attention: attention.New(a, c), providerStats: c.Providers}
 }
 
 // Register adds the routes to the API.

@@ -36,18 +36,18 @@ func (h *Handlers) serviceHealthRoutes() {
 	type list = api.Response[client.List[client.ServiceHealth]]
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/mcp-server-health", ID: "list-mcp-server-health", Tag: "providers",
 		Summary: "Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory", Reach: api.OfAll},
-		func(ctx context.Context, _ *struct{}) (*list, error) {
-			return listHealth(ctx, h, "", client.ServiceMCPServer, wireServiceHealth)
+		func(ctx context.Context, in *healthInput) (*list, error) {
+			return listHealth(ctx, h, "", client.ServiceMCPServer, in.Unsolved, wireServiceHealth)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/mcp-server-health", ID: "list-account-mcp-server-health", Tag: "providers",
 		Summary: "Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory", Reach: api.OfAccount, Needs: "provider:read"},
-		func(ctx context.Context, in *api.AccountInput) (*list, error) {
-			return listHealth(ctx, h, in.Account, client.ServiceMCPServer, wireServiceHealth)
+		func(ctx context.Context, in *accountHealthInput) (*list, error) {
+			return listHealth(ctx, h, in.Account, client.ServiceMCPServer, in.Unsolved, wireServiceHealth)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/guardrail-health", ID: "list-guardrail-health", Tag: "providers",
 		Summary: "Errors and latency of an account's guardrails in the last hour; nodes keep them in memory", Reach: api.OfAccount, Needs: "content:read"},
-		func(ctx context.Context, in *api.AccountInput) (*list, error) {
-			return listHealth(ctx, h, in.Account, client.ServiceGuardrail, wireServiceHealth)
+		func(ctx context.Context, in *accountHealthInput) (*list, error) {
+			return listHealth(ctx, h, in.Account, client.ServiceGuardrail, in.Unsolved, wireServiceHealth)
 		})
 }
 

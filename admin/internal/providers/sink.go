@@ -33,13 +33,13 @@ func (h *Handlers) sinkRoutes() {
 	const summary = "Errors, latency and dropped records in the last hour, which nodes keep in memory, of "
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/sink-health", ID: "list-account-sink-health",
 		Tag: "providers", Summary: summary + "an account's log exports", Reach: api.OfAccount, Needs: "content:read"},
-		func(ctx context.Context, in *api.AccountInput) (*health, error) {
-			return listHealth(ctx, h, in.Account, client.ServiceSink, wireServiceHealth)
+		func(ctx context.Context, in *accountHealthInput) (*health, error) {
+			return listHealth(ctx, h, in.Account, client.ServiceSink, in.Unsolved, wireServiceHealth)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/sink-health", ID: "list-sink-health",
 		Tag: "providers", Summary: summary + "the log exports that providers files have for all accounts", Reach: api.OfAll},
-		func(ctx context.Context, _ *struct{}) (*health, error) {
-			return listHealth(ctx, h, "", client.ServiceSink, wireServiceHealth)
+		func(ctx context.Context, in *healthInput) (*health, error) {
+			return listHealth(ctx, h, "", client.ServiceSink, in.Unsolved, wireServiceHealth)
 		})
 }
 

@@ -17,16 +17,17 @@ const adminInternal = "admin/internal/"
 // adminSiblings lists, for each package of the control plane, those beside it that it may import.
 var adminSiblings = map[string][]string{
 	"api":       {},
+	"attention": {"api"},
 	"budgets":   {"api"},
-	"ledger":    {"api"},
+	"ledger":    {"api", "attention"},
 	"members":   {"api"},
 	"preview":   {"api"},
-	"providers": {"api", "budgets"},
+	"providers": {"api", "attention", "budgets"},
 	"accounts":  {"api", "budgets", "keys"},
-	"keys":      {"api", "budgets", "ledger"},
-	"ops":       {"api", "ledger"},
+	"keys":      {"api", "attention", "budgets", "ledger"},
+	"ops":       {"api", "attention", "ledger"},
 	"signin":    {"api", "members"},
-	"portal":    {"api", "budgets", "keys", "ledger", "members"},
+	"portal":    {"api", "attention", "budgets", "keys", "ledger", "members"},
 	"admintest": {"api"},
 	"routetest": {"api", "keys", "ledger", "members", "ops", "portal", "signin"},
 }

@@ -44,6 +44,7 @@ var bugs = slices.Concat(
 	authorityBugs,
 	signInBugs,
 	leadBugs,
+	attentionBugs,
 	invoiceBugs,
 	tagBugs,
 	boundaryBugs,

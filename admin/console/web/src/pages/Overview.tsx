@@ -3,25 +3,23 @@ import { Group, Select, Text } from "@mantine/core";
 import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
-import { placeOfSpike, retirementDay, retirementOf, retirementUsers, says, spikeOf } from "../api/alerts";
+import { placeOfSpike, retirementDay, retirementUsers, says, spikeOf } from "../api/alerts";
 import { costOfCall, dollars } from "../api/amount";
 import { get } from "../api/client";
+import { useUnsolved } from "../api/attention";
 import { changeText, previous } from "../api/compare";
 import { defaultText, each, useInheritedDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
-import { useHealth as useProviderHealth } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
-import { timesOf, useIsRefusing, useReason, useRefusals, whoWas } from "../api/refusals";
-import { useGuardrailHealth, useMCPHealth, useSinkHealth } from "../api/services";
+import { timesOf, useIsRefusing, useReason, whoWas } from "../api/refusals";
 import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
 import { budgetName } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
-import { useChannels } from "../parts/Channels";
 import { forecast } from "../parts/forecast";
 import { hasCredits } from "../api/credits";
 import { Bar } from "../parts/Bar";
@@ -37,7 +35,6 @@ import { StopBesideBudgets } from "../parts/Stopped";
 import { useTypesInUse } from "../parts/useTypes";
 import { Tasks } from "../tasks";
 import { grouping, only } from "./explore/groups";
-import { useUndecided } from "./Requests";
 import { Checklist } from "./setup/Checklist";
 import { KnownBills } from "../parts/KnownBills";
 
@@ -202,36 +199,18 @@ function RunsOut() {
 
 /** What only a person can fix. */
 function Decisions({ span }: { span: Span }) {
-  const range = { from: span.from.toISOString(), to: span.to?.toISOString() };
   const me = useMe();
-  const slow = { refetchInterval: 10_000 };
-  const whole = { ...slow, enabled: me.holds("ledger:read") };
-  const strange = useAsk(["unattributed", span.name, span.from], (account) => get("/v1/accounts/{account}/unattributed", { account }, range), whole);
-  const uncertain = useUncertain(span.from, useScope("ledger:read"));
-  const rejected = useAsk(["rejected"], (account) => get("/v1/accounts/{account}/rejected", { account }), whole);
-  const pending = useUndecided();
   const { zone } = useAccount();
-  const spikes = useAsk(["spikes"], (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "spend.spike", limit: 100 }), { ...slow, enabled: me.can("alert:read") })
-    .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
-  const retirements = useAsk(
-    ["retirements"],
-    (account) => get("/v1/accounts/{account}/alerts", { account }, { event: "model.retiring", limit: 100 }),
-    { refetchInterval: 60_000, enabled: me.can("alert:read") },
-  ).data?.items ?? [];
-  // The newest alert of a model has its present date.
-  const retiring = retirements
-    .filter((a, i) => retirements.findIndex((other) => other.target === a.target) === i)
-    .filter((a) => retirementOf(a).retires_on >= isoDay(new Date(), "UTC"));
-  const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
-  const sinks = useSinkHealth();
+  const uncertain = useUncertain(span.from, useScope("ledger:read"));
+  const { strange, rejected, pending, spikes, retiring, failing, enforced, ...services } = useUnsolved(span);
+  const { sinks } = services;
   const toSinks = { page: "settings", q: { show: "sinks" } };
   const broken = [
-    ...useProviderHealth(me.holds("provider:read")).map((h) => ({ h: { ...h, id: h.provider }, kind: "provider", page: "providers", q: {} })),
-    ...useGuardrailHealth().map((h) => ({ h, kind: "guardrail", page: "policies", q: { view: "guardrails" } })),
-    ...useMCPHealth().map((h) => ({ h, kind: "MCP server", page: "providers", q: {} })),
-    ...sinks.map((h) => ({ h, kind: "log export", ...toSinks })),
-  ].filter(({ h }) => h.status !== "ok" && h.status !== "stopped");
-  const enforced = useRefusals().refused?.filter((r) => !r.observed) ?? [];
+    ...services.providers.map((h) => ({ h: { ...h, id: h.provider }, kind: "provider", page: "providers", q: {} })),
+    ...services.guardrails.map((h) => ({ h, kind: "guardrail", page: "policies", q: { view: "guardrails" } })),
+    ...services.mcpServers.map((h) => ({ h, kind: "MCP server", page: "providers", q: {} })),
+    ...sinks.filter((h) => h.status !== "ok").map((h) => ({ h, kind: "log export", ...toSinks })),
+  ];
   const failed = enforced.filter((r) => r.code === "provider_failed");
   const refused = enforced.filter((r) => !failed.includes(r)).sort((a, b) => b.times.length - a.times.length).slice(0, 3);
   const { name } = useNames(refused.flatMap(whoWas));
@@ -241,7 +220,7 @@ function Decisions({ span }: { span: Span }) {
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
   const all: { n: string; what: string; why: string; page: string; q: Query }[] = [];
   if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || (pending[0]!.by_call ? "calls are waiting" : "no reason given")}`, page: "requests", q: { request: pending[0]!.id! } });
-  const largest = spikes.sort((a, b) => Number(spikeOf(b)!.spent) - Number(spikeOf(a)!.spent)).slice(0, 3);
+  const largest = spikes.toSorted((a, b) => Number(spikeOf(b)!.spent) - Number(spikeOf(a)!.spent)).slice(0, 3);
   for (const a of largest) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
   for (const a of retiring) {
     const what = `The model ${a.target} is retired on ${retirementDay(a)}`;
