@@ -211,6 +211,7 @@ var contract = []string{
 	"GET /v1/account-summaries",
 	"GET /v1/accounts/{account}/entity-summaries",
 	"GET /v1/accounts/{account}/ledger",
+	"GET /v1/accounts/{account}/ledger/total",
 	"GET /v1/accounts/{account}/ledger/verify",
 	"GET /v1/accounts/{account}/ledger/segments",
 	"GET /v1/accounts/{account}/ledger/write-offs",

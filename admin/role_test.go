@@ -228,6 +228,7 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/account-summaries", "", 403, 200, 200, 200, 403, 200, 200, 200},
 	{"GET", "/v1/accounts/acme/entity-summaries", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/ledger", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/ledger/total", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/ledger/verify", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/ledger/segments", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/ledger/write-offs", "", 403, 200, 200, 200, 403, 200, 200, 404},

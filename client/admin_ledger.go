@@ -287,3 +287,19 @@ type Refund struct {
 func (a *Admin) Refund(ctx context.Context, account string, x Refund) (Refund, error) {
 	return write[Refund](ctx, a, http.MethodPost, accountPath(account)+"/refunds", repeatable, x)
 }
+
+// LedgerTotal is the sum of the ledger lines that pass a filter.
+type LedgerTotal struct {
+	Events int64            `json:"events" doc:"the number of calls; a voided call does not count"`
+	Usage  map[string]int64 `json:"usage" nullable:"false" doc:"with the filter model, only that model's share of calls that used several models"`
+
+	LacksWrittenOff bool `json:"lacks_written_off,omitempty" doc:"lines of this time were lost and written off, and are not in the total"`
+}
+
+// LedgerTotal adds up all lines that pass a filter. The filter's OldestFirst, After and ExactText do not apply.
+func (a *Admin) LedgerTotal(ctx context.Context, account string, f LedgerFilter) (LedgerTotal, error) {
+	f.OldestFirst = false
+	f.After = 0
+	f.ExactText = false
+	return find[LedgerTotal](ctx, a, accountPath(account)+"/ledger/total", f.query())
+}

@@ -65,12 +65,9 @@ func (m *Machine) ListLedger(
 	if err := ctx.Err(); err != nil {
 		return nil, 0, err
 	}
-	filters := []ledger.Filter{f}
-	if f.Member != "" || f.Subject != "" {
-		names := m.Names(account)
-		if filters = names.Filters(f); names.Err() != nil {
-			return nil, 0, names.Err()
-		}
+	filters, err := m.StoredFilters(account, f)
+	if err != nil {
+		return nil, 0, err
 	}
 	err = m.readHistory(ctx, account, func(h *ledger.Reader) (err error) {
 		items, next, err = h.List(filters, after, limit)
@@ -80,6 +77,31 @@ func (m *Machine) ListLedger(
 		return nil, 0, err
 	}
 	return items, next, nil
+}
+
+// ListLedgerByTime is ListLedger in the order of the events' times; see ledger.Reader.ListByTime.
+func (m *Machine) ListLedgerByTime(
+	ctx context.Context, account string, f ledger.Filter, after *ledger.TimeKey, limit int,
+) (items []schema.Line, next *ledger.TimeKey, err error) {
+	filters, err := m.StoredFilters(account, f)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = m.ReadLedger(ctx, account, func(r *ledger.Reader) (err error) {
+		items, next, err = r.ListByTime(filters, after, limit)
+		return err
+	})
+	return items, next, err
+}
+
+// StoredFilters expands a filter that has people's names into a filter for each form in which lines store the names.
+func (m *Machine) StoredFilters(account string, f ledger.Filter) ([]ledger.Filter, error) {
+	if f.Member == "" && f.Subject == "" {
+		return []ledger.Filter{f}, nil
+	}
+	names := m.Names(account)
+	filters := names.Filters(f)
+	return filters, names.Err()
 }
 
 // spellingsOf returns the spellings with capitals that history has of a value, given in lower case. hasAny says whether

@@ -71,6 +71,7 @@
 //	reader_sealed.go      reading lines from segments
 //	filter.go             which lines a read wants
 //	query.go              pages of lines, and searching the store's index
+//	query_time.go         pages of lines in the order of their events' times
 //	event_search.go       finding an event's line by the event's ID
 //	rows.go               merging the store's rows with sealed files and sum buffers
 //	sum.go                adding up usage, and iterating over stored sums

@@ -188,12 +188,8 @@ func (r *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 	if after = max(after, r.mark.StoredAfter()); after >= through {
 		return nil
 	}
-	beyond := false
 	q := &ledgerQuery{snapshot: r.snapshot, account: r.account, filter: &ascending, limit: MaxPage,
 		visit: func(l *schema.Line) error {
-			if beyond = l.Seq > through; beyond {
-				return ErrStopScan
-			}
 			// Lines of a segment file that was written off as lost may still be in the store. Skip them too, so that
 			// the result does not change when they leave the store.
 			if f.SkipWrittenOff && r.mark.IsWrittenOff(l.Seq) {
@@ -201,14 +197,13 @@ func (r *Reader) Each(f *Filter, after, through uint64, visit func(*schema.Line)
 			}
 			return visit(l)
 		}}
-	for err = cmp.Or(q.open(), r.ctx.Err()); err == nil; err = r.ctx.Err() {
+	err = q.open()
+	q.last = min(q.last, through) // otherwise a narrow filter would search on for its next match
+	for err = cmp.Or(err, r.ctx.Err()); err == nil; err = r.ctx.Err() {
 		q.read, q.steps = 0, 0
 		if _, after, err = q.page(after); err != nil || after == 0 || after >= through {
 			break
 		}
-	}
-	if beyond {
-		err = nil
 	}
 	return cmp.Or(err, q.close())
 }

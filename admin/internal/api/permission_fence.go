@@ -84,3 +84,12 @@ func (a *API) ListLines(ctx context.Context, account string, f ledger.Filter, af
 	fence := report.FenceOf(ctx)
 	return slices.DeleteFunc(lines, func(l schema.Line) bool { return fence.Hides(&l.Event) }), next, err
 }
+
+// ListLinesByTime is fsm.Machine.ListLedgerByTime without the lines that the caller's fence hides.
+func (a *API) ListLinesByTime(
+	ctx context.Context, account string, f ledger.Filter, after *ledger.TimeKey, limit int,
+) ([]schema.Line, *ledger.TimeKey, error) {
+	lines, next, err := a.machine.ListLedgerByTime(ctx, account, f, after, limit)
+	fence := report.FenceOf(ctx)
+	return slices.DeleteFunc(lines, func(l schema.Line) bool { return fence.Hides(&l.Event) }), next, err
+}

@@ -102,8 +102,8 @@ var (
 		"list-accounts", "list-capabilities", "list-entity-types", "list-names",
 		"edit-resource", // its read and its write each pass the screen
 	}
-	usageRoutes = []string{"list-alerts", "list-plan-periods"}                                             // need usage:read beside their own permission
-	callRoutes  = []string{"ask", "get-grouping-choices", "list-ledger", "list-refusals", "preview-write"} // are open with ledger:read
+	usageRoutes = []string{"list-alerts", "list-plan-periods"}                                                                 // need usage:read beside their own permission
+	callRoutes  = []string{"ask", "get-grouping-choices", "get-ledger-total", "list-ledger", "list-refusals", "preview-write"} // are open with ledger:read
 )
 
 func (s *Screen) opens(rt *Route) bool {

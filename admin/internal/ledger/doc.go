@@ -5,7 +5,7 @@
 // Of the packages beside it, it may import api and attention.
 //
 //	routes.go          the handlers and their routes
-//	line*.go           ledger lines: lists, exports, parts and corrections
+//	line*.go           ledger lines: lists, totals, exports, parts and corrections
 //	event_*.go         events that need attention
 //	segment*.go        sealed lines, and write-offs of lost ones
 //	retention.go       how long lines are kept

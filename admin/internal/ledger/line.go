@@ -40,13 +40,14 @@ func (h *Handlers) ledgerRoutes() {
 		},
 	}
 	api.Register(h.API, &rt, op, h.listLedger)
+	h.totalRoutes()
 	h.segmentRoutes()
 	h.writeOffRoutes()
 }
 
-type listLedgerInput struct {
+// LinesInput selects ledger lines. It is exported so that it can be embedded in another input.
+type LinesInput struct {
 	Account      string    `path:"account"`
-	Accept       string    `header:"Accept" hidden:"true"`
 	Entity       string    `query:"entity" doc:"only events charged to this entity, whether named or above or below the named ones"`
 	Key          string    `query:"key"`
 	Model        string    `query:"model" doc:"only events of this model, or with a part of it"`
@@ -60,17 +61,23 @@ type listLedgerInput struct {
 	Unpriced     bool      `query:"unpriced" doc:"true: only events whose model, or some of whose usage, had no price"`
 	Uncertain    bool      `query:"uncertain" doc:"true: only events whose cost may be wrong"`
 	Basis        string    `query:"basis" enum:"told,counted,held" doc:"only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)"`
-	Order        string    `query:"order" enum:"asc,desc" default:"desc" doc:"by seq; desc: newest first"`
-	Limit        int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
-	After        string    `query:"after" doc:"the next cursor of the previous page, or the seq of any line: only the lines after it in the order. A page may be short, or empty, and have a next"`
-	Spreadsheet  bool      `query:"spreadsheet" default:"true" doc:"for CSV: a text that begins like a formula gets an apostrophe before it; false keeps every text exact"`
+}
+
+type listLedgerInput struct {
+	LinesInput
+	Accept      string `header:"Accept" hidden:"true"`
+	Sort        string `query:"sort" enum:"seq,time" default:"seq" doc:"seq: in the order of arrival. time: by at, so that a late event or a correction stands where its call was made; not for streams"`
+	Order       string `query:"order" enum:"asc,desc" default:"desc" doc:"desc: newest first"`
+	Limit       int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
+	After       string `query:"after" doc:"the next cursor of the previous page, or with sort=seq the seq of any line: only the lines after it in the order. A page may be short, or empty, and have a next"`
+	Spreadsheet bool   `query:"spreadsheet" default:"true" doc:"for CSV: a text that begins like a formula gets an apostrophe before it; false keeps every text exact"`
 }
 
 // filter converts the parameters for the store.
-func (in *listLedgerInput) filter() (ledger.Filter, error) {
+func (in *LinesInput) filter() (ledger.Filter, error) {
 	f := ledger.Filter{
 		Entity: in.Entity, Model: in.Model, Key: in.Key, Member: in.Member, Subject: in.Subject, Capability: in.Capability, EventID: in.EventID,
-		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Uncertain: in.Uncertain, Basis: in.Basis, OldestFirst: in.Order == "asc",
+		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Uncertain: in.Uncertain, Basis: in.Basis,
 		SkipWrittenOff: true,
 	}
 	if err := schema.CheckSubjectFilter(in.Subject); err != nil {
@@ -86,10 +93,7 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 	if err = cmp.Or(err, checkShown(ctx, in.Capability)); err != nil {
 		return nil, err
 	}
-	after, err := api.SeqAfter(in.After)
-	if err != nil {
-		return nil, err
-	}
+	filter.OldestFirst = in.Order == "asc"
 	var names lineNames
 	var writtenOff []schema.WriteOff
 	index, err := h.View(func(v *fsm.View) error {
@@ -101,6 +105,13 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 	}
 	names.people = h.Machine().Names(in.Account)
 	if contentType := streamType(in.Accept); contentType != "" {
+		if in.Sort == sortByTime {
+			return nil, api.InvalidField("sort", "An export has its lines in the order of their arrival. Leave \"sort\" out, and sort the file by its column \"at\".")
+		}
+		after, err := api.SeqAfter(in.After)
+		if err != nil {
+			return nil, err
+		}
 		if err := h.NoteExport(ctx, "ledger.export", in.Account, contentType); err != nil {
 			return nil, err
 		}
@@ -108,9 +119,10 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 		return statingWriteOffs(export, writtenOff), err
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
+	after := in.After
 	for range MaxLedgerReads {
 		var lines []schema.Line
-		lines, after, err = h.ListLines(ctx, in.Account, filter, after, in.Limit-len(list.Items))
+		lines, after, err = h.readLines(ctx, in, filter, after, in.Limit-len(list.Items))
 		if err != nil {
 			return nil, err
 		}
@@ -118,16 +130,47 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 		for i := range lines {
 			list.Items = append(list.Items, wireLine(&lines[i], &names))
 		}
-		if after == 0 || len(list.Items) >= in.Limit || ctx.Err() != nil {
+		if after == "" || len(list.Items) >= in.Limit || ctx.Err() != nil {
 			break
 		}
 	}
-	list.Next = api.OrNull(api.SeqCursor(after))
+	list.Next = api.OrNull(after)
 	return statingWriteOffs(api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", api.TypeJSON)
 		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))
 		json.NewEncoder(w).Encode(list) // fails only if the caller has gone
 	}), writtenOff), nil
+}
+
+// sortByTime is the value of the parameter sort that orders lines by the times of their events.
+const sortByTime = "time"
+
+// readLines reads the lines that follow a cursor in the request's order. next is empty at the end.
+func (h *Handlers) readLines(
+	ctx context.Context, in *listLedgerInput, filter ledger.Filter, cursor string, limit int,
+) (lines []schema.Line, next string, err error) {
+	// All lines of one event have the same time, and only the list by seq can look an event up.
+	if in.Sort != sortByTime || in.EventID != "" {
+		after, err := api.SeqAfter(cursor)
+		if err != nil {
+			return nil, "", err
+		}
+		lines, after, err = h.ListLines(ctx, in.Account, filter, after, limit)
+		return lines, api.SeqCursor(after), err
+	}
+	var after *ledger.TimeKey
+	if cursor != "" {
+		key, ok := ledger.ParseTimeCursor(cursor)
+		if !ok {
+			return nil, "", api.BadCursor()
+		}
+		after = &key
+	}
+	lines, after, err = h.ListLinesByTime(ctx, in.Account, filter, after, limit)
+	if after != nil {
+		next = after.Cursor()
+	}
+	return lines, next, err
 }
 
 // streamType returns the first content type in an Accept header that a ledger stream can have, or

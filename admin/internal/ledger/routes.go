@@ -19,6 +19,7 @@ type Handlers struct {
 	verifies   chan struct{} // has a place for each verification in progress
 	drafts     chan struct{} // the same for statements that are being added up
 	statements chan struct{} // the same for statements until their last byte is sent
+	totals     chan struct{} // the same for totals of ledger lines
 
 	attention *attention.Judge
 }
@@ -34,6 +35,7 @@ func New(a *api.API, c api.Config) *Handlers {
 		verifies:   make(chan struct{}, maxVerifications),
 		drafts:     make(chan struct{}, MaxDrafts),
 		statements: make(chan struct{}, MaxStatements),
+		totals:     make(chan struct{}, maxTotals),
 	}
 }
 

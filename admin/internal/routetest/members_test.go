@@ -78,6 +78,7 @@ func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
 	}{
 		{"GET", "keys/" + own, "", 200},
 		{"GET", "ledger?key=" + own, "", 200},
+		{"GET", "ledger/total?key=" + own, "", 200},
 		{"GET", "usage?entity=" + own, "", 200},
 		{"POST", "keys/" + own + "/rotate", "", 200},
 		{"PUT", "keys/" + own, `{"budgets":[{"capability":"usd","limit":9,"cadence":"month"}]}`, 403}, // what it may spend is not his to say

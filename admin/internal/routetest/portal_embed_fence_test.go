@@ -124,6 +124,12 @@ func (x *changingTree) compareView(customer string, want map[string]int64) {
 		compare("the ranking", id, top.Total.Usage["tokens"])
 		compare("the chart", id, charted)
 		compare("the ledger", id, lines)
+		compare("the ledger's total", id, admintest.Decoded[client.LedgerTotal](t, get("ledger/total?entity="+id)).Usage["tokens"])
+		var linesByTime int64
+		for _, l := range listed[client.LedgerLine](t, get("ledger?sort=time&entity="+id)) {
+			linesByTime += l.Usage["tokens"]
+		}
+		compare("the ledger by time", id, linesByTime)
 		compare("the export", id, exported)
 		compare("the forecast", id, admintest.Decoded[client.Forecast](t, get("usage/forecast?capability=tokens&entity="+id)).SoFar)
 	}

@@ -46,6 +46,7 @@ var bugs = slices.Concat(
 	leadBugs,
 	attentionBugs,
 	invoiceBugs,
+	ledgerPageBugs,
 	tagBugs,
 	boundaryBugs,
 	modelBugs,

@@ -11,7 +11,8 @@ test("an hour is shown by minute and by two groups, and a sum opens its lines", 
   const sum = page.getByRole("row", { name: "Erin" }).locator("data").first();
   await expect(sum).toHaveAttribute("value", String(total.usage.usd));
   await sum.click();
-  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(total.events + 1));
+  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(total.events + 2));
+  await expect(page.getByRole("row", { name: "Total of" }).locator("data").last()).toHaveAttribute("value", String(total.usage.usd));
 });
 
 test("a range of hours is chosen by hand", async ({ open }) => {
@@ -37,7 +38,7 @@ test("a provider's bill is dropped in, and only its difference is listed", async
   await expect(row).toContainText("−$1.25");
   await expect.poll(() => barriers(page)).toEqual([]);
   await row.getByRole("link").click();
-  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(items[0].events + 1));
+  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(items[0].events + 2));
   await page.goBack();
   await expect(row).toContainText("−$1.25");
 });

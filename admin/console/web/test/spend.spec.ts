@@ -108,7 +108,7 @@ test("a call's cost is explained by its terms, and new calls come in on top", as
   await calls.getByRole("row").nth(1).click();
   const details = page.getByRole("complementary");
   await expect(details.getByText("Total", { exact: true })).toBeVisible();
-  const { items } = await ask(`/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&limit=2&from=${day(-29).toISOString()}`);
+  const { items } = await ask(`/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&sort=time&limit=2&from=${day(-29).toISOString()}`);
   await expect(details.locator("header data")).toHaveAttribute("value", String(items[0].usage.usd));
   await page.keyboard.press("j");
   await expect(page).toHaveURL(new RegExp(`line=${items[1].seq}\\b`));

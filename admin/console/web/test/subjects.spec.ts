@@ -9,13 +9,13 @@ test("an end user's calls are found from Explore, from a line and by typing", as
   const page = await open("/subjects/explore?by=subject:end_user");
   await page.getByRole("row", { name: "<b>u-1" }).getByRole("link").first().click();
   const calls = page.getByRole("grid", { name: "Calls" });
-  await expect(calls).toHaveAttribute("aria-rowcount", "3");
+  await expect(calls).toHaveAttribute("aria-rowcount", "4");
   await calls.getByRole("row").nth(1).click();
   await page.getByRole("link", { name: "42", exact: true }).click();
-  await expect(calls).toHaveAttribute("aria-rowcount", "4");
+  await expect(calls).toHaveAttribute("aria-rowcount", "5");
   await page.getByRole("textbox", { name: "Tag" }).fill("end_user:u-2");
   await page.keyboard.press("Enter");
-  await expect(calls).toHaveAttribute("aria-rowcount", "2");
+  await expect(calls).toHaveAttribute("aria-rowcount", "3");
 });
 
 test("a fallback and the detection of subjects are set in forms", async ({ open }) => {

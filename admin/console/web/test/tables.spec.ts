@@ -81,7 +81,7 @@ test("a member finds what a session has cost, and sees nobody else's", async ({ 
   await page.goto(`${url}/console/#/${account}/explore?by=subject:session`);
   await expect(total(page)).toHaveAttribute("value", String(dollars(7)));
   await page.getByRole("link", { name: "mine", exact: true }).click();
-  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", "3");
+  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", "4");
   await page.getByRole("row", { name: "$4.00" }).click();
   await expect(page.getByRole("complementary")).toContainText("mine");
   expect(faults).toEqual([]);

@@ -5,13 +5,13 @@ import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
 import { finePlaces } from "../api/amount";
 import { saveCalls } from "../api/callsSheet";
-import { download, type Problem } from "../api/client";
-import { amountOf, useLines, type LineFilter } from "../api/lines";
+import { download, type Problem, type Schemas } from "../api/client";
+import { amountOf, useLines, useLinesTotal, type LineFilter } from "../api/lines";
 import { useMe, useOwnCalls, useScope } from "../api/me";
 import { ledger, useAccount, useAsk, whoOf, type Line } from "../api/queries";
 import { moment } from "../api/time";
 import { top } from "../api/top";
-import { noun } from "../api/words";
+import { count, noun } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { SmallButton } from "../parts/controls";
@@ -45,6 +45,7 @@ export function Ledger() {
   const order = query.order === "asc" && !query.event ? "asc" : undefined;
   const sorted = { by: "time", ascending: !!order, choose: () => set({ order: order ? undefined : "asc" }) };
   const { lines, error, more, looking } = useLines(filter, !span.to && !query.event && !order, order);
+  const total = useLinesTotal(filter, !span.to && !query.event);
   const models = useAsk(["models", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, member: own, limit: 50 }), { refetchInterval: false });
   // A colleague's link may name a line that is far down the list by now.
   const named = (l: Line) => String(l.seq) === query.line;
@@ -74,7 +75,7 @@ export function Ledger() {
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
       <WriteOffOffer error={error} />
       <div className={open ? "split open" : "split"}>
-        <Grid key={order} label="Calls" sorted={sorted} rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more} phone={{ second: (l) => <>{moment(l.at, zone)} · <Models line={l} /></> }}
+        <Grid key={order} label="Calls" sorted={sorted} rows={lines} error={error ?? total.error} columns={columns} footer={lines?.length ? totalRow(total.data) : undefined} id={(l) => String(l.seq)} more={more} phone={{ second: (l) => <>{moment(l.at, zone)} · <Models line={l} /></> }}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}
           empty={looking ? "Searching the ledger…" : <NoCalls filtered={Object.keys(query).length > 0} />} />
         {open && <LinePanel key={open.event_id} line={open} close={() => set({ line: undefined, event: undefined })} />}
@@ -88,13 +89,15 @@ function Models({ line: l }: { line: Line }) {
   return <>{l.model ?? <span className="dim">none</span>}{others.size > 0 && <small> + {[...others].join(", ")}</small>}</>;
 }
 
+/** Usage without dollars shows what it does count, unless other columns have that. */
+function OtherUsage({ usage }: { usage: Line["usage"] }) {
+  const other = Object.keys(usage).sort((a, b) => Number(a === "requests") - Number(b === "requests")).find((c) => !("input_tokens" in usage || "output_tokens" in usage) || !/tokens$|^requests$/.test(c));
+  return other ? <><Amount short capability={other} value={usage[other]} /> <small>{noun(other)}</small></> : <span className="dim">–</span>;
+}
+
 function Cost({ line: l, model }: { line: Line; model?: string }) {
   const usd = amountOf(l, "usd", model);
-  if (usd === undefined) {
-    // A line without dollars shows what it does count, unless other columns have that.
-    const other = Object.keys(l.usage).sort((a, b) => Number(a === "requests") - Number(b === "requests")).find((c) => !("input_tokens" in l.usage || "output_tokens" in l.usage) || !/tokens$|^requests$/.test(c));
-    return other ? <><Amount short capability={other} value={l.usage[other]} /> <small>{noun(other)}</small></> : <span className="dim">–</span>;
-  }
+  if (usd === undefined) return <OtherUsage usage={l.usage} />;
   return <><Amount capability="usd" value={usd} />{BigInt(usd) !== BigInt(l.usage.usd!) && <small> of <Amount capability="usd" value={l.usage.usd} /></small>}</>;
 }
 
@@ -107,6 +110,21 @@ const columnsOf = (zone: string, model?: string): Column<Line>[] => [
   { name: "Output", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="output_tokens" value={amountOf(l, "output_tokens", model)} /> },
   { name: "Cost", width: "8rem", right: true, places: finePlaces, cell: (l) => <Cost line={l} model={model} /> },
 ];
+
+/** The cells below the columns. The label is under "Who", which a phone shows too. */
+function totalRow(total: Schemas["LedgerTotal"] | null | undefined) {
+  if (total === undefined) return [null, "Total"];
+  if (total === null) return [null, "For a total, choose a shorter time"];
+  const { usage } = total;
+  return [
+    null,
+    `Total of ${count(total.events, "call")}`,
+    total.lacks_written_off && "without the lost lines",
+    <Amount key="input" short capability="input_tokens" value={usage.input_tokens} />,
+    <Amount key="output" short capability="output_tokens" value={usage.output_tokens} />,
+    usage.usd === undefined ? <OtherUsage key="cost" usage={usage} /> : <Amount key="cost" capability="usd" value={usage.usd} />,
+  ];
+}
 
 function NoCalls({ filtered }: { filtered: boolean }) {
   const me = useMe();
