@@ -19,6 +19,7 @@ type AuditFilter struct {
 	Actor       string // id of a token, member, key or provider, or a node's name
 	Target      string
 	Outcome     string // "ok" or "refused"
+	Search      string // words that an entry's sentence or target must all have
 	From, To    time.Time
 	OldestFirst bool
 }
@@ -29,6 +30,7 @@ func (f AuditFilter) query() url.Values {
 	setText(q, "actor", f.Actor)
 	setText(q, "target", f.Target)
 	setText(q, "outcome", f.Outcome)
+	setText(q, "search", f.Search)
 	setTime(q, "from", f.From)
 	setTime(q, "to", f.To)
 	if f.OldestFirst {
@@ -116,6 +118,7 @@ type AuditEntry struct {
 	Names map[string]string `json:"names,omitempty" doc:"the names behind the entry's pseudonyms and behind the id of an embed token, unless they were erased; the hashes do not cover them"`
 
 	Sentence string        `json:"sentence,omitempty" doc:"in a page: who did what to whom, by their present names. It is for people, and its wording may change; the hashes do not cover it"`
+	Author   string        `json:"author,omitempty" doc:"in a page: who has acted, as the sentence names them"`
 	Title    string        `json:"title,omitempty" doc:"in a page: whose budget or raise the entry is about, such as daily budget of ada@example.com in Web; the hashes do not cover it"`
 	Changes  []ChangeWords `json:"changes,omitempty" doc:"in a page: how from and to differ, for people; the hashes do not cover them"`
 }

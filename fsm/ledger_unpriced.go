@@ -85,9 +85,7 @@ func (s *state) allowsUnpriced(e *schema.Event) bool {
 // correctDollars is applyCorrect without credits and other derived amounts.
 func (t *txn) correctDollars(c Correct) *schema.Error {
 	todo, err := t.checkCorrections(&c, true)
-	for i := range todo {
-		t.correct(t.s.accounts[c.Account], &todo[i])
-	}
+	t.correctAll(t.s.accounts[c.Account], todo)
 	return err
 }
 

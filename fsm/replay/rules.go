@@ -367,6 +367,8 @@ const (
 	// ExhaustionRepeats: An early refusal, a near one and each limit that is reached have a budget.exhausted each, which no
 	// channel hears as a threshold. An unallocated rest has no alerts.
 	ExhaustionRepeats Rule = 14
+	// EachRepricedCallIsAudited: A repricing of several calls writes an audit entry for each call.
+	EachRepricedCallIsAudited Rule = 14
 	// SpikesAreInDollars: The details of a spike name no metric.
 	SpikesAreInDollars Rule = 14
 	// InvoicesPrintReasons: An invoice lists its adjustments apart from its entities, each with the reason for it.

@@ -52,6 +52,7 @@ type auditFilter struct {
 	Actor   string    `query:"actor" doc:"id of the token, member, key, provider or node"`
 	SignIns bool      `query:"with_sign_ins" doc:"if actor is a member or their person: the entries of both, because sign-ins are recorded under the person. It needs an account"`
 	Target  string    `query:"target"`
+	Search  string    `query:"search" maxLength:"200" doc:"only entries that have each of these words in their sentence or their target, in any case. A page may be short, or empty, and have a next"`
 	Outcome string    `query:"outcome" enum:"ok,refused"`
 	From    time.Time `query:"from" doc:"only entries at or after this time"`
 	To      time.Time `query:"to" doc:"only entries before this time"`
@@ -127,6 +128,7 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 			filter.Actor, filter.ActorAlias = m.ID, m.Person
 		}
 	})
+	read = h.searching(read, in.Search)
 	switch contentType, profile := auditFormat(in.Accept); contentType {
 	case api.TypeNDJSON:
 		return h.streamAudit(ctx, filter, after, profile, read)

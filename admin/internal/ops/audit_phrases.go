@@ -158,7 +158,7 @@ var auditPhrases = map[string]string{
 	"ledger.drop":           "drop ledger lines that were past their retention",
 	"ledger.export":         "export the ledger",
 	"ledger.exported":       "confirm an export of the ledger",
-	"ledger.reprice":        "reprice {the call}[: {changes}]",
+	"ledger.reprice":        "reprice {repriced calls}[: {changes}]",
 	"ledger.retention":      "change the ledger's retention[: {changes}]",
 	"ledger.void":           "void {the call}",
 	"ledger.write_off":      "write off lost ledger lines",

@@ -136,6 +136,8 @@ func (s *auditSubject) part(v *fsm.View, part string) string {
 			return s.entry.Actor.ID
 		}
 		return ""
+	case "repriced calls":
+		return s.repricedCalls(v)
 	case "budget":
 		return s.budgetWords(v)
 	case "amount", "limit":
@@ -216,6 +218,22 @@ func (s *auditSubject) namedTarget(v *fsm.View, noun string) string {
 		return article + noun + " (" + name + ")"
 	}
 	return "the " + noun + " " + name
+}
+
+// repricedCalls returns "108 calls of gpt-4o", or "the call job-1" if the entry is about a single call.
+func (s *auditSubject) repricedCalls(v *fsm.View) string {
+	count, isOfSeveral := s.latest["calls"]
+	if !isOfSeveral {
+		return s.namedTarget(v, "call")
+	}
+	calls := fmt.Sprint(count, " calls")
+	if calls == "1 calls" {
+		calls = "1 call"
+	}
+	if model := s.entry.Target; model != "" {
+		return calls + " of " + model
+	}
+	return calls
 }
 
 func (s *auditSubject) member(v *fsm.View) string {

@@ -99,7 +99,10 @@ func (h *Handlers) word(e *client.AuditEntry, readsAll, listsChanges bool) {
 			e.Changes = append(e.Changes, api.ShownWords(scope.Describe(d)))
 		}
 	}
-	h.Machine().View(func(v *fsm.View) { e.Sentence = subject.sentence(v) })
+	h.Machine().View(func(v *fsm.View) {
+		e.Sentence = subject.sentence(v)
+		e.Author = api.Shown(subject.actor(v))
+	})
 }
 
 // auditedResource returns a document of the trail as the API has the resource, or nil. The trail's own spellings are

@@ -42,6 +42,7 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
   await page.getByRole("dialog").getByRole("button", { name: "Refund" }).click();
   await expect(page.getByRole("region", { name: "Calls" })).toContainText("Refunded");
   await expect(page.getByRole("region", { name: "Timeline" })).toContainText("Refunded on");
+  await expect(page.getByRole("region", { name: "Timeline" })).toContainText("Plan changes are not shown");
   await page.getByRole("button", { name: "Grant credits" }).click();
   await page.getByLabel("Amount").fill("25");
   await expect(page.getByLabel("Price")).toHaveCount(0); // support gives only goodwill

@@ -89,9 +89,14 @@ test("a corrected price reprices its calls, and the ledger shows their present c
   await dialog.getByRole("button", { name: "Reprice" }).click();
   await expect.poll(spent).toBe(dollars(6));
 
+  await page.goto(`${url}/console/#/${account}/audit`);
+  await page.getByRole("searchbox", { name: "Search changes" }).fill(`REPRICED ${model}`);
+  await expect(page.getByRole("grid", { name: "Changes" }).locator("[data-id]")).toHaveText([/repriced 2 calls of/]);
+
   await page.goto(`${url}/console/#/${account}/ledger`);
   const top = page.locator("#main .row[data-index='0']");
   await expect(top).toContainText("reprice");
+  await expect(page.getByRole("row", { name: "Total of 2 calls" })).toContainText("$6.00");
   await page.getByRole("button", { name: "Time", exact: true }).click();
   await expect(top).not.toContainText("reprice");
   await top.click();

@@ -1,7 +1,9 @@
 // Who did what to whom, in sentences that the node words. The chain of hashes is recomputed by a click.
 import { Alert, Button, Menu, Select, Text } from "@mantine/core";
-import { IconDownload, IconShieldCheck } from "@tabler/icons-react";
+import { useDebouncedCallback } from "@mantine/hooks";
+import { IconDownload, IconSearch, IconShieldCheck } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
+import { useEffect } from "react";
 import { tidy, useAddress } from "../address";
 import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
@@ -10,6 +12,7 @@ import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { moment } from "../api/time";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
+import { Field } from "../parts/controls";
 import { Grid, type Column } from "../parts/Grid";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
@@ -19,7 +22,7 @@ import { ActorFilter } from "./audit/ActorFilter";
 
 type Entry = Schemas["AuditEntry"];
 
-const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "person.erase": "Erasures", "policy.": "Policies", "entity.": "Teams and structure", "token.": "Tokens", "account.": "The account", "provider.": "Providers", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
+const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "person.erase": "Erasures", "policy.": "Policies", "entity.": "Teams and structure", "token.": "Tokens", "account.": "The account", "provider.": "Providers", "prices.": "Price imports", "price_override.": "Price overrides", "ledger.": "The ledger", "statement.": "Statements", "node.": "Nodes" };
 
 const formats = [
   { label: "This table, as CSV", accept: "text/csv", file: "audit.csv" },
@@ -34,12 +37,17 @@ export function Audit() {
   const me = useMe();
   const span = useSpan("30d");
   const withSignIns = query.actor && query.all !== "yes" ? true : undefined;
-  const filter = { account: query.all === "yes" ? undefined : account, action: query.action, actor: query.actor, with_sign_ins: withSignIns, target: query.target, from: span.from.toISOString(), to: span.to?.toISOString() };
+  const filter = { account: query.all === "yes" ? undefined : account, action: query.action, actor: query.actor, with_sign_ins: withSignIns, target: query.target, search: query.search, from: span.from.toISOString(), to: span.to?.toISOString() };
   const trail = useInfiniteQuery<Schemas["ListAuditEntry"], Problem, Entry[], unknown[], string | undefined>({
     queryKey: [account, "audit", filter], initialPageParam: undefined, getNextPageParam: (p) => p.next ?? undefined,
     queryFn: async ({ pageParam }) => (await take(api.GET("/v1/audit", { params: { query: { ...filter, after: pageParam, limit: 200 } }, headers: { Accept: "application/json" } }))) as Schemas["ListAuditEntry"],
-    select: (d) => d.pages.flatMap((p) => p.items.map(namedEntry)), refetchInterval: live * 3,
+    select: (d) => d.pages.flatMap((p) => p.items.map(namedEntry)), refetchInterval: !query.search && live * 3,
   });
+  const search = useDebouncedCallback((text: string) => set({ search: text.trim() || undefined, entry: undefined }, { replace: true }), 300);
+  // The node looks through a limited number of entries for one page, so a page of a search may be empty.
+  const { hasNextPage, isFetching, isError, fetchNextPage } = trail;
+  const looksFurther = hasNextPage && !isError && !trail.data?.length;
+  useEffect(() => { if (looksFurther && !isFetching) void fetchNextPage(); }, [looksFurther, isFetching, fetchNextPage, trail.dataUpdatedAt]);
   // The operators' account also lists the changes of what all accounts share, which only the cluster's chain covers.
   const listsShared = query.all === "yes" || (me.operator && !!trail.data?.some((e) => !e.account));
   const verify = useChange(() => (listsShared ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
@@ -52,6 +60,7 @@ export function Audit() {
   return (
     <div className="page fill">
       <Head title="Audit">
+        <Field size="xs" w={170} type="search" aria-label="Search changes" placeholder="Search changes" maxLength={200} leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(text) => search(text)} />
         <Select size="xs" w={150} aria-label="Kind of change" placeholder="All changes" clearable value={query.action ?? null} onChange={(v) => set({ action: v ?? undefined })} data={Object.entries(actions).map(([value, label]) => ({ value, label }))} />
         <ActorFilter seen={trail.data ?? []} />
         {me.everywhere && <Select size="xs" w={170} aria-label="Scope" value={query.all ?? "no"} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}
@@ -75,10 +84,10 @@ export function Audit() {
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>
-        <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
+        <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (hasNextPage && !isFetching) void fetchNextPage(); }}
           selected={(e) => e === open}
           onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })}
-          empty="No changes match"
+          empty={looksFurther ? "Searching the audit trail…" : "No changes match"}
           phone={{ second: (e) => moment(e.at, zone), height: 88 }} />
         {open && (
           <Beside

@@ -3,9 +3,10 @@ import { show } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
 import { dayOf } from "../../api/credits";
 import { useMay, useMe } from "../../api/me";
-import { useClosedPeriods, withSeats } from "../../api/plans";
+import { priceText, useClosedPeriods, useCurrency, withSeats } from "../../api/plans";
 import { usePolicyName } from "../../api/policies";
 import { ledger, useAccount, useAsk, type Balance } from "../../api/queries";
+import { quantity } from "../../api/words";
 import { Card } from "../../parts/Card";
 import { CreditTimeline, type TimelineEntry } from "../../parts/CreditTimeline";
 import { PeriodRow } from "../../parts/Plan";
@@ -20,19 +21,54 @@ const mostLines = 1000;
 const searched = { refetchInterval: false, placeholderData: undefined } as const;
 
 /** A customer's plan, as the audit trail has it. A next plan without an id is a cancellation. */
-type AuditedPlan = { plan?: string; quantity?: number; paused?: boolean; then?: { at: string; plan?: string } };
+type AuditedPlan = {
+  plan?: string;
+  quantity?: number;
+  price?: number;
+  capability?: string;
+  overage_limit?: number;
+  anchor?: string;
+  extend_to?: string;
+  paused?: boolean;
+  then?: { at: string; plan?: string; quantity?: number; price?: number };
+};
 
-/** The plan as a change has left it, and who made the change. */
-function planFacts(change: Schemas["AuditEntry"], zone: string, nameOfPlan: (id: string) => string): string {
+type Wording = { zone: string; currency?: string; nameOfPlan: (id: string) => string };
+
+/** "price from $25.00 to $20.00", or false if nothing has changed. */
+function difference(setting: string, from: string, to: string): string | false {
+  return from !== to && `${setting} from ${from} to ${to}`;
+}
+
+/** The node words an author for the start of a sentence, as in "The root token". */
+const withinSentence = (author: string) =>
+  author.replace(/^(The|A(?= user)|An(?= erased| operator)) /, (word) => word.toLowerCase());
+
+/** The plan as a change has left it, which of its terms have changed, and who made the change. */
+function planFacts(change: Schemas["AuditEntry"], wording: Wording): string {
+  const { zone, currency, nameOfPlan } = wording;
   const was = (change.from ?? {}) as AuditedPlan;
   const is = (change.to ?? {}) as AuditedPlan;
-  const nameOf = ({ plan, quantity = 1 }: AuditedPlan) => (plan ? withSeats(nameOfPlan(plan), quantity) : "no plan");
+  const nameOf = ({ plan, quantity: seats = 1 }: AuditedPlan) =>
+    plan ? withSeats(nameOfPlan(plan), seats) : "no plan";
+  const priceOf = ({ price }: AuditedPlan) => (price === undefined ? "the list price" : priceText(price, currency));
+  const overageOf = (p: AuditedPlan) =>
+    p.capability && p.overage_limit ? quantity(p.capability, p.overage_limit) : "none";
+  const nextOf = (next: AuditedPlan) => `${nameOf(next)}${next.price === undefined ? "" : ` at ${priceOf(next)}`}`;
   const isSwitch = !!was.plan && nameOf(was) !== nameOf(is);
+  const continues = !!was.plan && !!is.plan;
   const facts = [
     isSwitch ? `From ${nameOf(was)} to ${nameOf(is)}` : nameOf(is),
+    !was.plan && is.price !== undefined && `${priceOf(is)} a seat`,
+    continues && difference("price of a seat", priceOf(was), priceOf(is)),
+    continues && difference("overage limit", overageOf(was), overageOf(is)),
+    is.extend_to && is.extend_to !== was.extend_to && `extended to ${dayOf(is.extend_to, zone)}`,
+    continues && is.anchor && !is.extend_to && is.anchor !== was.anchor && `billed from ${dayOf(is.anchor, zone)}`,
     is.paused && "paused",
-    is.then && `${is.then.plan ? `changes to ${nameOf(is.then)}` : "ends"} on ${dayOf(is.then.at, zone)}`,
-    change.actor.type !== "node" && change.actor.name && `by ${change.actor.name}`,
+    continues && was.paused && !is.paused && "resumed",
+    is.then && `${is.then.plan ? `changes to ${nextOf(is.then)}` : "ends"} on ${dayOf(is.then.at, zone)}`,
+    was.then && !is.then && Date.parse(was.then.at) > Date.parse(change.at) && "the scheduled change was removed",
+    change.actor.type !== "node" && change.author && `by ${withinSentence(change.author)}`,
   ];
   return facts.filter(Boolean).join(" · ");
 }
@@ -40,23 +76,25 @@ function planFacts(change: Schemas["AuditEntry"], zone: string, nameOfPlan: (id:
 function usePlanChanges(entity: string) {
   const { zone } = useAccount();
   const nameOfPlan = usePolicyName();
+  const currency = useCurrency();
+  const mayRead = useMe().holds("audit:read");
   const query = { action: "entity_plan.put", target: entity, outcome: "ok", limit: mostPlanChanges } as const;
   async function read(account: string) {
     const request = { params: { path: { account }, query }, headers: { Accept: "application/json" } };
     return (await take(api.GET("/v1/accounts/{account}/audit", request))) as Schemas["ListAuditEntry"];
   }
-  const { data, error } = useAsk(["plan changes", entity], read, { ...searched, enabled: useMe().holds("audit:read") });
+  const { data, error } = useAsk(["plan changes", entity], read, { ...searched, enabled: mayRead });
   const entries = (data?.items ?? []).map((change): TimelineEntry => ({
     at: change.at,
     row: (
       <li key={`plan change ${change.seq}`}>
         <b>{change.from ? "Plan changed" : "Plan set"}</b>
         <span>{dayOf(change.at, zone)}</span>
-        <small>{planFacts(change, zone, nameOfPlan)}</small>
+        <small>{planFacts(change, { zone, currency, nameOfPlan })}</small>
       </li>
     ),
   }));
-  return { entries, error, isPartial: !!data?.next };
+  return { entries, error, isPartial: !!data?.next, isHidden: !mayRead };
 }
 
 function useRefunds({ entity, capability }: Balance) {
@@ -75,7 +113,7 @@ function useRefunds({ entity, capability }: Balance) {
       </li>
     ),
   }));
-  return { entries, error, isPartial: !!data?.next };
+  return { entries, error, isPartial: !!data?.next, isHidden: !enabled };
 }
 
 export function Timeline({ of: balance }: { of: Balance }) {
@@ -93,6 +131,8 @@ export function Timeline({ of: balance }: { of: Balance }) {
     <Card title="Timeline">
       <Failure error={closed.error ?? planChanges.error ?? refunds.error} />
       <CreditTimeline budget={balance} may={may} firstShown={10} further={further} />
+      {planChanges.isHidden && <Note>Plan changes are not shown, because your role cannot read the audit trail.</Note>}
+      {refunds.isHidden && <Note>Refunds are not shown, because your role cannot read the ledger.</Note>}
       {refunds.isPartial && <Note>Older refunds are only in the ledger.</Note>}
       {planChanges.isPartial && <Note>To see older plan changes, open the Audit page.</Note>}
     </Card>
