@@ -40,6 +40,7 @@ type RevenueRow struct {
 	Margin    json.Number `json:"margin,omitempty" doc:"earned - cost"`
 
 	OpenOverage json.Number `json:"open_overage,omitempty" doc:"the month's change in the overage of open periods, at its price. Negative when that of an earlier month is sold"`
+	Revenue     json.Number `json:"revenue,omitempty" doc:"earned + lapsed + open_overage"`
 	TotalMargin json.Number `json:"total_margin,omitempty" doc:"earned + lapsed + open_overage - cost"`
 
 	Credits *RevenueCredits `json:"credits,omitempty" doc:"absent if the row has several capabilities"`

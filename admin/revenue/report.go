@@ -114,6 +114,11 @@ func (r *Row) totalMargin() int64 {
 	return saturate.Add(r.margin(), saturate.Add(r.Money.Lapsed, r.OpenOverage))
 }
 
+// revenue is the total margin before the cost is subtracted.
+func (r *Row) revenue() int64 {
+	return saturate.Add(r.Money.Earned, saturate.Add(r.Money.Lapsed, r.OpenOverage))
+}
+
 // split divides an amount by some weights, without a remainder. If none is above 0, the first gets all.
 func split[T any](amount int64, among []T, weight func(T) int64) []int64 {
 	var left int64

@@ -65,6 +65,9 @@ func TestEveryGroupingAddsUp(t *testing.T) {
 				if cell(r, rank) != cell(r, "margin")+cell(r, "lapsed")+cell(r, "open_overage") {
 					t.Fatalf("seed %d, by %s: %+v", seed, by, r.Wire(by, true))
 				}
+				if OfGrants(by) && r.revenue()-r.Cost != r.totalMargin() {
+					t.Fatalf("seed %d, by %s: the revenue less the cost is not the total margin: %+v", seed, by, r.Wire(by, true))
+				}
 				if i > 0 && cell(r, rank) < cell(rows[i-1], rank) {
 					t.Fatalf("seed %d, by %s: row %d loses more than the one before", seed, by, i)
 				}

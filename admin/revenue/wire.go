@@ -38,6 +38,7 @@ func (r *Row) Wire(by string, hasCost bool) client.RevenueRow {
 		x.Opening, x.Sold, x.Lapsed = money(r.OpeningMoney), money(r.Money.Sold), money(r.Money.Lapsed)
 		x.TakenBack, x.Deferred = money(r.Money.TakenBack), money(r.OpeningMoney+r.Money.Sum())
 		x.OpenOverage = money(r.OpenOverage)
+		x.Revenue = money(r.revenue())
 	}
 	if OfGrants(by) && hasCost {
 		x.TotalMargin = money(r.totalMargin())

@@ -46,6 +46,9 @@ test("revenue and prepaid credits are paged, and find any customer", async ({ op
   const cards = ["Revenue and margin", "Prepaid credits"].map((name) => page.getByRole("region", { name }));
   await expect(cards[0]!.locator("tbody tr").first()).toContainText("Shop c34"); // it has cost a millionth of a dollar
   await expect(cards[0]!).not.toContainText("−$0.00");
+  await expect(page.getByRole("region", { name: "Deferred" })).toContainText("$625.00"); // of all pages
+  await expect(page.getByRole("img", { name: "Revenue by month" })).toBeVisible();
+  await expect(cards[0]!.locator("thead th")).toHaveText(["Customer", "Revenue", "Model cost", "Margin"]);
   for (const card of cards) {
     await expect(card.locator("tbody tr")).toHaveCount(20);
     await card.getByRole("button", { name: "Next" }).click();

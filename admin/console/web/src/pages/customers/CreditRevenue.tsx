@@ -1,16 +1,18 @@
 // A month's credits in money: what was sold, earned and is still deferred, against what the calls cost.
-import { Button, Group, SegmentedControl, Text } from "@mantine/core";
+import { Button, Group, SegmentedControl, Switch, Text } from "@mantine/core";
 import { useState } from "react";
 import { tidy, To } from "../../address";
-import { download, get, type Problem, type Schemas } from "../../api/client";
+import { download, type Problem, type Schemas } from "../../api/client";
 import { grantName } from "../../api/credits";
 import { namesakes, withID } from "../../api/names";
 import { moneyText } from "../../api/plans";
-import { useAccount, useAsk } from "../../api/queries";
+import { useAccount } from "../../api/queries";
 import { Card } from "../../parts/Card";
 import { Name } from "../../parts/Name";
 import { Loading, Note } from "../../parts/Say";
-import { rowsPerPage, useCursor } from "../../parts/usePaged";
+import { useCursor } from "../../parts/usePaged";
+import { useRevenue } from "./useRevenue";
+import "../../parts/credits.css";
 
 type Report = Schemas["CreditRevenue"];
 type Row = Schemas["RevenueRow"];
@@ -30,31 +32,28 @@ const titles = {
   taken_back: "Taken back",
   deferred: "Deferred",
   open_overage: "Open overage",
+  revenue: "Revenue",
   cost: "Model cost",
   margin: "Margin",
-  total_margin: "Total margin",
+  total_margin: "Margin",
 } as const;
 type Figure = keyof typeof titles;
 
 const ofFeatures: Figure[] = ["earned", "cost", "margin"];
-const ofGrants = (Object.keys(titles) as Figure[]).filter((figure) => figure !== "margin");
+const ofGrants: Figure[] = ["revenue", "cost", "total_margin"];
+const ofGrantsInDetail = (Object.keys(titles) as Figure[]).filter((figure) => figure !== "margin");
 
 export function CreditRevenue({ month, entity }: { month: string; entity?: string }) {
   const { id: account } = useAccount();
   const [by, setBy] = useState("customer");
   const [problem, setProblem] = useState<Problem>();
   const cursor = useCursor("revenue");
-  const query = { month, by, entity, limit: rowsPerPage, after: cursor.after };
+  const [isDetailed, setDetailed] = useState(false);
   function group(to: string) {
     setBy(to);
     cursor.restart();
   }
-  // It reads every customer, so it does not refresh by itself.
-  const { data, error } = useAsk(
-    ["credit revenue", query],
-    () => get("/v1/accounts/{account}/credit-revenue", { account }, query),
-    { refetchInterval: false, placeholderData: undefined },
-  );
+  const { data, error } = useRevenue(month, entity, by, cursor.after);
   function save() {
     const path = `/v1/accounts/${encodeURIComponent(account)}/credit-revenue/export?${new URLSearchParams(tidy({ month, by, entity }))}`;
     void download(path, "text/csv", `${entity ?? account}-${month}-revenue-by-${by}.csv`).then(
@@ -64,6 +63,14 @@ export function CreditRevenue({ month, entity }: { month: string; entity?: strin
   }
   const tools = (
     <Group gap={8}>
+      {by !== "feature" && (
+        <Switch
+          size="xs"
+          label="All columns"
+          checked={isDetailed}
+          onChange={(e) => setDetailed(e.currentTarget.checked)}
+        />
+      )}
       <SegmentedControl size="xs" aria-label="Group revenue by" value={by} onChange={group} data={groupings} />
       <Button variant="default" onClick={save}>
         Export revenue
@@ -74,49 +81,64 @@ export function CreditRevenue({ month, entity }: { month: string; entity?: strin
     <Card title="Revenue and margin" note="Lowest margin first" tools={tools} wide>
       <Loading of={data} error={error ?? problem} rows={4} />
       {data?.rows === 0 && <Note>No credits were sold or used in this month.</Note>}
-      {!!data?.rows && <RevenueTable report={data} />}
+      {!!data?.rows && <RevenueTable report={data} isDetailed={isDetailed} />}
       {cursor.pager(data?.next)}
-      {data && (
-        <Text size="sm" mt={8}>
-          Customers that have never had a plan or credits are left out. Their model cost is not in the total, so your
-          real margin is lower than shown.{" "}
-          <To page="customers" q={{ metric: "usd" }} underline="always">
-            See each customer’s cost this month
-          </To>
-        </Text>
-      )}
       {!!data?.rows &&
-        notesOf(data).map((note) => (
-          <Text key={note} size="xs" c="dimmed" mt={8}>
-            {note}
+        warningsOf(data).map((warning) => (
+          <Text key={warning} size="sm" mt={8}>
+            {warning}
           </Text>
         ))}
+      {data && <Method report={data} />}
     </Card>
   );
 }
 
-function notesOf(report: Report): string[] {
-  const notes = [...(report.warnings ?? []), ...(report.notes ?? [])];
-  const isOfFeatures = report.by === "feature";
-  if (!isOfFeatures)
-    notes.push(
-      "Total margin = earned revenue + lapsed credits + open overage − model cost. Lapsed credits are credits that expired unused. Open overage is usage beyond a plan’s allowance in a billing period that has not ended yet.",
-    );
-  if (report.rows > report.items.length)
-    notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
+/** What makes this report's figures incomplete. */
+function warningsOf(report: Report): string[] {
+  const warnings = [...(report.warnings ?? [])];
   if (report.total.prices !== "known")
-    notes.push(
+    warnings.push(
       "Some credits have no sale price. Calls that were paid for with those credits add to the cost, but not to the revenue.",
     );
-  if (isOfFeatures)
-    notes.push(
-      "Each call is listed under the feature named in its “feature” tag or metadata field. A call that names none is listed under the priced feature that it used. Overage counts as revenue only after the billing period ends.",
-    );
-  return notes;
+  return warnings;
 }
 
-function RevenueTable({ report }: { report: Report }) {
-  const figures = report.by === "feature" ? ofFeatures : ofGrants;
+const methodOfGrants =
+  "Revenue = earned + lapsed + open overage. Earned is the value of used credits, and lapsed is the value of credits that expired unused. Open overage is usage beyond a plan’s allowance in a billing period that has not ended yet.";
+const methodOfFeatures =
+  "Each call is listed under the feature named in its “feature” tag or metadata field. A call that names none is listed under the priced feature that it used. Overage counts as revenue only after the billing period ends.";
+
+function Method({ report }: { report: Report }) {
+  const notes = [report.by === "feature" ? methodOfFeatures : methodOfGrants, ...(report.notes ?? [])];
+  if (report.rows > report.items.length)
+    notes.push(`The total and the export include all ${report.rows.toLocaleString("en")} rows.`);
+  return (
+    <details className="revenue-method">
+      <summary>How these figures are calculated</summary>
+      {notes.map((note) => (
+        <Text key={note} size="sm" mt={8}>
+          {note}
+        </Text>
+      ))}
+      <Text size="sm" mt={8}>
+        Customers that have never had a plan or credits are left out. Their model cost is not in the total, so your real
+        margin is lower than shown.{" "}
+        <To page="customers" q={{ metric: "usd" }} underline="always">
+          See each customer’s cost this month
+        </To>
+      </Text>
+    </details>
+  );
+}
+
+function figuresOf(report: Report, isDetailed: boolean): Figure[] {
+  if (report.by === "feature") return ofFeatures;
+  return isDetailed ? ofGrantsInDetail : ofGrants;
+}
+
+function RevenueTable({ report, isDetailed }: { report: Report; isDetailed: boolean }) {
+  const figures = figuresOf(report, isDetailed);
   const { zone } = useAccount();
   function cell(row: Row, figure: Figure) {
     const value = row[figure];

@@ -11,11 +11,13 @@ import { EntityFilter } from "../../parts/EntityFilter";
 import { ViewPicker } from "../../parts/ViewPicker";
 import { CreditRevenue } from "./CreditRevenue";
 import { CreditStatements } from "./CreditStatements";
+import { RevenueHeadline } from "./RevenueHeadline";
 
 export function Revenue({ tabs }: { tabs: ReactNode }) {
   const { account, query } = useAddress();
   const months = monthsUntil(isoDay(new Date(), useAccount().zone));
   const month = query.month ?? months[0]!;
+  if (!months.includes(month)) months.push(month); // the chart leads further back
   const { entity } = query;
   const name = useName(entity);
   const scope = useScope("ledger:read");
@@ -34,6 +36,7 @@ export function Revenue({ tabs }: { tabs: ReactNode }) {
         />
       </Head>
       <Stack gap="sm" key={`${month} ${entity}`}>
+        {readsCosts && <RevenueHeadline month={month} entity={scope} />}
         {readsCosts && <CreditRevenue month={month} entity={scope} />}
         <CreditStatements month={month} entity={entity} />
         {readsStatement && (
