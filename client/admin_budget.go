@@ -124,6 +124,7 @@ type Balance struct {
 	Counting   bool       `json:"counting,omitempty" doc:"the budget is new, and the earlier usage of its period is still being counted. Until then it limits new usage"`
 
 	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it. Of a balance: the unspent credits that are not set aside"`
+	SetAside    *int64 `json:"set_aside,omitempty" doc:"the counterpart of unallocated. Of a pool: the sum of its allocations. Of a balance: the unspent credits that are kept for allocations"`
 	Assigned    *int64 `json:"assigned,omitempty" doc:"of a prepaid budget at the top of an embedded view, in its chain: the sum of the highest limits below it that are as long as its billing period, or else monthly. Caps set nothing aside, so it may exceed the credits"`
 
 	Allocated            bool   `json:"allocated,omitempty" doc:"its mode is allocated"`

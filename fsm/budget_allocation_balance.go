@@ -178,10 +178,24 @@ func (s *state) sharesOfBalance(tn *accountState, balance *assignmentRecord, at 
 
 // unallocatedCredits returns how much of a balance can still be allocated, and how much is. Overage cannot be.
 func (s *state) unallocatedCredits(tn *accountState, balance *schema.Assignment, at int64) (left, given int64) {
-	r := s.records.get(balance.Num)
-	b, shares := r.budgets.WithCreditsAt(s.zoneRules(), at), s.sharesOfBalance(tn, r, at)
-	unspent := saturate.Sub(saturate.Add(balance.LimitAt(at), b.Credits.Net), b.Used)
-	return max(0, saturate.Sub(unspent, shares.kept)), shares.given
+	shares := s.sharesOfBalance(tn, s.records.get(balance.Num), at)
+	return max(0, saturate.Sub(s.unspentCredits(balance, at), shares.kept)), shares.given
+}
+
+// unspentCredits returns what a balance has left, without a plan's overage. An overdrawn balance has less than 0.
+func (s *state) unspentCredits(balance *schema.Assignment, at int64) int64 {
+	b := s.records.get(balance.Num).budgets.WithCreditsAt(s.zoneRules(), at)
+	return saturate.Sub(saturate.Add(balance.LimitAt(at), b.Credits.Net), b.Used)
+}
+
+// SetAside returns the counterpart of Unallocated's left. For a balance, that is the unspent credits that are kept for
+// allocations. For another pool, it is the sum of the allocations' limits.
+func (v *View) SetAside(pool *schema.Assignment, at int64) int64 {
+	left, given := v.Unallocated(pool, at)
+	if !v.s.isPrepaid(pool) {
+		return given
+	}
+	return max(0, v.s.unspentCredits(pool, at)) - left
 }
 
 // presentOf returns the time whose periods count for the allocations of a balance. A node whose clock is ahead may have

@@ -32,7 +32,7 @@ func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignment
 			asksForMore := was == nil || was.Mode != schema.Allocated || x.Unlimited || x.Limit > was.Limit
 			switch {
 			case pool == nil && asksForMore:
-				err = api.Forbidden("You cannot allocate this budget, because none of your teams or customers above %s has a budget in %s to allocate from. Create an ordinary budget instead.", message.Entity(x.Entity), message.Metric(x.Capability))
+				err = api.Forbidden("You cannot set this amount aside, because none of your teams or customers above %s has a budget in %s to take it from. Create an ordinary budget instead.", message.Entity(x.Entity), message.Metric(x.Capability))
 			case pool != nil && !prepaid(v, pool):
 				x.Cadence = pool.Cadence
 			}
@@ -95,6 +95,7 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 				}
 				if left, given := v.Unallocated(x, api.Now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
 					kin.Budgets[i].Unallocated = &left
+					kin.Budgets[i].SetAside = new(v.SetAside(x, api.Now()))
 				}
 				if rest := v.Rest(x); rest != nil {
 					used := v.Budget(rest, kin.Budgets[i].PeriodStart.UnixMilli()).Used
@@ -112,6 +113,7 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 func addUnallocatedCredits(v *fsm.View, balance *schema.Assignment, shown *client.Balance) {
 	if left, given := v.Unallocated(balance, api.Now()); given > 0 {
 		shown.Unallocated = &left
+		shown.SetAside = new(v.SetAside(balance, api.Now()))
 	}
 }
 

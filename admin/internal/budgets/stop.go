@@ -179,7 +179,7 @@ func (r *limitReader) stopBy(g *gate) *client.Stop {
 	stop.Until = r.resetOf(g)
 	switch {
 	case g.Unallocated:
-		stop.Reason = "The part of the budget of " + g.Name + " that is not allocated to others is used up."
+		stop.Reason = "The part of the budget of " + g.Name + " that is not set aside for others is used up."
 	case r.balances[g.balance].CreditRemaining != nil:
 		stop.Reason = g.Name + " has no credits left."
 	default:

@@ -89,7 +89,7 @@ func (p *run) compareRest(before, after *rulesInEffect, old, pool *fsm.BudgetSta
 	if !wasUsedUp && !exhausted(pool.Rest) {
 		return
 	}
-	rest := "the unallocated part of the " + p.fullName(pool)
+	rest := "the " + p.fullName(pool) + " beyond what is set aside"
 	byEntity := map[string][]finding{}
 	for _, id := range visible {
 		was := before.stopped[restCaller{pool.Num, id}]
@@ -97,9 +97,9 @@ func (p *run) compareRest(before, after *rulesInEffect, old, pool *fsm.BudgetSta
 		switch {
 		case !before.callers[id].canCall(), !after.callers[id].canCall():
 		case is && !was:
-			byEntity[id] = []finding{found("stops_callers", "Calls of "+whoMark+" are refused at once, unless they have an allocation: nothing remains of "+rest+".")}
+			byEntity[id] = []finding{found("stops_callers", "Calls of "+whoMark+" are refused at once, unless an amount is set aside for them: nothing remains of "+rest+".")}
 		case is && exhausted(old):
-			byEntity[id] = []finding{found("other_limit_applies", "Calls of "+whoMark+" are still refused, unless they have an allocation: nothing remains of "+rest+".")}
+			byEntity[id] = []finding{found("other_limit_applies", "Calls of "+whoMark+" are still refused, unless an amount is set aside for them: nothing remains of "+rest+".")}
 		case was && !is && !exhausted(old):
 			byEntity[id] = []finding{found("frees_callers", "Calls of "+whoMark+" are no longer refused by "+rest+".").expected()}
 		}
@@ -119,7 +119,7 @@ func (p *run) warnOfRenewal(before, after *rulesInEffect, pool *fsm.BudgetState)
 	if next.hasSpare {
 		when = "as soon as the other credits are used"
 	}
-	const format = "When the plan renews on %s, it gives %s, and %s are allocated. Calls of %s are refused %s, unless they have an allocation. Lower the allocations to keep them going."
+	const format = "When the plan renews on %s, it gives %s, and %s are set aside. Calls of %s are refused %s, unless an amount is set aside for them. Set less aside to keep them going."
 	date := time.UnixMilli(next.at).In(p.scope.Zone).Format(time.DateOnly)
 	allowance := p.scope.Amount(pool.Capability, next.allowance)
 	allocated := p.scope.Amount(pool.Capability, next.allocated)

@@ -145,7 +145,7 @@ func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
 			t.Errorf("%s: %d %s, want %d", step.budget, r.Status, r.Body, step.status)
 		}
 	}
-	if r := p.Call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.Body), `"unallocated":25`) {
+	if r := p.Call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.Body), `"unallocated":25`) || !strings.Contains(string(r.Body), `"set_aside":75`) {
 		t.Errorf("the pool: %s", r.Body)
 	}
 	others := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"credits","limit":500,"cadence":"month"},
@@ -163,5 +163,17 @@ func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
 	}
 	if r := p.Call(view, "GET", "/v1/capabilities", ""); !slices.Equal(r.Items("id"), []string{"credits"}) {
 		t.Errorf("capabilities: %s", r.Body)
+	}
+}
+
+func TestABalanceIsDividedIntoWhatIsSetAsideAndTheRest(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	p.Company()
+	p.Must("PUT", allBudgets+"/"+p.CreditBudget("team-a")+"/credit-grants/pack", `{"amount":1000}`)
+	p.Must("PUT", allBudgets, `{"assignments":[{"entity":"alice","capability":"output_tokens","limit":600,"cadence":"month","mode":"allocated"}]}`)
+	const want = `"unallocated":400,"set_aside":600`
+	if r := p.Must("GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.Body), want) {
+		t.Errorf("the chain lacks %s: %s", want, r.Body)
 	}
 }

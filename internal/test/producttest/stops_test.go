@@ -119,7 +119,7 @@ func (g *stopGame) named(warnings []client.WriteWarning) (users []string) {
 		}
 		names := strings.Fields(strings.ReplaceAll(match[1], ",", " "))
 		for user, team := range g.teamOf {
-			isSpared := strings.Contains(w.Detail, "unless they have an allocation") && g.hasAllocation(team)
+			isSpared := strings.Contains(w.Detail, "unless an amount is set aside for them") && g.hasAllocation(team)
 			isNamed := slices.ContainsFunc([]string{user + "-user", team, ""}, func(id string) bool { return slices.Contains(names, g.id+id) })
 			if isNamed && !isSpared {
 				users = append(users, user)
@@ -185,7 +185,7 @@ func TestADowngradeSaysWhomItStopsAtTheRenewal(t *testing.T) {
 			c.changePlan("overage_limit", row.overage)
 			c.plan["quantity"] = row.seats
 			preview := o.do("POST /v1/preview", writeOf("PUT /entities/"+c.id+"/plan", c.plan))
-			isWarned = append(isWarned, strings.Contains(string(preview.body), "Calls of "+c.id+" are refused from then on, unless they have an allocation"))
+			isWarned = append(isWarned, strings.Contains(string(preview.body), "Calls of "+c.id+" are refused from then on, unless an amount is set aside for them"))
 			c.changePlan("quantity", row.seats)
 			customers = append(customers, c)
 		}

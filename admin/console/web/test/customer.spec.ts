@@ -95,7 +95,7 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     await row("Sales").click();
     await press("New budget");
     await create("1800");
-    await expect(frame.getByText("1,800 of 1,000 assigned")).toBeVisible();
+    await expect(frame.getByText("The limits add up to 1,800")).toBeVisible();
 
     expect(await may("bob", 51, { end_user: "u" })).toBe(true);
     await frame.getByText("Limits for everyone").click();
@@ -219,8 +219,10 @@ test("a customer's admin sets a plan's credits aside for a team, and undoes it",
     await form.getByText("More options").click();
     await form.getByLabel("Count usage so far this period").uncheck();
     await press("Create");
-    await expect(frame.getByText(/Prepaid credits.*370.* of 970.* unallocated/)).toBeVisible();
-    await expect(frame.getByRole("switch", { name: "Guarantee allocations" }).first()).toBeChecked();
+    const division = frame.getByRole("group", { name: "What is set aside" });
+    await expect(division).toHaveText(/600 set aside\s*370 not set aside/);
+    await expect(frame.locator("main")).not.toContainText(/allocat|assigned|guarantee/i);
+    await expect(frame.getByRole("switch", { name: "Keep other calls from using" }).first()).toBeChecked();
     await hasExactly("lab", 370);
 
     await plan({ quantity: 2 });
@@ -238,7 +240,7 @@ test("a customer's admin sets a plan's credits aside for a team, and undoes it",
     await setAside.uncheck();
     await press("Save");
     await expect(form).toBeHidden();
-    await expect(frame.getByText(/Prepaid credits.*unallocated/)).toHaveCount(0);
+    await expect(division).toHaveCount(0);
     await hasExactly("lab", 2000);
     await hasExactly("ann", 600);
   } finally {

@@ -25,10 +25,11 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await page.goto(origin);
     const frame = page.frameLocator("iframe");
     const row = (name: string) => frame.getByRole("treegrid").getByRole("row", { name });
-    await expect(frame.getByText(/100,000.* of 100,000.* unallocated/)).toBeVisible();
+    const division = frame.getByRole("group", { name: "What is set aside" });
+    await expect(division).toContainText("100,000 not set aside");
     await expect(row("rival")).toHaveCount(0);
     await row("Search Inc.").click();
-    await expect(frame.getByText("Unallocated", { exact: true })).toBeVisible();
+    await expect(frame.getByText("Not set aside", { exact: true })).toBeVisible();
     await expect(frame.getByRole("button", { name: /^Change/ })).toHaveCount(0);
 
     await row("Design").click();
@@ -41,10 +42,10 @@ test("a customer's admin allocates credits in the documented page, and sees no d
     await expect(form).not.toContainText(/bursar |curl|Dollars/);
     await form.getByLabel("Limit", { exact: true }).fill("60000");
     await form.getByRole("button", { name: "Create" }).click();
-    await expect(frame.getByText(/40,000.* of 100,000.* unallocated/)).toBeVisible();
+    await expect(division).toHaveText(/60,000 set aside\s*40,000 not set aside/);
     await expect(row("Design")).toContainText("350");
-    await expect(frame.getByRole("switch", { name: "Guarantee allocations" })).toBeChecked();
-    await expect(frame.getByText(/Calls without an allocation share the unallocated 40,000/)).toBeVisible();
+    await expect(frame.getByRole("switch", { name: "Keep other calls from using" })).toBeChecked();
+    await expect(frame.getByText(/Other calls share the 40,000/)).toBeVisible();
     expect(await check({ account: "vendor", entities: ["sales"], usage: { credits: 90_000_00 } })).toMatchObject({ allowed: false, denied_by: { entity: "search", unallocated: true } });
     await expect(frame.locator("main")).not.toContainText("$");
     for (const colorScheme of ["light", "dark"] as const) {

@@ -123,10 +123,10 @@ test("a policy, a default, a budget and a guarantee say first whom they stop", a
   await dialog.getByRole("button", { name: "Cancel" }).click();
 
   await visit("budgets?entity=eng");
-  await details.getByRole("switch", { name: "Guarantee allocations" }).click();
+  await details.getByRole("switch", { name: "Keep other calls from using" }).click();
   await expect(details.getByRole("alert")).toContainText(/This stops Sales at once.*\$95\.00 remaining, but together they can spend only the \$88\.00/);
   expect(await check(salesCall)).toMatchObject({ allowed: true });
-  await details.getByRole("button", { name: "Guarantee anyway" }).click();
+  await details.getByRole("button", { name: "Turn on anyway" }).click();
   await expect(page.getByRole("row", { name: "Sales" })).toContainText("Stopped");
   await expect.poll(() => check(salesCall)).toMatchObject({ allowed: false });
   await page.getByRole("row", { name: "Search" }).click();

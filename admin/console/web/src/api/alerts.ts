@@ -25,7 +25,7 @@ export const events: Record<string, string> = {
   "capacity.full": "A capacity limit is reached",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
   "credit.period_closed": "Billing period closed",
-  "credit.allocations_short": "Credits short of allocations",
+  "credit.allocations_short": "Fewer credits than are set aside",
 };
 
 const others: Record<string, string> = {
@@ -68,7 +68,7 @@ export function says(a: Alert, zone: string): string {
   const isEarlyRefusal = a.event === "budget.exhausted" && Number(a.used) < Number(a.limit) + overageLimit;
   if (a.unallocated) {
     const used = `${quantity(a.capability!, a.used ?? 0)} of ${quantity(a.capability!, a.limit ?? 0)}`;
-    return `refuses calls without an allocation: ${used} that are unallocated are used`;
+    return `refuses calls for which nothing is set aside: they have used ${used}`;
   }
   if (credits) {
     const left = `${quantity(a.capability!, credits.credit_remaining)} left`;

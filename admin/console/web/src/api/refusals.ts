@@ -85,7 +85,7 @@ export function useReason(all: Refusal[]) {
     if (r.provider) return `${r.provider}: ${r.detail}`;
     if (r.code === "lease_unreachable") return "The rest of the budget is leased to a node that is down";
     if (d?.credit_remaining != null) return `${name(holderOf(d))} has too few credits: ${show(d.capability, left > 0n ? left : 0n)} left`;
-    if (d) return `${name(holderOf(d))} has ${show(d.capability, left > 0n ? left : 0n)} left of ${d.unallocated ? "its unallocated " : ""}${limitText(d)}`;
+    if (d) return `${name(holderOf(d))} has ${show(d.capability, left > 0n ? left : 0n)} left of ${limitText(d)}${d.unallocated ? ", apart from what is set aside" : ""}`;
     if (r.policy && isKeyRules(r.policy)) return "The key’s own rules";
     if (r.policy) return `Policy ${nameOfPolicy(r.policy)}${r.bound_to ? ` on ${name(r.bound_to)}` : ""}`;
     return (r.detail && r.message) ?? "";

@@ -103,17 +103,17 @@ export async function stoppedByGuarantee(account: string, pool: Balance): Promis
   const allocations = await allocationsOf(account, pool);
   if (!allocations) {
     return {
-      title: "This may stop calls without an allocation",
-      says: "Bursar cannot check whether this change would stop any calls, because the account has too many budgets. If you continue, calls without an allocation can use only the unallocated part of this budget. When that part runs out, they are refused.",
+      title: "This may stop calls for which nothing is set aside",
+      says: "Bursar cannot check whether this change would stop any calls, because the account has too many budgets. If you continue, other calls can use only the part of this budget that is not set aside. When that part runs out, they are refused.",
     };
   }
   const [left, promised] = [BigInt(pool.available ?? 0), allocations.reduce((sum, a) => sum + BigInt(a.available ?? 0), 0n)];
   if (left > promised || left === 0n) return undefined;
   const below = await get("/v1/accounts/{account}/entities/{id}/children", { account, id: pool.entity }, { limit: 250 });
   const others = below.items.filter((k) => k.this_month[pool.capability] && !allocations.some((a) => a.id === k.id || a.parent === k.id)).map((k) => k.name || k.id);
-  const short = promised > left ? ` The allocations have ${show(pool.capability, promised)} remaining, but together they can spend only the ${show(pool.capability, left)} that this budget has left.` : "";
+  const short = promised > left ? ` The budgets that are set aside have ${show(pool.capability, promised)} remaining, but together they can spend only the ${show(pool.capability, left)} that this budget has left.` : "";
   return {
-    title: `This stops ${others.length ? someOf(others) : "everybody without an allocation"} at once`,
-    says: `Calls without an allocation have already used all of the unallocated ${show(pool.capability, pool.unallocated ?? 0)}, so they are refused ${untilReset(pool)}.${short}`,
+    title: `This stops ${others.length ? someOf(others) : "everybody else"} at once`,
+    says: `Other calls have already used all of the ${show(pool.capability, pool.unallocated ?? 0)} that are not set aside, so they are refused ${untilReset(pool)}.${short}`,
   };
 }

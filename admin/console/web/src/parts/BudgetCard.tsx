@@ -90,7 +90,7 @@ function BudgetDetails({ budget: b, brief }: Props) {
         {Number(b.reserved) > 0 && <div><dt><i className="held" />Reserved</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
         <div><dt><i className="free" />Remaining</dt><dd>{b.available == null ? "Unlimited" : <Amount capability={b.capability} value={b.available} />}</dd></div>
-        {b.unallocated != null && <div><dt>Unallocated</dt><dd><Amount capability={b.capability} value={b.unallocated} /></dd></div>}
+        {b.unallocated != null && <div><dt>Not set aside</dt><dd><Amount capability={b.capability} value={b.unallocated} /></dd></div>}
         <div><dt>Limit</dt><dd>{b.limit == null ? "None" : <Amount capability={b.capability} value={b.limit} />}</dd></div>
         {!!b.carried && <div><dt>{b.carried < 0 ? "Overage from the last period" : "Carried over"}</dt><dd>{show(b.capability, b.carried)}</dd></div>}
       </dl></Precision>}

@@ -8,6 +8,8 @@ import { noun, quantity } from "../api/words";
 import { place } from "../place";
 import { Amount } from "./Amount";
 import { CreditTimeline, GrantRow } from "./CreditTimeline";
+import { Division } from "./Division";
+import { Guarantee } from "./Pool";
 import { Note } from "./Say";
 import { invoiceText, usePlan } from "../api/plans";
 import "./credits.css";
@@ -60,17 +62,16 @@ export function GrantList({ grants, capability }: { grants: CreditGrant[]; capab
   );
 }
 
-/** The sum of the limits below a customer, against what it has for a period. */
-function Assigned({ of: b }: { of: Balance }) {
+/** Warns if the limits below a customer add up to more than the customer has for a period. */
+function LimitsBeyondCredits({ of: b }: { of: Balance }) {
   const { data: plan } = usePlan(b.entity);
   if (!b.assigned || !plan) return null;
   const period = plan.assignment === b.assignment ? plan.period : undefined;
   const total = period ? BigInt(period.granted) + BigInt(period.rolled_in) : BigInt(b.next_renewal?.amount ?? b.credit_remaining ?? 0);
-  const isOver = b.assigned > total;
+  if (b.assigned <= total) return null;
   return (
-    <Text size="sm" className={isOver ? "warm" : undefined} mb={4}>
-      <b>{show(b.capability, b.assigned)}</b> of {show(b.capability, total)} assigned.
-      {isOver && " The limits add up to more than the credits, so the credits can run out first."}
+    <Text size="sm" className="warm" mb={4}>
+      The limits add up to {quantity(b.capability, b.assigned)}. That is more than the plan gives, so the credits can run out first.
     </Text>
   );
 }
@@ -81,7 +82,9 @@ export function CustomerCredits() {
   return own.map((b) => (
     <section key={b.assignment} className="budget customer-credits" aria-label="Credit balance">
       <CreditBalance of={b} />
-      <Assigned of={b} />
+      <Division of={b} />
+      <Guarantee pool={b} />
+      <LimitsBeyondCredits of={b} />
       <details className="credit-history"><summary>History</summary><CreditTimeline budget={b} may={false} /></details>
     </section>
   ));

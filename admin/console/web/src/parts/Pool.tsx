@@ -11,6 +11,7 @@ import { budgetName } from "../api/words";
 import { place } from "../place";
 import { Objected, useCheckedSave } from "./CheckedSave";
 import { Check } from "./controls";
+import { Division } from "./Division";
 import { Name } from "./Name";
 import { Failure } from "./Say";
 
@@ -45,20 +46,20 @@ export function Available({ pool, most, asked }: { pool: Balance; most: bigint; 
   const takesRest = !!pool.guarantee_allocations && asked === most && allocatable(pool) > 0n;
   return (
     <Text size="sm" role={over || takesRest ? "alert" : undefined} fw={over ? 650 : undefined}>
-      {over ? "Only" : "Up to"} {show(pool.capability, most)} can be allocated.{takesRest && <b> That leaves nothing for calls without an allocation, so they are refused at once.</b>}
+      {over ? "Only" : "Up to"} {show(pool.capability, most)} can be set aside.{takesRest && <b> That leaves nothing for other calls, so they are refused at once.</b>}
     </Text>
   );
 }
 
-/** What the top of the view has left to allocate. */
+/** How the budgets at the top of the view are divided. CustomerCredits shows the balances. */
 export function Unallocated() {
-  const pools = usePools(place.root).own.filter((b) => b.unallocated != null);
+  const pools = usePools(place.root).own.filter((b) => b.unallocated != null && !hasCredits(b));
   return pools.map((b) => (
     <div key={b.assignment} className="pool">
       <Text size="sm">
-        {budgetName(b)}: <b>{show(b.capability, b.unallocated!)}</b> of{" "}
-        {show(b.capability, b.credit_remaining ?? b.limit!)} unallocated
+        {budgetName(b)}: <b>{show(b.capability, b.limit!)}</b>
       </Text>
+      <Division of={b} />
       <Guarantee pool={b} />
     </div>
   ));
@@ -73,15 +74,15 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
     save: (account) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/guarantee", { params: { path: { account, id: b.assignment } }, body: { guarantee_allocations: on } })),
   });
   if (b.unallocated == null || b.enforcement !== "hard") return null;
-  const used = hasCredits(b) ? " that are left" : `, and have used ${show(b.capability, b.unallocated_used ?? 0)}`;
+  const used = hasCredits(b) ? "" : `, and have used ${show(b.capability, b.unallocated_used ?? 0)}`;
   const says = b.guarantee_allocations
-    ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}${used}.`
-    : "Allocations are limits, not guarantees: calls without an allocation can use up the whole budget.";
+    ? `Other calls share the ${show(b.capability, b.unallocated)} that are not set aside${used}.`
+    : "Other calls can use up everything, even what is set aside.";
   if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
   return (
     <>
-      <Switch size="xs" my={8} label="Guarantee allocations" description={says} checked={!!b.guarantee_allocations} disabled={save.isPending} onChange={save.submit} />
-      {save.objection && <><Objected to={save.objection} /><Group gap={8} my={8}><Button variant="default" onClick={save.cancel}>Cancel</Button><Button color="red.9" onClick={save.anyway}>Guarantee anyway</Button></Group></>}
+      <Switch size="xs" my={8} label="Keep other calls from using what is set aside" description={says} checked={!!b.guarantee_allocations} disabled={save.isPending} onChange={save.submit} />
+      {save.objection && <><Objected to={save.objection} /><Group gap={8} my={8}><Button variant="default" onClick={save.cancel}>Cancel</Button><Button color="red.9" onClick={save.anyway}>Turn on anyway</Button></Group></>}
       <Failure error={save.error} />
     </>
   );
@@ -107,9 +108,9 @@ type SetAsideProps = { from: Balance; checked: boolean; onChange: (checked: bool
 export function SetAside({ from: pool, checked, onChange }: SetAsideProps) {
   const unallocated = pool.unallocated ?? pool.credit_remaining ?? pool.limit!;
   const isUnguaranteed = pool.unallocated != null && !pool.guarantee_allocations && pool.unallocated !== pool.limit;
-  const facts = [`${show(pool.capability, unallocated)} is unallocated.`];
+  const facts = [`${show(pool.capability, unallocated)} is not set aside yet.`];
   if (pool.guarantee_allocations && !hasCredits(pool)) facts.push(`${show(pool.capability, allocatable(pool))} of that is unspent.`);
-  if (pool.enforcement === "hard" && !isUnguaranteed) facts.push("The amount that you set aside is reserved, so other calls cannot use it.");
+  if (pool.enforcement === "hard" && !isUnguaranteed) facts.push("Other calls cannot use what you set aside.");
   return (
     <Check
       label={

@@ -27,8 +27,8 @@ export const isLimitedFromAbove = (s: Spending, entity: string): boolean =>
 export function whyNoMore(s: Partial<Spending>): string {
   const by = s.limited_by;
   if (!by) return "calls are stopped";
-  if (by.unallocated && isSpent(s)) return `it has no allocation, and the rest of ${by.name} is used up`;
-  if (by.unallocated) return `the rest of ${by.name} is allocated to others`;
+  if (by.unallocated && isSpent(s)) return `nothing is set aside for it, and the rest of ${by.name} is used up`;
+  if (by.unallocated) return `the rest of ${by.name} is set aside for others`;
   return isSpent(s) ? `the budget of ${by.name} is used up` : `that is all that ${by.name} has left`;
 }
 
