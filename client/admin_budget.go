@@ -127,11 +127,16 @@ type Balance struct {
 	SetAside    *int64 `json:"set_aside,omitempty" doc:"the counterpart of unallocated. Of a pool: the sum of its allocations. Of a balance: the unspent credits that are kept for allocations"`
 	Assigned    *int64 `json:"assigned,omitempty" doc:"of a prepaid budget at the top of an embedded view, in its chain: the sum of the highest limits below it that are as long as its billing period, or else monthly. Caps set nothing aside, so it may exceed the credits"`
 
+	Allocatable *int64 `json:"allocatable,omitempty" doc:"with unallocated: how much of that can still be allocated. Under a guarantee it leaves out what calls without an allocation have used"`
+
 	Allocated            bool   `json:"allocated,omitempty" doc:"its mode is allocated"`
 	GuaranteeAllocations bool   `json:"guarantee_allocations,omitempty" doc:"calls without an allocation share only the unallocated rest"`
 	UnallocatedUsed      *int64 `json:"unallocated_used,omitempty" doc:"with guarantee_allocations, in an entity's chain: the part of used that no allocation covers"`
 
+	Refusing bool `json:"refusing,omitempty" doc:"the budget refuses calls now: it is hard and enforced, and has nothing left, or too little for the latest call that it judged"`
+
 	CreditBalance
+	OverdraftParts
 	LowBalance int64 `json:"low_balance,omitempty" doc:"credit_remaining at which the alert credit.low is raised"`
 	CreditKept int64 `json:"credit_kept,omitempty" doc:"the part of limit and of reserved that expired or voided credits will pay, for calls that were allowed before"`
 

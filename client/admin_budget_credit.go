@@ -57,6 +57,12 @@ type CreditBalance struct {
 	PlanPaused      bool         `json:"plan_paused,omitempty" doc:"the customer's plan is paused, so its allowance is withheld"`
 }
 
+// OverdraftParts divides CreditBalance.Overdraft by who pays for it.
+type OverdraftParts struct {
+	Overage int64 `json:"overage,omitempty" doc:"the part of overdraft that a plan invoices when its period ends"`
+	Debt    int64 `json:"debt,omitempty" doc:"the part of overdraft that the next grant pays"`
+}
+
 // CreditEvent is an amount of credits that will expire or be granted.
 type CreditEvent struct {
 	At       time.Time `json:"at"`

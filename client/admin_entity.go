@@ -73,6 +73,7 @@ type EntityRow struct {
 type Spending struct {
 	Spendable *int64          `json:"spendable" required:"false" doc:"what a check of the entity can have now, given every hard budget at and above it; null: nothing limits it. For an embedded view or a backend token, a budget above the customer counts only when it is spent. The tree has it with rows=entities"`
 	LimitedBy *LimitingBudget `json:"limited_by,omitempty" doc:"the budget that decides spendable. Absent if an embedded view or a backend token may not know it, or if the account is frozen or the key does not work"`
+	Stopped   bool            `json:"stopped,omitempty" doc:"calls that use the capability are refused now. That may be so with a little spendable, if a budget had too little left for its latest call"`
 }
 
 // MetricSpending is Spending with its capability.
@@ -164,12 +165,16 @@ type Kin struct {
 	Stop *Stop `json:"stop,omitempty" doc:"why its calls are refused now"`
 }
 
-// Stop says why every call of a key, a member, an entity or a provider is refused now.
+// Stop says why the calls of a key, a member, an entity or a provider are refused now.
 type Stop struct {
-	Code   Code       `json:"code" doc:"of the refusal: account_frozen, entity_archived, key_revoked, key_expired, key_disabled, member_blocked or budget_exhausted. The last is for a hard budget of which every call of a model needs some, and that has nothing left"`
+	Code   Code       `json:"code" doc:"of the refusal: account_frozen, entity_archived, key_revoked, key_expired, key_disabled, member_blocked, ip_blocked or budget_exhausted. The last is for a hard budget of which every call of a model needs some, and that has nothing left, or too little for its latest call"`
 	Reason string     `json:"reason" doc:"a sentence for people"`
 	Entity string     `json:"entity,omitempty" doc:"the archived entity to restore first, or the entity that has the budget"`
 	Until  *time.Time `json:"until,omitempty" doc:"when the budget resets or its credits renew; absent: the stop does not end by itself"`
+
+	Unallocated bool `json:"unallocated,omitempty" doc:"the budget is the unallocated rest of a pool, so those with an allocation are not stopped"`
+
+	Short bool `json:"short,omitempty" doc:"the budget has a little left, so a call that is smaller than the refused one may still be allowed"`
 
 	GatewayOnly bool `json:"gateway_only,omitempty" doc:"the budgets of all providers are used up, so only calls through the gateway are refused"`
 }

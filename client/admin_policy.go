@@ -151,6 +151,7 @@ type RefusedCheck struct {
 	At        time.Time        `json:"at"`
 	Node      string           `json:"node"`
 	Code      string           `json:"code"`
+	Group     string           `json:"group" required:"false" doc:"the same for refusals of one caller for one cause. Those that were only observed have groups of their own"`
 	Key       *string          `json:"key" doc:"id"`
 	Entities  []string         `json:"entities" nullable:"false"`
 	Model     *string          `json:"model"`
@@ -171,6 +172,7 @@ type RefusedCheck struct {
 type RefusedBudget struct {
 	Assignment string `json:"assignment" required:"false"`
 	Denial
+	OverdraftParts
 }
 
 // Trial is a call that nobody makes: would it pass now?

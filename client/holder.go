@@ -93,6 +93,7 @@ type Allowance struct {
 	MayLower      bool  `json:"may_lower,omitempty" doc:"in a member's activity: the caller may lower it with a negative raise, as the lead of the member's team"`
 
 	CreditBalance
+	OverdraftParts
 	CreditGrants []CreditGrant `json:"credit_grants,omitempty" doc:"the latest 20, newest first; absent: shared"`
 
 	Raises      []Granted `json:"raises,omitempty" doc:"the temporary changes that limit includes; absent: shared"`
@@ -123,6 +124,8 @@ type Home struct {
 	Keys    []HomeKey   `json:"keys" nullable:"false" doc:"the member's own, newest first, without revoked ones and child keys; at most 100"`
 	Places  []KeyPlace  `json:"places" nullable:"false" doc:"where the member may make a key of their own"`
 
+	Remaining *Allowance `json:"remaining,omitempty" doc:"the hard dollar budget that ends first, in the member's place that has the most left; absent: none limits that place"`
+
 	Stop *Stop `json:"stop,omitempty" doc:"why none of the member's own keys works now, and no new one would"`
 }
 
@@ -151,6 +154,8 @@ type HomeKey struct {
 	Budgets  []Allowance `json:"budgets" nullable:"false" doc:"of the key itself"`
 	Spend    Spend       `json:"spend" doc:"with that of its child keys"`
 	Children int         `json:"children" doc:"live child keys below it"`
+
+	Remaining *int64 `json:"remaining,omitempty" doc:"the least that a hard dollar budget of the key, or above it, has left; absent: the caller knows of no such budget"`
 }
 
 // KeyPlace is an entity for which keys are made.

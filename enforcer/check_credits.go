@@ -164,6 +164,9 @@ type CreditBalance struct {
 
 	ExpiryZone, RenewalZone string `msgpack:",omitempty"` // empty: UTC
 	PlanPaused              bool   `msgpack:",omitempty"`
+
+	// Overage is the part of Overdraft that a plan invoices.
+	Overage int64 `msgpack:",omitempty"`
 }
 
 // CreditBalanceOf returns the credits of a budget as of a time, or nil if it has had no grant.
@@ -178,5 +181,8 @@ func CreditBalanceOf(b lease.Budget, zones period.Rules, now int64) *CreditBalan
 	x.RenewsAt, x.Renewing = b.Credits.NextRenewal()
 	x.ExpiryZone, x.RenewalZone = b.Credits.ZoneAt(x.ExpiresAt), b.Credits.ZoneAt(x.RenewsAt)
 	x.PlanPaused = b.Credits.IsPaused()
+	if standing, isOpen := b.Credits.PlanStanding(b.Used); isOpen {
+		x.Overage = min(standing.Overage, x.Overdraft)
+	}
 	return &x
 }

@@ -138,8 +138,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 		x.DeniedBy.HasDerived = len(d.Derived) > 0
 		stored.Standing = d.Standing
 		e.firstRefusals.note(c, d, sc)
-		isProviders := d.Denied.Assignment.Spender().SubjectName() == schema.SubjectProvider
-		if isProviders && len(c.Provider) > 0 && c.growth == nil {
+		if isSkippedProvider(c, d.Denied.Assignment) {
 			return // as above
 		}
 	}
@@ -298,16 +297,28 @@ type firstRefusal struct {
 	account string
 	entity  string    // of the budget
 	due     time.Time // zero: the refusal is final
+	latest  *latestRefusal
+
+	// isUnlisted says that the refusal is not in the node's log, because a gateway goes on to the next provider.
+	isUnlisted bool
 
 	unpriced *schema.Alert // in place of the others; see price_alert.go
 }
 
-// firstRefusals has the log raise an alert when a budget first refuses a call at a limit. No check waits for that.
+// latestRefusal is what a node knows of the refusals of one budget at one limit. firstRefusals.mu guards it.
+type latestRefusal struct {
+	queuedAt  time.Time
+	isQueued  bool
+	shortfall lease.Shortfall
+}
+
+// firstRefusals has the log raise an alert when a budget first refuses a call at a limit, and keeps the budget's
+// lease.Shortfall up to date. No check waits for that. A budget has one place in the queue, and one later report a second.
 type firstRefusals struct {
 	queue chan firstRefusal
 
 	mu   sync.Mutex
-	seen map[fsm.NoteRefusal]time.Time // when it was queued; it only spares work, because the log ignores a repeat
+	seen map[fsm.NoteRefusal]*latestRefusal // it only spares work, because the log ignores a repeat
 }
 
 // note takes in a refused check.
@@ -336,23 +347,51 @@ func (f *firstRefusals) note(c *Call, d *Decision, sc *scratch) {
 	}
 	x := fsm.NoteRefusal{Budget: lease.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, Limit: by.Limit}
 	x.Early = by.isFarFromLimit()
+	var shortfall lease.Shortfall
+	if left > 0 {
+		shortfall = lease.Shortfall{Needed: d.Requested, Spent: by.Used + by.Reserved}
+		if mayHoldLess {
+			shortfall.Needed = sc.estimateFor(by)
+		}
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if queued, isSeen := f.seen[x]; isSeen && time.Since(queued) < refusalRememberedFor {
+	last := f.seen[x]
+	isRepeat := last != nil && time.Since(last.queuedAt) < refusalRememberedFor
+	if isRepeat && last.shortfall.Implies(shortfall, by.Limit) {
+		return
+	}
+	if isRepeat && last.isQueued {
+		last.shortfall = shortfall
 		return
 	}
 	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account, entity: by.Assignment.Entity}
-	if len(c.name()) > 0 {
+	first.latest = &latestRefusal{queuedAt: time.Now(), isQueued: true, shortfall: shortfall}
+	first.isUnlisted = isSkippedProvider(c, by.Assignment)
+	if len(c.name()) > 0 || isRepeat {
 		first.due = time.Now().Add(smallerTryWithin)
 	}
 	select {
 	case f.queue <- first:
 		if f.seen == nil || len(f.seen) >= maxRefusalsRemembered {
-			f.seen = map[fsm.NoteRefusal]time.Time{}
+			f.seen = map[fsm.NoteRefusal]*latestRefusal{}
 		}
-		f.seen[x] = time.Now()
+		f.seen[x] = first.latest
 	default:
 	}
+}
+
+// take returns the latest shortfall of a refusal that has left the queue.
+func (f *firstRefusals) take(first *firstRefusal) lease.Shortfall {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	first.latest.isQueued = false
+	return first.latest.shortfall
+}
+
+// isSkippedProvider reports whether a budget's refusal only sends a gateway's call on to the next provider.
+func isSkippedProvider(c *Call, refusing *schema.Assignment) bool {
+	return refusing.Spender().SubjectName() == schema.SubjectProvider && len(c.Provider) > 0 && c.growth == nil
 }
 
 // isFarFromLimit reports whether more than a tenth of a budget can still be spent.
@@ -380,11 +419,18 @@ func (e *Enforcer) reportFirstRefusals(ctx context.Context) {
 				return
 			}
 			note, news := x.NoteRefusal, false
-			e.m.View(func(v *fsm.View) { news = v.RefusalIsNews(note) })
+			shortfall := f.take(&x)
+			e.m.View(func(v *fsm.View) {
+				if v.Version() >= schema.Version14 {
+					note.Needed = shortfall.Needed
+					note.Spent = shortfall.Spent
+				}
+				news = v.RefusalIsNews(note)
+			})
 			if !news {
 				continue
 			}
-			hasPassedSince := !x.due.IsZero() && !e.stillRefused(&x)
+			hasPassedSince := !x.due.IsZero() && !x.isUnlisted && !e.stillRefused(&x)
 			if hasPassedSince || e.Propose(ctx, note) != nil {
 				f.mu.Lock()
 				delete(f.seen, x.NoteRefusal)

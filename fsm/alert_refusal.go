@@ -18,6 +18,22 @@ type NoteRefusal struct {
 
 	// Early says that much of the limit was left. Only replay.ExhaustionRepeats reads it.
 	Early bool `msgpack:"e,omitempty"`
+
+	// Needed and Spent are those of a lease.Shortfall. Both are 0 if the budget had nothing left.
+	Needed int64 `msgpack:"n,omitempty"`
+	Spent  int64 `msgpack:"s,omitempty"`
+}
+
+// Needs returns the cluster version that the command needs.
+func (c NoteRefusal) Needs() schema.Version {
+	if c.shortfall() != (lease.Shortfall{}) {
+		return schema.Version14
+	}
+	return 0
+}
+
+func (c NoteRefusal) shortfall() lease.Shortfall {
+	return lease.Shortfall{Needed: c.Needed, Spent: c.Spent}
 }
 
 // nearMark sets the mark of a refusal near a limit apart from that of an early one. No limit has this bit.
@@ -58,6 +74,10 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *schema.Error {
 	if b == nil || b.Open || b.Limit != c.Limit {
 		return nil
 	}
+	if b.IsNewShortfall(c.shortfall()) {
+		b.SetShortfall(c.shortfall())
+		t.touch(&b.Budget)
+	}
 	r := t.s.records.get(c.Budget.Assignment)
 	if r.terms.RestOf != 0 {
 		if t.old(replay.ExhaustionRepeats) || b.end <= t.s.now {
@@ -76,7 +96,7 @@ func (t *txn) applyNoteRefusal(c NoteRefusal) *schema.Error {
 	return nil
 }
 
-// RefusalIsNews reports whether c would raise an alert.
+// RefusalIsNews reports whether c would raise an alert, or change the budget's shortfall.
 func (v *View) RefusalIsNews(c NoteRefusal) bool {
 	a := v.AssignmentByNum(c.Budget.Assignment)
 	if a == nil {
@@ -85,11 +105,14 @@ func (v *View) RefusalIsNews(c NoteRefusal) bool {
 	if a.RestOf != 0 && v.Old(replay.ExhaustionRepeats) {
 		return false
 	}
+	b := v.Budget(a, c.Budget.Start)
+	if b.Limit == c.Limit && b.IsNewShortfall(c.shortfall()) {
+		return true
+	}
 	if tn := v.s.accounts[a.Account]; tn.entities[a.Entity] != nil && tn.isChildKey(tn.entities[a.Entity]) {
 		return false
 	}
 	r := v.s.records.get(a.Num)
-	b := v.Budget(a, c.Budget.Start)
 	if a.RestOf != 0 && !v.s.setsAside(r, &b) {
 		r = v.s.records.get(a.RestOf)
 		b = v.Budget(v.s.assignment(r), c.Budget.Start)

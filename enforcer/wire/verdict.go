@@ -95,6 +95,14 @@ func CreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 	}
 }
 
+// OverdraftParts divides the overdraft of a budget's credits, which may be nil.
+func OverdraftParts(b *enforcer.CreditBalance) client.OverdraftParts {
+	if b == nil {
+		return client.OverdraftParts{}
+	}
+	return client.OverdraftParts{Overage: b.Overage, Debt: b.Overdraft - b.Overage}
+}
+
 func creditEvent(at, amount int64, zone string) *client.CreditEvent {
 	if amount == 0 {
 		return nil

@@ -15,6 +15,8 @@ type AlertState struct {
 	Pace bool
 	// Exhaustion is set from the alert that a hard budget stops calls, until that can be news again.
 	Exhaustion *Exhaustion
+	// Shortfall is the latest refusal that left something of the budget. It decides no alert.
+	Shortfall *Shortfall
 }
 
 // Exhaustion is how a budget that was reported as exhausted stood after the latest entry that changed it.
@@ -27,7 +29,7 @@ type Exhaustion struct {
 
 // IsEmpty reports whether there is nothing to remember.
 func (alerts *AlertState) IsEmpty() bool {
-	return alerts.Peak == 0 && !alerts.Pace && len(alerts.Limits) == 0 && alerts.Exhaustion == nil
+	return alerts.Peak == 0 && !alerts.Pace && len(alerts.Limits) == 0 && alerts.Exhaustion == nil && alerts.Shortfall == nil
 }
 
 // AlertsSoFar returns a copy of the budget's AlertState.

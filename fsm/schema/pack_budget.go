@@ -125,6 +125,7 @@ func HasVersion5Fields(b *lease.Budget) bool {
 const (
 	alertsPace = 1 << iota
 	alertsExhaustion
+	alertsShortfall
 )
 
 func appendAlertState(dst []byte, t *lease.AlertState) []byte {
@@ -135,6 +136,9 @@ func appendAlertState(dst []byte, t *lease.AlertState) []byte {
 	if t.Exhaustion != nil {
 		flags |= alertsExhaustion
 	}
+	if t.Shortfall != nil {
+		flags |= alertsShortfall
+	}
 	dst = binary.AppendVarint(append(dst, flags), t.Peak)
 	dst = binary.AppendUvarint(dst, uint64(len(t.Limits)))
 	for _, limit := range t.Limits {
@@ -143,6 +147,10 @@ func appendAlertState(dst []byte, t *lease.AlertState) []byte {
 	if t.Exhaustion != nil {
 		dst = binary.AppendVarint(dst, t.Exhaustion.Level)
 		dst = binary.AppendVarint(dst, int64(t.Exhaustion.Period))
+	}
+	if t.Shortfall != nil {
+		dst = binary.AppendVarint(dst, t.Shortfall.Needed)
+		dst = binary.AppendVarint(dst, t.Shortfall.Spent)
 	}
 	return dst
 }
@@ -214,7 +222,7 @@ func UnpackBudget(b *lease.Budget, u *Unpacker) {
 }
 
 func unpackAlertState(t *lease.AlertState, u *Unpacker) {
-	flags := u.flags(alertsPace | alertsExhaustion)
+	flags := u.flags(alertsPace | alertsExhaustion | alertsShortfall)
 	t.Pace = flags&alertsPace != 0
 	t.Peak = u.Varint()
 	if n := u.Count(1); n > 0 {
@@ -225,6 +233,9 @@ func unpackAlertState(t *lease.AlertState, u *Unpacker) {
 	}
 	if flags&alertsExhaustion != 0 {
 		t.Exhaustion = &lease.Exhaustion{Level: u.Varint(), Period: uint64(u.Varint())}
+	}
+	if flags&alertsShortfall != 0 {
+		t.Shortfall = &lease.Shortfall{Needed: u.Varint(), Spent: u.Varint()}
 	}
 	u.Require(!t.IsEmpty())
 }

@@ -134,6 +134,11 @@ func (h *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nod
 			out = append(out, balanceOf(&chunk[i], reserved[i], known, h.Machine().ZoneRules()))
 		}
 	}
+	for i := range out {
+		if out[i].Refusing {
+			h.Machine().View(func(v *fsm.View) { out[i].Refusing = !v.IsObserved(&rows[i].assignment) })
+		}
+	}
 	usage, err := knownUsage(ctx, rows)
 	for i, used := range usage {
 		out[i].Used = used
@@ -163,15 +168,18 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 	x := &r.assignment
 	at := api.Now()
 	r.budget = r.budget.WithCreditsAt(zones, at)
+	credits := enforcer.CreditBalanceOf(r.budget, zones, at)
 	b := client.Balance{
 		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: api.OrNone(x.Scope),
 		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
 		Allocated:     x.Mode == schema.Allocated,
-		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, zones, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
+		CreditBalance: wire.CreditBalance(credits), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 		Forfeited: r.budget.Forfeited, Counting: x.Count.IsUnfinished(),
 		OperatorManaged: x.OfOperator,
+		OverdraftParts:  wire.OverdraftParts(credits),
+		Refusing:        x.Leased() && isRefusing(&r.budget),
 	}
 	if x.CountsFrom > r.start {
 		b.CountsFrom = new(api.Moment(x.CountsFrom))

@@ -66,6 +66,7 @@ func wireAllowance(h api.HeldBudget, b *client.Balance) client.Allowance {
 	x := client.Allowance{
 		Name: h.HolderName(), Of: h.Whose(), Capability: h.Capability, Decimals: h.Decimals(), Models: h.Models, Remaining: b.Available, ResetsAt: b.ResetsAt,
 		Soft: h.Enforcement == schema.Soft, Assignment: h.Reference(), CreditBalance: b.CreditBalance,
+		OverdraftParts: b.OverdraftParts,
 	}
 	if h.Whose() != client.OfShared {
 		x.Limit, x.Used, x.Reserved, x.Every = b.Limit, &b.Used, &b.Reserved, b.Cadence.Period()

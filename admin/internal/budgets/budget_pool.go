@@ -105,8 +105,24 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 					kin.Budgets[i].UnallocatedUsed = &used
 				}
 			}
+			for i := range kin.Budgets {
+				kin.Budgets[i].Allocatable = allocatable(&kin.Budgets[i])
+			}
 		}
 	})
+}
+
+// allocatable returns how much a pool can still give, or nil if the budget is no pool.
+func allocatable(pool *client.Balance) *int64 {
+	if pool.Unallocated == nil {
+		return nil
+	}
+	most := *pool.Unallocated
+	if pool.UnallocatedUsed != nil {
+		unspent := most + pool.Carried - *pool.UnallocatedUsed
+		most = min(most, unspent)
+	}
+	return new(max(0, most))
 }
 
 // addUnallocatedCredits says of a balance that has allocations how many of its credits are not set aside.

@@ -25,7 +25,7 @@
 //	tree_standing.go      what used, limit and utilization mean in the row of an entity
 //	tree_notes.go         what a row says about a move, or about a budget that has begun late
 //	spendable.go          what an entity can spend, given every budget above it
-//	stop.go               why all its calls are refused
+//	stop.go               why its calls are refused
 //	usage_ranking.go      pages in an order that the ledger decides
 //	summary*.go           customers with their spend and balance, searched and sorted
 package budgets

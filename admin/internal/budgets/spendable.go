@@ -130,12 +130,16 @@ func (r *limitReader) add(v *fsm.View, a *schema.Assignment) int {
 func (r *limitReader) spending(spender int, capability string) (s client.Spending) {
 	limits := &r.spenders[spender]
 	if limits.isStopped {
-		return client.Spending{Spendable: new(int64)}
+		return client.Spending{Spendable: new(int64), Stopped: true}
 	}
+	isStopped := false
 	for i := range limits.gates {
 		g := &limits.gates[i]
 		balance := &r.balances[g.balance]
 		most, applies := r.mostOf(capability, g.Capability, *balance.Available)
+		if applies && balance.Refusing {
+			isStopped = true
+		}
 		isNoTighter := s.Spendable != nil && *s.Spendable <= most
 		switch {
 		case !applies, isNoTighter:
@@ -146,6 +150,7 @@ func (r *limitReader) spending(spender int, capability string) (s client.Spendin
 			s = client.Spending{Spendable: &most}
 		}
 	}
+	s.Stopped = isStopped
 	return s
 }
 

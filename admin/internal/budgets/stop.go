@@ -11,15 +11,20 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/gateway"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/lease"
 	"github.com/bursar-dev/bursar/fsm/schema"
 )
 
-// A stop says why every call of a spender is refused now. The enforcer judges the account, the entities and the key.
-// After that comes a hard budget that is used up, if every call of a model needs some of it. Last come the budgets
-// of all providers, which stop only the gateway's calls.
+// A stop says why the calls of a spender are refused now. The enforcer judges the account, the entities and the key.
+// After that comes a hard budget that is refusing calls, if every call of a model needs some of it. Last come the budgets
+// of all providers, which stop only the gateway's calls. Package keys adds the stop by an IP list.
 //
 // Reservations do not count: they end by themselves, and asking the nodes for them would let a node that is down fail
 // every list of keys.
+
+// isRefusing reports whether a hard budget is refusing calls: it has nothing left, or too little for its latest call. Every
+// status of a budget comes from here.
+func isRefusing(b *lease.Budget) bool { return b.Left() <= 0 || b.IsShort() }
 
 // StopOf returns why the calls of an entity or a key are refused, or nil.
 func StopOf(ctx context.Context, a *api.API, v *fsm.View, account, entity string) *client.Stop {
@@ -150,7 +155,7 @@ func usedUp(ctx context.Context, v *fsm.View, account string, held []api.HeldBud
 	}
 	for i := range gates {
 		g := &gates[i]
-		if *r.balances[g.balance].Available > 0 || !isUsedByEveryCall(v.Capability(g.Capability)) {
+		if !r.balances[g.balance].Refusing || !isUsedByEveryCall(v.Capability(g.Capability)) {
 			continue
 		}
 		if found := r.stopBy(g); stop == nil || outlasts(found, stop) {
@@ -177,15 +182,28 @@ func (r *limitReader) stopBy(g *gate) *client.Stop {
 	}
 	stop.Entity = g.Entity
 	stop.Until = r.resetOf(g)
+	stop.Unallocated = g.Unallocated
+	stop.Short = *r.balances[g.balance].Available > 0
+	hasCredits := r.balances[g.balance].CreditRemaining != nil
 	switch {
 	case g.Unallocated:
-		stop.Reason = "The part of the budget of " + g.Name + " that is not set aside for others is used up."
-	case r.balances[g.balance].CreditRemaining != nil:
+		stop.Reason = ReasonOf("The part of the budget of "+g.Name+" that is not set aside for others", stop)
+	case hasCredits && stop.Short:
+		stop.Reason = g.Name + " has too few credits left for the latest call."
+	case hasCredits:
 		stop.Reason = g.Name + " has no credits left."
 	default:
-		stop.Reason = "The budget of " + g.Name + " is used up."
+		stop.Reason = ReasonOf("The budget of "+g.Name, stop)
 	}
 	return stop
+}
+
+// ReasonOf words a stop by a budget. The sentence begins with the budget's description.
+func ReasonOf(budget string, stop *client.Stop) string {
+	if stop.Short {
+		return budget + " has too little left for the latest call."
+	}
+	return budget + " is used up."
 }
 
 // outlasts reports whether one stop ends after another.

@@ -165,6 +165,7 @@ func (h *Handlers) addSpendable(ctx context.Context, account string, rows []fsm.
 			continue // it refuses no call
 		}
 		// A budget for some models or with a scope limits only the calls that it counts, so limits has passed it over.
+		r.Stopped = r.Stopped || r.Refusing
 		hasLess := r.Spendable == nil || *r.Available < *r.Spendable
 		if hasLess {
 			r.Spendable = r.Available

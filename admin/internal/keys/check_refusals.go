@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -220,10 +221,34 @@ func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node
 			Cadence: wire.Cadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
 			HasBookings: d.HasBookings,
 			ResetsAt:    endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
+			OverdraftParts: wire.OverdraftParts(d.Credits),
 		}
 	}
 	out.Message = refusalMessage(v, &x.Refusal, out.DeniedBy)
+	out.Group = refusalGroup(&x.Refusal)
 	return out
+}
+
+// refusalGroup returns what the refusals of one caller for one cause have in common. The refusal must have only what its
+// reader may see.
+func refusalGroup(x *enforcer.Refusal) string {
+	caller := cmp.Or(x.Key, strings.Join(x.Entities, ","), x.Detail) // a refused token may have neither a key nor an entity
+	cause := x.Policy
+	isToldByDetail := strings.HasPrefix(string(x.Code), "guardrail_") || x.Provider != ""
+	switch {
+	case x.DeniedBy != nil:
+		cause = x.DeniedBy.Assignment.ConfiguredID()
+	case cause == "" && isToldByDetail:
+		cause = x.Detail
+	}
+	parts := []string{caller, string(x.Code), cause}
+	if x.Provider != "" {
+		parts = append(parts, x.Provider)
+	}
+	if x.Observed {
+		parts = append(parts, "observed")
+	}
+	return strings.Join(parts, " ")
 }
 
 // refusalMessage words a refusal as its decision did, without the advice that only the caller needs.

@@ -9,6 +9,7 @@
 //	key_move.go           moving a shared key
 //	key_search.go         finding a key by its secret or its hint
 //	key_last_use.go       when keys were last used
+//	key_address_stop.go   keys whose latest call an IP list refused
 //	key_import.go         keys whose secrets another gateway issued
 //	key_exposed.go        mail about a key that has leaked
 //	trust.go              issuers whose tokens act as keys; package trusted verifies those

@@ -131,7 +131,7 @@ func (h *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Respon
 		return nil, err
 	}
 	page := api.ListOf(keys, next, func(k *access.Key) client.Key { return h.wireKey(ctx, k) })
-	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addLastUses(ctx, in.Account, page.Items)
+	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addCallHistory(ctx, in.Account, page.Items)
 }
 
 func (h *Handlers) getKey(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
@@ -285,7 +285,7 @@ func (h *Handlers) readKey(ctx context.Context, account, id string) (*api.Respon
 // WireKey converts a key for the wire, with its budgets and its last use.
 func (h *Handlers) WireKey(ctx context.Context, k *access.Key) (client.Key, error) {
 	keys := []client.Key{h.wireKey(ctx, k)}
-	err := h.addLastUses(ctx, k.Account, keys)
+	err := h.addCallHistory(ctx, k.Account, keys)
 	return keys[0], err
 }
 

@@ -44,5 +44,5 @@ func (h *Handlers) searchKeys(ctx context.Context, in *searchKeysInput) (*api.Re
 		return nil, err
 	}
 	page := api.ListOf(found[:min(len(found), maxKeysFound)], "", func(k **access.Key) client.Key { return h.wireKey(ctx, *k) })
-	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addLastUses(ctx, in.Account, page.Items)
+	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addCallHistory(ctx, in.Account, page.Items)
 }

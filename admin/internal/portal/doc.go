@@ -5,6 +5,7 @@
 //
 //	routes.go             the handlers and their routes
 //	home.go               a member's keys and budgets
+//	home_remaining.go     how many dollars the member and each key can spend
 //	member_*.go           a member's activity, usable models, and why their calls are refused; all members with their spend
 //	team_*.go             the report on teams, its weekly summary as a duty of the leader, and who subscribes to that
 //	request.go            requests for more budget

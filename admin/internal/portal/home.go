@@ -33,6 +33,7 @@ type home struct {
 	places []string           // where the member may make keys
 	lists  [][]api.HeldBudget // the budgets of each key itself, then those above each key and each place
 
+	listed  []string // the places of the lists that follow those of the keys
 	spentAt []string // the entities over which the member's spend is summed; nil: the whole account
 }
 
@@ -70,6 +71,7 @@ func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) 
 		spendsHere := func(k *access.Key) bool { return k.Entity == id && k.OwnerRole != access.RoleLost }
 		if may || slices.ContainsFunc(h.keys, spendsHere) {
 			h.lists = append(h.lists, api.HeldAbove(v, account, id, id, h.owner.ID))
+			h.listed = append(h.listed, id)
 		}
 	}
 	return h
@@ -127,6 +129,7 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 		}
 		out.Keys = append(out.Keys, x)
 	}
+	addRemaining(&out, found.listed, lists[len(found.keys):])
 	h.Machine().View(func(v *fsm.View) {
 		if m := people.Of(v).Member(account, found.owner.ID); api.SightOf(ctx, v, account).MemberBudgets(m) {
 			out.Stop = h.stopOfMember(ctx, v, m)

@@ -50,7 +50,7 @@ func (h *Handlers) providerHealth(ctx context.Context, account string, onlyUnsol
 	return &api.Response[client.List[client.ProviderHealth]]{Index: out.Index, Body: client.List[client.ProviderHealth]{Items: all}}, nil
 }
 
-// withStops marks the providers whose budgets are used up. It adds those that have had no request since.
+// withStops marks the providers whose budgets are refusing calls. It adds those that have had no request since.
 func (h *Handlers) withStops(ctx context.Context, v *fsm.View, account string, all []client.ProviderHealth) []client.ProviderHealth {
 	for _, p := range append(api.Routable(v, account, nil), h.fromEnvironment(v)...) {
 		isListed := slices.ContainsFunc(all, func(x client.ProviderHealth) bool { return x.Provider == p.ID && x.Own == p.Own })
@@ -63,7 +63,7 @@ func (h *Handlers) withStops(ctx context.Context, v *fsm.View, account string, a
 		x := &all[i]
 		if x.Stop = budgets.StopOfProvider(ctx, v, account, x.Provider); x.Stop != nil {
 			x.Status = "stopped"
-			x.Stop.Reason = "Its budget is used up."
+			x.Stop.Reason = budgets.ReasonOf("Its budget", x.Stop)
 		}
 	}
 	return slices.DeleteFunc(all, func(x client.ProviderHealth) bool { return x.Status == "" })

@@ -34,6 +34,7 @@
 // count_test.go makes one limit in every way on a random ledger, on three nodes.
 // allocated_credits_test.go divides a plan, and generates what changes its balance.
 // stops_test.go generates writes to pools, and compares the callers that each stops with those that its preview names.
+// status_test.go compares the statuses of keys, entities and providers with real calls.
 // observing_test.go runs a customer that observes beside an enforced twin.
 // burst_test.go counts the answers that a budget buys for a burst of calls.
 // provider_budgets_test.go spreads bursts over providers that have budgets.

@@ -80,6 +80,7 @@ var bugs = slices.Concat(
 	limitMakerBugs,
 	allocationBugs,
 	stopBugs,
+	statusBugs,
 	observingBugs,
 	logExportBugs,
 	sharedCheckBugs,
