@@ -75,6 +75,15 @@ async function useUp(c: Company, holder: { entity: string; subject?: string }, k
   await ingest({ id: "all", key: key.secret, usage: { [capability]: 100 } });
 }
 
+/** Gives an entity a daily budget, and leaves less of it than a call needs. */
+async function endShort(c: Company, entity: string) {
+  await ask(`${c.path}/assignments`, "PUT", {
+    assignments: [{ entity, capability: "usd", limit: 100, cadence: "day" }],
+  });
+  await ingest({ id: "most", key: c.shared.secret, usage: { usd: 95 } });
+  await expect.poll(() => ask(`${c.path}/balances?entity=${entity}`)).toMatchObject({ items: [{ used: 95 }] });
+}
+
 /** Adds a provider, and spends $2 there. */
 async function spendAtProvider(c: Company, id: string, limit: number) {
   await ask(`${c.path}/providers/${id}`, "PUT", { kind: "openai", base_url: `${await serveServices()}/v1` });
@@ -172,6 +181,40 @@ const states: Record<string, State> = {
     of: ["customer", ...inTeam],
     code: "budget_exhausted",
   },
+  "a key's budget that ends short": {
+    stop: (c) => endShort(c, c.shared.id),
+    says: "nightly has too little left",
+    of: ["sharedKey"],
+    code: "budget_exhausted",
+  },
+  "a budget above that ends short": {
+    stop: (c) => endShort(c, "eng"),
+    says: "Engineering has too little left",
+    of: ["customer", ...inTeam],
+    code: "budget_exhausted",
+  },
+  "a pool without a rest": {
+    stop: (c) => {
+      const terms = { capability: "usd", limit: dollars(1500), cadence: "month" };
+      const assignments = [
+        { ...terms, entity: "eng", guarantee_allocations: true },
+        { ...terms, entity: "web", mode: "allocated" },
+      ];
+      return ask(`${c.path}/assignments`, "PUT", { assignments });
+    },
+    says: "not allocated to others is used up",
+    of: ["customer"],
+    code: "budget_exhausted",
+  },
+  "an IP list": {
+    stop: async (c) => {
+      await ask(`${c.path}/policies/vpn`, "PUT", { ips: { allow: ["10.0.0.0/8"] } });
+      await ask(`${c.path}/policies/vpn/bindings`, "PUT", { keys: [c.shared.id] });
+    },
+    says: "An IP list refused",
+    of: ["sharedKey"],
+    code: "ip_blocked",
+  },
   "the used-up budgets of all providers": {
     stop: async (c) => {
       for (const id of ["first", "second"]) await useUpProvider(c, id);
@@ -198,7 +241,7 @@ async function codeAtGateway(c: Company, thing: Thing) {
   return (await callGateway(key, "gpt-4o")).headers.get("Bursar-Code");
 }
 
-const usage = { requests: 1, tokens: 1, usd: 1 };
+const usage = { requests: 1, tokens: 1, usd: 10 };
 const codeOf = async (caller: object) => ((await check({ ...caller, usage, wait_ms: 9000 })) as { code: string }).code;
 const allows = async (key: Key) => (await codeOf({ key: key.secret })) === "ok";
 const notice = (page: Page) => page.getByRole("status", { name: "Stopped" });
@@ -233,7 +276,7 @@ for (const [name, { stop, says, of, code, back, removes, atGateway }] of Object.
     for (const { list, row, thing } of c.rows.filter((r) => all.includes(r.thing))) {
       await goTo(page, `/${c.account}/${list}`).then(settled);
       const text = page.getByRole("row", { name: row });
-      const stopped = /stopped|archived|at its limit|disabled|revoked|expired/i;
+      const stopped = /stopped|archived|at its limit|IP refused|disabled|revoked|expired/i;
       await expect(text).toBeVisible();
       const isStopped = of.includes(thing) && !atGateway;
       await (isStopped ? expect(text, thing) : expect(text, thing).not).toContainText(stopped);
@@ -290,8 +333,12 @@ test("a provider whose budget is used up is skipped, and is deleted with that bu
   await expect(row).toContainText(/Skipped.*It resets on 1 /);
   await expect(page.locator(".which").getByRole("status")).toHaveText(/^second/);
   await expect(page.locator(".which")).toContainText("first is skipped");
-  await row.getByRole("button", { name: "Delete first" }).click();
   const dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "Delete second" }).click();
+  await expect(dialog).toContainText("Every other provider of demo is skipped");
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+  await expect(dialog).toHaveCount(0);
+  await row.getByRole("button", { name: "Delete first" }).click();
   await expect(dialog).toContainText("Its budget is deleted");
   await expect(dialog).toContainText(/Requests go to second/);
   await expect(dialog).not.toContainText("other instead");
@@ -345,6 +392,23 @@ test("a person over their limit is proposed enough, and sees a call's present co
   await expect(c.ada.getByRole("table", { name: "Recent calls" })).toContainText("$7.00");
   await c.ada.getByRole("button", { name: "Ask for more" }).first().click();
   await expect(c.ada.getByRole("dialog").getByLabel("Amount")).toHaveValue(/^8/);
+});
+
+test("a person in two projects sees what each key can spend", async ({ browser }) => {
+  const c = await company(browser);
+  const roles = ["web", "search"].map((entity) => ({ role: "member", entity }));
+  await ask(`${c.path}/members/${c.personal.member}/roles`, "PUT", { roles });
+  const crawler = await as<Key>(c.ada, `${c.path}/keys`, { name: "crawler", entity: "search" });
+  await useUp(c, { entity: "search" }, crawler);
+  await expect.poll(() => allows(crawler)).toBe(false);
+  expect(await allows(c.personal)).toBe(true);
+  await c.ada.goto(`${url}/console/#/${c.account}/home`);
+  await c.ada.reload();
+  const keys = c.ada.getByRole("table", { name: "Your keys" });
+  await expect(keys.getByRole("row", { name: /crawler/ })).toContainText(/stopped.*Nothing/);
+  await expect(keys.getByRole("row", { name: /laptop/ })).toContainText("$1,500.00");
+  await expect(c.ada.getByRole("region", { name: "Remaining" })).toContainText("$1,500");
+  await expect(notice(c.ada)).toHaveCount(0);
 });
 
 test("a request shows what was granted and until when, and calls get that much", async ({ browser }) => {

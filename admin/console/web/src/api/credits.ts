@@ -9,7 +9,7 @@ import { place } from "../place";
 export type CreditGrant = Schemas["CreditGrant"];
 
 /** What a balance, a refusal or a key's own budget says of its credit grants. */
-export type Credits = Pick<Schemas["Balance"], "capability" | "credit_remaining" | "overdraft" | "next_expiry" | "next_renewal" | "low_balance" | "plan_paused">;
+export type Credits = Pick<Schemas["Balance"], "capability" | "credit_remaining" | "overdraft" | "overage" | "debt" | "next_expiry" | "next_renewal" | "low_balance" | "plan_paused">;
 
 /** Whether a budget has had a credit grant. Its limit and usage are then sums since the first one, so its balance is shown instead. */
 export const hasCredits = (b: { credit_remaining?: Amount }) => b.credit_remaining != null;

@@ -1,7 +1,6 @@
 // The latest refused checks, those alike as one: whoever is refused tries again, and a list of tries hides the others.
-import { show, type Amount } from "./amount";
+import { show } from "./amount";
 import { get, type Schemas } from "./client";
-import { useMe } from "./me";
 import { useNames } from "./names";
 import { isKeyRules, usePolicyName } from "./policies";
 import { useAsk } from "./queries";
@@ -23,7 +22,7 @@ export function group(items: Refusal[], most: number, perCaller = most): Refused
   const listed = new Map<string | null, number>();
   for (const r of items) {
     listed.set(who(r), (listed.get(who(r)) ?? 0) + 1);
-    const id = [who(r), r.code, r.denied_by?.assignment ?? r.policy ?? (r.code.startsWith("guardrail_") || r.provider ? r.detail : ""), ...(r.provider ? [r.provider] : [])].join(" ");
+    const id = r.group ?? r.at;
     const same = all.get(id);
     if (same) same.times.push(r.at);
     else all.set(id, { ...r, id, times: [r.at] }); // the newest comes first
@@ -38,24 +37,6 @@ export const useRefusals = (filter: { entity?: string; key?: string; code?: stri
   const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, ...bounds }), { enabled });
   return { refused: answer.data && group(answer.data.items, bounds.limit, bounds.per_caller), error: answer.error };
 };
-
-type Counted = { assignment?: string; limit?: Amount | null; used: Amount };
-
-/**
- * Tells whether a budget has refused a call, and has been neither charged nor changed since. It may have a little left,
- * which is less than its calls need.
- */
-export function useIsRefusing(): (budget: Counted) => boolean {
-  const { refused = [] } = useRefusals({ code: "budget_exhausted" }, useMe().can("ledger:read"));
-  const enforced = refused.filter((r) => !r.observed);
-  const latest = new Map(enforced.toReversed().map((r) => [r.denied_by?.assignment, r.denied_by]));
-  return (b) => {
-    const denied = latest.get(b.assignment);
-    if (!denied || Number(denied.limit) !== Number(b.limit)) return false;
-    const usedThen = [Number(denied.used), Number(denied.used) + Number(denied.reserved)]; // the ledger may have lagged
-    return usedThen.includes(Number(b.used));
-  };
-}
 
 /** "3×", or "10+". */
 export const timesOf = ({ count }: Refused) => (count.endsWith("+") ? count : `${count}×`);

@@ -37,7 +37,7 @@ export async function stoppedByDefault(account: string, was: Schemas["Default"],
     return was.team_limits?.some(hasIt) && !was.budgets.some(hasIt);
   };
   const following = items.filter((row) => row.default === was.id && !hasTeamLimit(row));
-  const stopped = following.filter((row) => (row.enforcement !== "hard" || row.available !== 0) && to.budgets.some((b) =>
+  const stopped = following.filter((row) => !row.refusing && to.budgets.some((b) =>
     b.enforcement !== "soft" && b.limit != null && sameMeasure(b, row) && BigInt(row.used) >= BigInt(b.limit) + BigInt(row.raised ?? 0)));
   if (!stopped.length) return undefined;
   const who = (to.subject || to.type || "").replaceAll("_", " ");
@@ -49,7 +49,7 @@ export async function stoppedByDefault(account: string, was: Schemas["Default"],
 export async function stoppedByMove(account: string, id: string, parent: string): Promise<Objection | undefined> {
   const [now, then] = await Promise.all([chainOf(account, id), chainOf(account, parent).catch(() => [])]); // the move says what is wrong with the parent
   for (const above of then.filter((k) => !now.some((was) => was.id === k.id))) {
-    const full = above.budgets.find((b) => limitsAll(b) && b.available === 0);
+    const full = above.budgets.find((b) => limitsAll(b) && b.refusing);
     if (full) return { title: "This stops its calls", says: `“${budgetName(full)}” of ${above.name || above.id} is used up, so the calls would be refused ${untilReset(full)}.` };
   }
 }

@@ -48,7 +48,7 @@ export function Home() {
         <>
           <Boundary name="Warnings"><Warnings budgets={data.stop ? [] : budgets} shared={activity?.pending_requests[0]} /></Boundary>
           <div className="tiles">
-            <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} stop={data.stop} /></Boundary>
+            <Boundary name="Remaining" box="tile"><Remaining of={data.remaining} stop={data.stop} /></Boundary>
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>

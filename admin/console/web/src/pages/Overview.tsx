@@ -13,7 +13,7 @@ import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
-import { timesOf, useIsRefusing, useReason, whoWas } from "../api/refusals";
+import { timesOf, useReason, whoWas } from "../api/refusals";
 import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
 import { budgetName } from "../api/words";
@@ -153,7 +153,6 @@ function RunsOut() {
   const { data, error } = useAsk(["fullest", subtree], (account) => get("/v1/accounts/{account}/tree", { account }, { subtree, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: 30 }));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodParts(periodOf(r.cadence)).every)).slice(0, 7);
   const defaults = useInheritedDefaults(rows?.length === 0).data?.items; // nobody has used one yet, or they are set from above
-  const isRefusing = useIsRefusing();
   const isPartial = !me.holds("assignment:read");
   return (
     <Card
@@ -179,8 +178,7 @@ function RunsOut() {
       {rows?.length === 0 && defaults?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
       <ul className="soon">
         {rows?.map((r) => {
-          const expected = forecast(r, zone);
-          const f = expected.tone !== "full" && isRefusing(r) ? { text: "at its limit", tone: "full" } : expected;
+          const f = forecast(r, zone);
           return (
             <li key={r.assignment}>
               <To plain page="budgets" q={placeOf(r)}>

@@ -90,7 +90,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
   const name = whoWas(r).map(names.name).join(", ") || "A caller";
   // Once the limit is raised far enough, the button makes way. Its form would only propose the next raise.
   const raised = full && (full.limit == null || (full.limit > d!.limit && full.limit >= needs!));
-  const remedy = raised && hasCredits(full) ? <CreditBalance of={full} /> : raised ? <Text size="sm" mb={8}>The limit of <To page="budgets" q={placeOf(full)}><Holder of={full} /></To> is <b>{full.limit == null ? "lifted" : show(full.capability, full.limit)}</b> now.</Text> : (
+  const remedy = raised && hasCredits(full) ? !hasCredits(d!) && <CreditBalance of={full} /> : raised ? <Text size="sm" mb={8}>The limit of <To page="budgets" q={placeOf(full)}><Holder of={full} /></To> is <b>{full.limit == null ? "lifted" : show(full.capability, full.limit)}</b> now.</Text> : (
     <>
       {full && may && hasCredits(full) && <section className="budget"><h3>Grant credits to <Holder of={full} /></h3><CreditForm key={String(full.limit)} budget={full} /></section>}
       <Group mb={8}>
@@ -115,7 +115,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
         ) : r.message}
       </Text>
       <Help />
-      {d && hasCredits(d) && <CreditBalance of={d} />}
+      {d && hasCredits(d) && <CreditBalance of={full && hasCredits(full) ? full : d} />}
       {d && !hasCredits(d) && <Proof of={d} />}
       {checks && !unrepeatable.includes(r.code) ? <Now refusal={r}>{remedy}</Now> : remedy}
       <Failure error={balances.error} />

@@ -14,16 +14,15 @@ import { Note } from "./Say";
 import { invoiceText, usePlan } from "../api/plans";
 import "./credits.css";
 
-/** What becomes of an overdraft. Without the budget's entity, it may be a plan's overage or a debt. */
+/** What becomes of an overdraft. The plan adds its price only if it has the same overage, which that of an earlier refusal may not. */
 function Overdraft({ of: b }: { of: Credits & { entity?: string; assignment?: string } }) {
   const { zone } = useAccount();
-  const { data: plan } = usePlan(b.entity ?? "", !!b.entity);
-  const period = plan?.assignment === b.assignment ? plan?.period : undefined;
-  const debt = BigInt(b.overdraft!) - BigInt(period?.overage ?? 0);
+  const { data: plan } = usePlan(b.entity ?? "", !!b.entity && !!b.overage);
+  const isPlans = !!plan && plan.assignment === b.assignment && String(plan.period?.overage) === String(b.overage);
   return (
     <>
-      {!!period?.overage && <b>{invoiceText(plan!, zone)} </b>}
-      {debt > 0n && `Overdrawn by ${quantity(b.capability, debt)}${plan ? ", which the next grant pays off" : ""}. `}
+      {!!b.overage && <b>{isPlans ? invoiceText(plan, zone) : `Overage: ${quantity(b.capability, b.overage)}.`} </b>}
+      {!!b.debt && `Overdrawn by ${quantity(b.capability, b.debt)}, which the next grant pays off. `}
     </>
   );
 }

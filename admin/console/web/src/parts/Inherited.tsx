@@ -56,5 +56,5 @@ export function InheritedList({ chain }: { chain: Kin[] }) {
 export function LessAbove({ budget: b }: { budget: Balance }) {
   const s = spendingOf(useChain(b.entity).data?.items.at(-1), b.capability);
   if (!s || !isLimitedFromAbove(s, b.entity) || b.available == null || s.spendable! >= b.available) return null;
-  return <Text size="xs" className="warm" my={4}>{isSpent(s) ? "Nothing" : `Only ${show(b.capability, s.spendable!)}`} can be spent, because {whyNoMore(s)}.</Text>;
+  return <Text size="xs" className="warm" my={4}>{Number(s.spendable) === 0 ? "Nothing" : `Only ${show(b.capability, s.spendable!)}`} can be spent, because {whyNoMore(s)}.</Text>;
 }

@@ -19,7 +19,8 @@ import { Failure } from "./Say";
 export function usePools(entity: string | undefined) {
   const chain = useChain(place.root ? entity : undefined).data?.items ?? [];
   const above = chain.slice(0, -1).reverse().flatMap((k) => k.budgets);
-  return { pools: above.filter((b) => b.unallocated != null && !hasCredits(b)), own: chain.at(-1)?.budgets ?? [] };
+  const pools = above.map((b) => ({ ...b, unallocated: b.unallocated ?? b.credit_remaining })); // until its first allocation, all of a balance is unallocated
+  return { pools: pools.filter((b) => b.unallocated != null), own: chain.at(-1)?.budgets ?? [] };
 }
 
 /** Whether a budget measures this. */
@@ -28,15 +29,11 @@ export const measures = (b: Balance, capability: string, every: string, models?:
 
 /** The pool that a budget is allocated from. */
 export function usePoolOf(b: Balance | undefined) {
-  return usePools(b?.entity).pools.find((p) => b && !b.subject && !b.scope.length && measures(p, b.capability, periodOf(b.cadence), b.models));
+  return usePools(b?.entity).pools.find((p) => b && !b.subject && !b.scope.length && !hasCredits(p) && measures(p, b.capability, periodOf(b.cadence), b.models));
 }
 
 /** What a pool can still give. Under a guarantee, that leaves out what calls without an allocation have spent. */
-export function allocatable(pool: Balance) {
-  const unallocated = BigInt(pool.unallocated ?? pool.limit ?? 0);
-  const unspent = pool.guarantee_allocations ? unallocated + BigInt(pool.carried ?? 0) - BigInt(pool.unallocated_used ?? 0) : unallocated;
-  return unspent < 0n ? 0n : unspent < unallocated ? unspent : unallocated;
-}
+export const allocatable = (pool: Balance) => BigInt(pool.allocatable ?? pool.unallocated ?? pool.limit ?? 0);
 
 /** Whether a pool has less left to allocate than an amount. */
 export const lacks = (pool: Balance | undefined, amount: bigint | undefined) => !!pool && amount !== undefined && amount > allocatable(pool);

@@ -11,13 +11,17 @@ import { noun } from "../api/words";
 import { place } from "../place";
 import { Amount } from "./Amount";
 
-export type Spending = Pick<Schemas["MetricSpending"], "capability" | "spendable" | "limited_by">;
+export type Spending = Pick<Schemas["MetricSpending"], "capability" | "spendable" | "limited_by" | "stopped">;
 
-export const isSpent = (s: Partial<Spending>): boolean => s.spendable != null && Number(s.spendable) === 0;
+export const isSpent = (s: Partial<Spending>): boolean => !!s.stopped;
+
+/** Whether a pool's rest stops only the pool's own calls, while the allocations below it go on. */
+const isOwnRest = (s: Spending, entity: string): boolean =>
+  !!s.limited_by?.unallocated && s.limited_by.entity === entity;
 
 /** What an entity can spend of a metric; undefined if nothing limits it. */
 export const spendingOf = (kin: Kin | undefined, capability: string): Spending | undefined =>
-  kin?.stopped ? { capability, spendable: 0 } : kin?.spending?.find((s) => s.capability === capability);
+  kin?.stopped ? { capability, spendable: 0, stopped: true } : kin?.spending?.find((s) => s.capability === capability);
 
 /** Whether something other than an entity's own budget decides what it can spend. */
 export const isLimitedFromAbove = (s: Spending, entity: string): boolean =>
@@ -27,6 +31,7 @@ export const isLimitedFromAbove = (s: Spending, entity: string): boolean =>
 export function whyNoMore(s: Partial<Spending>): string {
   const by = s.limited_by;
   if (!by) return "calls are stopped";
+  if (isSpent(s) && Number(s.spendable) > 0) return `${by.name} has too little left for the latest call`;
   if (by.unallocated && isSpent(s)) return `nothing is set aside for it, and the rest of ${by.name} is used up`;
   if (by.unallocated) return `the rest of ${by.name} is set aside for others`;
   return isSpent(s) ? `the budget of ${by.name} is used up` : `that is all that ${by.name} has left`;
@@ -52,7 +57,7 @@ export function SpendableCell({ of: s, entity }: { of: Spending | undefined; ent
   return (
     <span role="gridcell" className={`right ${isSpent(s) ? "full" : ""}`} title={withUnit(s) + why}>
       <Amount remaining capability={s.capability} value={s.spendable} />
-      {isSpent(s) && <small className="unit-below">stopped</small>}
+      {isSpent(s) && <small className="unit-below">{isOwnRest(s, entity) ? "own calls stopped" : "stopped"}</small>}
       {!isSpent(s) && s.capability !== main && s.capability !== "usd" && (
         <small className="unit-below">{nameOf(s.capability).toLowerCase()}</small>
       )}
@@ -66,13 +71,18 @@ function overageOf(s: Spending, kin: Kin): number {
   return credits ? Math.max(0, Number(s.spendable) - Number(credits.credit_remaining)) : 0;
 }
 
+function refusedOf(s: Spending, entity: string): string {
+  const needsMore = Number(s.spendable) > 0 ? " if they need more" : "";
+  return `${isOwnRest(s, entity) ? "Without an allocation, calls" : "Calls"} are refused${needsMore}.`;
+}
+
 /** Says what an entity can spend of each limited metric, and why if that is decided above it. */
 export function SpendableList({ of: kin, spending = kin.spending ?? [] }: { of: Kin; spending?: Spending[] }) {
   return spending.map((s) => (
     <Text key={s.capability} size="sm" className={isSpent(s) ? "full" : undefined} role="status">
       <b>{withUnit(s)}</b> can be spent now
       {overageOf(s, kin) > 0 && `, including ${show(s.capability, overageOf(s, kin))} of overage beyond the balance`}
-      {isLimitedFromAbove(s, kin.id) && `, because ${whyNoMore(s)}`}.{isSpent(s) && " Calls are refused."}
+      {isLimitedFromAbove(s, kin.id) && `, because ${whyNoMore(s)}`}.{isSpent(s) && ` ${refusedOf(s, kin.id)}`}
       {isSpent(s) && s.limited_by?.resets_at && ` The budget resets ${fromNow(s.limited_by.resets_at)}.`}
     </Text>
   ));
@@ -83,7 +93,10 @@ export function OwnSpendable() {
   const top = useChain(place.root).data?.items.at(-1);
   const isBalance = (s: Spending): boolean =>
     !!top?.budgets.some((b) => hasCredits(b) && b.assignment === s.limited_by?.assignment);
-  const spending = top?.spending?.filter((s) => !isBalance(s) || overageOf(s, top) > 0) ?? [];
+  const isStoppedWithCredits = (s: Spending): boolean =>
+    isSpent(s) && (Number(s.spendable) > 0 || !!s.limited_by?.unallocated);
+  const spending =
+    top?.spending?.filter((s) => !isBalance(s) || overageOf(s, top) > 0 || isStoppedWithCredits(s)) ?? [];
   if (!top || spending.length === 0) return null;
   return (
     <section className="pool" aria-label="Available to spend">

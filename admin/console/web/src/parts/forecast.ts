@@ -5,7 +5,7 @@ import type { Balance } from "../api/queries";
 type Forecast = { text: string; tone: "" | "warm" | "full" };
 
 /** What becomes of a budget if its period goes on as it began. A budget that never resets has no period, and so no forecast. */
-export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "period_start" | "resets_at" | "enforcement"> & Credits, zone: string, now = Date.now()): Forecast {
+export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "period_start" | "resets_at" | "refusing"> & Credits, zone: string, now = Date.now()): Forecast {
   const used = Number(b.used), limit = Number(b.limit);
   const end = b.resets_at ? new Date(b.resets_at).getTime() : Infinity;
   function day(at: number): string {
@@ -13,9 +13,10 @@ export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "peri
     const isToday = isoDay(new Date(at), zone) === isoDay(new Date(now), zone);
     return `${isToday ? "" : "tomorrow "}${hourMinute(new Date(at), zone)}`;
   }
+  if (hasCredits(b) && b.refusing && Number(b.credit_remaining) > 0) return { text: "too few credits", tone: "full" };
   if (hasCredits(b)) return { text: { full: "out of credits", warm: "low balance", "": "" }[creditTone(b)], tone: creditTone(b) };
   if (b.limit == null) return { text: "no limit", tone: "" };
-  if (Number(b.available) <= limit / 200 && b.enforcement === "hard") return { text: b.resets_at ? `exhausted until ${day(end)}` : "exhausted", tone: "full" };
+  if (b.refusing) return { text: b.resets_at ? `exhausted until ${day(end)}` : "exhausted", tone: "full" };
   if (used >= limit) return { text: "over its limit", tone: "full" };
   if (!b.resets_at) return { text: "does not reset", tone: "" };
   const start = new Date(b.period_start).getTime();

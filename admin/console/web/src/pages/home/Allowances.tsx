@@ -13,7 +13,7 @@ import { Bar } from "../../parts/Bar";
 import { CreditOutlook, GrantList } from "../../parts/Credits";
 import { isUsedUp, whatIsRefused, type Stop } from "../../parts/Stopped";
 
-type Spendable = Pick<Allowance, "capability" | "remaining" | "soft" | "models" | "of" | "name" | "resets_at" | "unmet">;
+type Spendable = Pick<Allowance, "remaining" | "of" | "name" | "resets_at">;
 
 const whose = (a: Allowance) => ({ member: "Across all your keys", key: `Key “${a.name}”`, parent: `Parent key “${a.name}”`, shared: `Shared by ${a.name}` })[a.of];
 
@@ -33,9 +33,8 @@ function Raised({ of: a }: { of: Allowance }) {
   ));
 }
 
-/** The dollar budget for all models that ends first, unless something else stops calls. */
-export function Remaining({ of, stop }: { of: Spendable[]; stop?: Stop }) {
-  const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.unmet && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
+/** The dollar budget that the server names as deciding, unless something else stops calls. */
+export function Remaining({ of: least, stop }: { of?: Spendable; stop?: Stop }) {
   const hasNoDollars = isUsedUp(stop) && least?.remaining === 0;
   const isStopped = !!stop && !stop.gateway_only && !hasNoDollars;
   const note = least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`;

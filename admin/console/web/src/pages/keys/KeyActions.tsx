@@ -135,9 +135,7 @@ export function MoveKey({ of: k, close }: { of: Key; close: () => void }) {
   const { id: account } = useAccount();
   const [entity, setEntity] = useState("");
   const body = { entity: entity.trim() };
-  const spent = useChain(body.entity).data?.items.find((place) =>
-    place.budgets.some((b) => b.enforcement !== "soft" && !b.subject && b.available === 0),
-  );
+  const spent = useChain(body.entity).data?.items.find((place) => place.budgets.some((b) => b.refusing && !b.subject));
   const same = {
     cli: `key move ${quote(account)} ${quote(k.id!)} ${quote(body.entity || "ENTITY")}`,
     call: { method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/move`, body },

@@ -36,15 +36,18 @@ export const atLimit = "at its limit";
 
 const noProvider = "no provider";
 
+const ipRefused = "IP refused";
+
 /** A key's status, as its calls meet it. */
 export function statusOf(k: Pick<Key, "id" | "status" | "stop">, limit?: KeyLimit) {
   if (k.status !== "active") return k.status;
   if (k.stop?.gateway_only) return limit?.isRefusing ? atLimit : noProvider;
+  if (k.stop?.code === "ip_blocked") return ipRefused;
   if (k.stop) return isUsedUp(k.stop) && k.stop.entity === k.id ? atLimit : "stopped";
   return limit?.isRefusing ? atLimit : k.status;
 }
 
-const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", archived: "red", [noProvider]: "orange", disabled: "orange", expired: "gray", revoked: "red" };
+const colours: Record<string, string> = { active: "teal", [atLimit]: "red", stopped: "red", [ipRefused]: "red", archived: "red", [noProvider]: "orange", disabled: "orange", expired: "gray", revoked: "red" };
 export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="light" color={colours[of ?? ""] ?? "gray"}>{of}</Badge>;
 
 /** Marks a key whose owner has left: in red if it still works. */

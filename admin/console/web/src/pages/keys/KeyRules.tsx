@@ -1,4 +1,4 @@
-// The models that a key may call, and how fast, from all the policies that its calls meet.
+// The models that a key may call, how fast and from where, from all the policies that its calls meet.
 import { useState } from "react";
 import { To } from "../../address";
 import { get, type Schemas } from "../../api/client";
@@ -22,9 +22,9 @@ export function KeyRules({ of: k }: { of: Schemas["Key"] }) {
   );
   if (!data) return <Failure error={error} />;
 
-  function lines(all: Schemas["Contribution"][], asPolicy: (value: unknown) => Policy, none: string) {
+  function lines(all: Schemas["Contribution"][], asPolicy: (value: unknown) => Policy, none?: string) {
     const deciding = all.filter((c) => c.decides);
-    if (!deciding.length) return <li>{none}</li>;
+    if (!deciding.length) return none && <li>{none}</li>;
     return deciding.map((c, i) => (
       <li key={i}>
         {rules(asPolicy(c.value)).join(" · ")}{" "}
@@ -45,6 +45,7 @@ export function KeyRules({ of: k }: { of: Schemas["Key"] }) {
       <ul className="says">
         {lines(data.models, (value) => ({ models: value as Policy["models"] }), "All models")}
         {lines(data.rate_limits, (value) => ({ rate_limits: [value as Rate] }), "No rate limit")}
+        {lines(data.ips, (value) => ({ ips: value as Policy["ips"] }))}
       </ul>
       {editing && <KeyRulesForm of={k} close={() => setEditing(false)} />}
     </section>

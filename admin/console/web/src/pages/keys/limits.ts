@@ -5,7 +5,6 @@ import { useHome } from "../../api/home";
 import { readPages } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAsk } from "../../api/queries";
-import { useIsRefusing } from "../../api/refusals";
 import { limitsAll } from "../../api/stops";
 import { limitText } from "../../api/words";
 
@@ -16,11 +15,11 @@ export type KeyLimit = {
   text: string;
   /** From 0 to 1 and beyond. */
   share: number;
-  /** It has refused the key's latest call. A little may be left, which is less than a call needs. */
+  /** The server says that it refuses calls. A little may be left, which is less than a call needs. */
   isRefusing: boolean;
 };
 
-type Terms = Parameters<typeof limitText>[0] & { used: Amount; assignment?: string };
+type Terms = Parameters<typeof limitText>[0] & { used: Amount };
 
 function keyLimit(b: Terms, isRefusing: boolean): KeyLimit {
   const share = Number(b.limit) ? Number(b.used) / Number(b.limit) : 1;
@@ -39,19 +38,18 @@ export function useKeyLimits(): Map<string, KeyLimit> {
   }
   const budgets = useAsk(["key limits", places], read, { refetchInterval: 10_000 }).data ?? [];
   const ownKeys = useHome(!me.holds("assignment:read")).data?.keys ?? [];
-  const isRefusing = useIsRefusing();
 
   const limits = new Map<string, KeyLimit>();
   const rank = (l?: KeyLimit) => (l?.isRefusing ? Infinity : (l?.share ?? -1));
-  function add(key: string, b: Terms, refuses: boolean) {
+  function add(key: string, b: Terms, isRefusing: boolean) {
     if (b.limit == null) return;
-    const limit = keyLimit(b, refuses && isRefusing(b));
+    const limit = keyLimit(b, isRefusing);
     if (rank(limit) > rank(limits.get(key))) limits.set(key, limit);
   }
-  for (const b of budgets) add(b.id, b, limitsAll(b));
+  for (const b of budgets) add(b.id, b, !!b.refusing && limitsAll(b));
   for (const { key, budgets: own } of ownKeys) {
     for (const b of own) {
-      add(key.id!, { ...b, used: b.used ?? 0, cadence: b.every ?? "never" }, !b.soft && !b.models?.length);
+      add(key.id!, { ...b, used: b.used ?? 0, cadence: b.every ?? "never" }, false); // the key's stop says it
     }
   }
   return limits;

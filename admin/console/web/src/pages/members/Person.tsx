@@ -54,7 +54,7 @@ export function Person({ id }: { id: string }) {
       {data && (
         <>
           <div className="tiles">
-            {!mayHideLimits && !member?.limits_hidden && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} stop={data.stop} /></Boundary>}
+            {!mayHideLimits && !member?.limits_hidden && <Boundary name="Remaining" box="tile"><Remaining of={data.remaining} stop={data.stop} /></Boundary>}
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>

@@ -6,7 +6,6 @@ import { useMay, useMe } from "../../api/me";
 import { useAccount, useAsk, type Kin } from "../../api/queries";
 import { outcomeText, useRequests } from "../../api/requests";
 import { nameOfRole } from "../../api/roles";
-import { limitsAll } from "../../api/stops";
 import { maxTeamMembers, nameOfMember, useTeamMembers, type Kind, type TeamMember } from "../../api/teams";
 import { fromNow, span } from "../../api/time";
 import { allGroups, less, top } from "../../api/top";
@@ -88,10 +87,12 @@ const isLead = (m: TeamMember, team: string) => !!m.member.roles?.some((r) => ["
 
 function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   const team = chain.at(-1)!;
-  const limits = chain.flatMap((k) => k.budgets.filter(limitsAll).map((b) => ({ ...b, remaining: b.available, name: k.name || k.id, of: k === team ? "member" as const : "shared" as const })));
+  const { spendable = null, limited_by: by } = team.spending?.find((s) => s.capability === "usd") ?? {};
+  const whose = by && by.entity !== team.id ? "shared" as const : "member" as const;
+  const least = spendable === null ? undefined : { remaining: spendable, name: by?.name ?? "", of: whose, resets_at: by?.resets_at ?? null };
   return (
     <div className="tiles">
-      <Remaining of={limits} stop={team.stop} />
+      <Remaining of={least} stop={team.stop} />
       <section className="tile" aria-label="Spent this month">
         <h2>Spent this month</h2>
         <strong><To plain page="ledger" q={{ entity: team.id, range: "month" }}><Amount short capability="usd" value={team.this_month.usd ?? 0} /></To></strong>
