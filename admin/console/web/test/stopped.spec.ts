@@ -202,7 +202,7 @@ const states: Record<string, State> = {
       ];
       return ask(`${c.path}/assignments`, "PUT", { assignments });
     },
-    says: "not allocated to others is used up",
+    says: "not set aside for others is used up",
     of: ["customer"],
     code: "budget_exhausted",
   },
