@@ -72,7 +72,7 @@ func (h *Handlers) updateRetirement(ctx context.Context, x *schema.Alert) (isSol
 // recentCallers returns the keys that have made calls yesterday or today, and the keys that have then called the model of
 // a retiring price entry.
 func (h *Handlers) recentCallers(ctx context.Context, account, entry string) (callers, users []string, err error) {
-	use := modelUse{m: h.Machine(), account: account, now: api.Now()}
+	use := modelUse{m: h.Machine(), rare: rareCalls{}, account: account, now: api.Now()}
 	if use.book, err = (Retirements{Machine: use.m}).book(use.now); err != nil {
 		return nil, nil, err
 	}
@@ -82,10 +82,10 @@ func (h *Handlers) recentCallers(ctx context.Context, account, entry string) (ca
 			timezone = stored.Timezone
 		}
 	})
-	zone := use.m.ZoneRules().Zone(timezone)
+	use.zone = use.m.ZoneRules().Zone(timezone)
 	use.days.Bucket = schema.BucketDay
-	use.days.From, _ = zone.Day(use.now - api.DayMS)
-	_, use.days.To = zone.Day(use.now)
+	use.days.From, _ = use.zone.Day(use.now - api.DayMS)
+	_, use.days.To = use.zone.Day(use.now)
 
 	models, err := use.called(ctx, fsmledger.ByModel, "")
 	if err != nil {
@@ -93,7 +93,7 @@ func (h *Handlers) recentCallers(ctx context.Context, account, entry string) (ca
 	}
 	var calledAs []string
 	for _, model := range models {
-		due, err := use.retiring(ctx, "", model)
+		due, err := use.retiring(ctx, model)
 		if err != nil {
 			return nil, nil, err
 		}
