@@ -416,7 +416,7 @@ func (r *run) everyNodeIsExact() error {
 
 func (r *run) ledgerIsExact(c *e2e.Cluster, node int) error {
 	var used int64
-	ledger := c.Ledger(node)
+	ledger := c.LedgerOf(node, r.team)
 	for id := range r.ids {
 		if len(ledger[id]) != 1 || !slices.Contains(ledger[id][0].Chain, r.team) {
 			return fmt.Errorf("event %s should have one line of %s, and has %+v", id, r.team, ledger[id])

@@ -251,7 +251,7 @@ func (s *setter) checkFlag(t *testing.T, c setCase, f setFlag) {
 		return
 	}
 	removed := s.changesOnly(t, c, f, c.command+" --remove "+name)
-	if slices.Contains([]string{"header_names", "feature_rates", "accounts"}, f.field) { // a replacing write keeps these
+	if slices.Contains([]string{"header_names", "feature_rates", "accounts", "needs_policy"}, f.field) { // a replacing write keeps these
 		return
 	}
 	if paths := c.changed(removed, s.changesOnly(t, c, f, c.whole(f.fill))); len(paths) > 0 {

@@ -40,6 +40,9 @@ var assumed = map[string]string{
 // typed puts what a reader would type in the place of what the pages leave open.
 var typed = strings.NewReplacer("services/…", "services/T0/B0/secret", "bursar ingest", "BURSAR_TOKEN=$TRY bursar ingest")
 
+// ofOtherAccounts matches the warning that a price gets only because this test has created further accounts.
+var ofOtherAccounts = regexp.MustCompile(`(?m)^warning: This changes the prices of .* accounts of this cluster: .*$`)
+
 // secretFiles are the credentials that the pages assume.
 var secretFiles = map[string]string{
 	"openai.key": "k", "failover.key": "k", "anthropic.key": "k", "azure.key": "k", "gemini.key": "k", "exa.key": "k", "cohere.key": "k", "aws.json": "k", "service-account.json": "k",
@@ -105,6 +108,7 @@ func (r *reader) try(page string, s step) {
 	if err != nil {
 		r.t.Errorf("%s:\n$ %s%v", page, s.Command, err)
 	}
+	output = ofOtherAccounts.ReplaceAllString(output, "")
 	warnings := regexp.MustCompile(`(?m)warning: .*$`)
 	got, want := strings.Join(warnings.FindAllString(output, -1), "\n"), warnings.FindAllString(shown, -1)
 	if strings.Count(got, "warning: ") != len(want) || !shows(got, strings.Join(want, "…")) {
