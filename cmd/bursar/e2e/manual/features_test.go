@@ -26,7 +26,7 @@ const asOperator = "BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token) "
 var assumed = map[string]string{
 	"bursar raise create acme cleo":        "bursar default admit acme everybody cleo@acme.test",
 	"bursar cost-report import":            `printf "user_email,total_net_spend_usd\ndan@acme.test,60\n" > spend-2026-10-01-to-2026-10-31.csv`,
-	"bursar entity set acme customers --o": "bursar entity set acme customers project && bursar entity set acme globex customer --parent customers",
+	"bursar default set acme users":        "bursar entity set acme customers project && bursar entity set acme globex customer --parent customers",
 	"export BURSAR_KEY":                    "bursar key create acme alice desktop --budget usd=10/day",
 	"bursar provider set openai --webs":    "bursar provider set openai --preset openai --credential-file openai.key --websockets realtime",
 	"bursar provider set openai --pres":    "bursar provider delete openai",
@@ -90,7 +90,7 @@ func asConsole(page string) string {
 func (r *reader) try(page string, s step) {
 	for beginning, command := range assumed {
 		if strings.HasPrefix(s.Command, beginning) {
-			if err := r.run(step{Command: command}); err != nil {
+			if err := r.run(step{Command: r.adapt.Replace(command)}); err != nil {
 				r.t.Fatalf("%s assumes %s, which %v", page, command, err)
 			}
 		}
