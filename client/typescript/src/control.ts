@@ -43,6 +43,7 @@ export type Activity = {
   "pending_requests": Array<PendingRequest>;
   "places": Array<KeyPlace>;
   "refusals": Array<RefusedCheck>;
+  "remaining"?: Allowance;
   "spend": Spend;
   "stop"?: Stop;
 };
@@ -112,6 +113,7 @@ export type Allowance = {
   "capability": string;
   "credit_grants"?: Array<CreditGrant> | null;
   "credit_remaining"?: Integer;
+  "debt"?: Integer;
   "decimals"?: Integer;
   "every"?: string;
   "leads_may_add"?: Integer;
@@ -123,6 +125,7 @@ export type Allowance = {
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
   "of": "key" | "parent" | "member" | "shared";
+  "overage"?: Integer;
   "overdraft"?: Integer;
   "plan_paused"?: boolean;
   "raises"?: Array<Granted> | null;
@@ -184,6 +187,7 @@ export type AuditEntry = {
   "actor": Actor;
   "agent": string;
   "at": string;
+  "author"?: string;
   "changes"?: Array<ChangeWords> | null;
   "count": Integer;
   "from": unknown;
@@ -222,6 +226,7 @@ export type BackupStatus = {
 };
 
 export type Balance = {
+  "allocatable"?: Integer;
   "allocated"?: boolean;
   "assigned"?: Integer;
   "assignment": string;
@@ -233,6 +238,7 @@ export type Balance = {
   "counts_from"?: string;
   "credit_kept"?: Integer;
   "credit_remaining"?: Integer;
+  "debt"?: Integer;
   "default"?: string;
   "enforcement": string;
   "entity": string;
@@ -246,14 +252,17 @@ export type Balance = {
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
   "operator_managed"?: boolean;
+  "overage"?: Integer;
   "overdraft"?: Integer;
   "period_start": string;
   "plan_paused"?: boolean;
   "policy"?: string;
   "raised"?: Integer;
+  "refusing"?: boolean;
   "reserved": Integer;
   "resets_at": string | null;
   "scope": Array<string>;
+  "set_aside"?: Integer;
   "subject"?: string;
   "unallocated"?: Integer;
   "unallocated_used"?: Integer;
@@ -1113,6 +1122,7 @@ export type Home = {
   "keys": Array<HomeKey>;
   "member": Owner;
   "places": Array<KeyPlace>;
+  "remaining"?: Allowance;
   "spend": Spend;
   "stop"?: Stop;
 };
@@ -1122,6 +1132,7 @@ export type HomeKey = {
   "children": Integer;
   "key": Key;
   "place": KeyPlace;
+  "remaining"?: Integer;
   "spend": Spend;
 };
 
@@ -1194,6 +1205,7 @@ export type Invitation = {
   "expires_at": string;
   "link"?: string;
   "not_mailed"?: boolean;
+  "replaces_link"?: boolean;
 };
 
 export type InvitationDetails = {
@@ -1472,6 +1484,12 @@ export type LedgerSegment = {
   "name": string;
   "through": Integer;
   "written_off"?: boolean;
+};
+
+export type LedgerTotal = {
+  "events": Integer;
+  "lacks_written_off"?: boolean;
+  "usage": Record<string, Integer>;
 };
 
 export type LedgerVerification = {
@@ -2012,6 +2030,7 @@ export type MetricSpending = {
   "capability": string;
   "limited_by"?: LimitingBudget;
   "spendable"?: Integer | null;
+  "stopped"?: boolean;
 };
 
 export type ModelLists = {
@@ -2569,6 +2588,7 @@ export type RefusedBudget = {
   "cadence": Cadence;
   "capability": string;
   "credit_remaining"?: Integer;
+  "debt"?: Integer;
   "decimals"?: Integer;
   "default"?: string;
   "entity": string;
@@ -2579,6 +2599,7 @@ export type RefusedBudget = {
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
   "output_limits"?: Integer;
+  "overage"?: Integer;
   "overdraft"?: Integer;
   "own"?: Integer;
   "plan_paused"?: boolean;
@@ -2606,6 +2627,7 @@ export type RefusedCheck = {
   "denied_by": RefusedBudget | null;
   "detail": string | null;
   "entities": Array<string>;
+  "group"?: string;
   "key": string | null;
   "member"?: string;
   "message"?: string;
@@ -2753,6 +2775,7 @@ export type RevenueRow = {
   "opening"?: number;
   "prices": "known" | "partly_unknown" | "unknown";
   "reason"?: string;
+  "revenue"?: number;
   "sold"?: number;
   "taken_back"?: number;
   "total_margin"?: number;
@@ -2760,6 +2783,7 @@ export type RevenueRow = {
 
 export type Review = {
   "approval_limit"?: Integer;
+  "approval_until"?: string;
   "approvers": Array<Owner>;
   "may_decide": boolean;
   "may_raise"?: boolean;
@@ -3054,6 +3078,8 @@ export type Stop = {
   "entity"?: string;
   "gateway_only"?: boolean;
   "reason": string;
+  "short"?: boolean;
+  "unallocated"?: boolean;
   "until"?: string;
 };
 
@@ -3105,6 +3131,7 @@ export type Summary = {
   "name": string;
   "period"?: UsagePeriod;
   "plan"?: string;
+  "plan_name"?: string;
   "plan_status"?: string;
   "policies": Array<string>;
   "spend": Integer | null;
@@ -3261,6 +3288,7 @@ export type TransferLeadership = {
 };
 
 export type TreeRow = {
+  "allocatable"?: Integer;
   "allocated"?: boolean;
   "assigned"?: Integer;
   "assignment": string;
@@ -3273,6 +3301,7 @@ export type TreeRow = {
   "created_at"?: string;
   "credit_kept"?: Integer;
   "credit_remaining"?: Integer;
+  "debt"?: Integer;
   "default"?: string;
   "depth": Integer;
   "enforcement": string;
@@ -3291,16 +3320,20 @@ export type TreeRow = {
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
   "operator_managed"?: boolean;
+  "overage"?: Integer;
   "overdraft"?: Integer;
   "parent": string | null;
   "period_start": string;
   "plan_paused"?: boolean;
   "policy"?: string;
   "raised"?: Integer;
+  "refusing"?: boolean;
   "reserved": Integer;
   "resets_at": string | null;
   "scope": Array<string>;
+  "set_aside"?: Integer;
   "spendable"?: Integer | null;
+  "stopped"?: boolean;
   "subject"?: string;
   "type": string;
   "unallocated"?: Integer;

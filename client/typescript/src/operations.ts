@@ -246,12 +246,12 @@ export class Operations extends ControlPlane {
   }
 
   /** Streams the response as a file. An account's own audit trail, newest first; streams as /v1/audit does. */
-  downloadAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
+  downloadAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "search"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query, accept });
   }
 
   /** Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
-  downloadAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
+  downloadAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "search"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/audit", query, accept });
   }
 
@@ -276,7 +276,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
-  downloadLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "after"?: string; "spreadsheet"?: boolean }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
+  downloadLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "sort"?: "seq" | "time"; "order"?: "asc" | "desc"; "after"?: string; "spreadsheet"?: boolean }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query, accept });
   }
 
@@ -550,6 +550,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/choices/key-life", ids: { "account": account }, query });
   }
 
+  /** The sum of all ledger lines that match the list's filters, corrections included. */
+  getLedgerTotal(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held" }): Promise<c.LedgerTotal> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger/total", ids: { "account": account }, query });
+  }
+
   /** Get one of the cluster's MCP servers, without its secrets. */
   getMcpServer(id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.MCPServer> {
     return this._json({ method: "GET", path: "/v1/mcp-servers/{id}", ids: { "id": id }, query });
@@ -716,7 +721,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. An account's own audit trail, newest first; streams as /v1/audit does. */
-  iterAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
+  iterAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "search"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
@@ -731,7 +736,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory. */
-  iterAccountMcpServerHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+  iterAccountMcpServerHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ServiceHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/mcp-server-health", ids: { "account": account }, query });
   }
 
@@ -741,7 +746,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory. */
-  iterAccountProviderHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ProviderHealth, void> {
+  iterAccountProviderHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ProviderHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/provider-health", ids: { "account": account }, query });
   }
 
@@ -751,7 +756,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports. */
-  iterAccountSinkHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+  iterAccountSinkHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ServiceHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/sink-health", ids: { "account": account }, query });
   }
 
@@ -766,7 +771,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000. */
-  iterAlerts(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "event"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Alert, void> {
+  iterAlerts(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "event"?: string; "unsolved"?: boolean; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Alert, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/alerts", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
@@ -776,7 +781,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
-  iterAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
+  iterAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "search"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
     return this._iterate({ method: "GET", path: "/v1/audit", query: { limit: 1000, ...query } });
   }
 
@@ -796,7 +801,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List an account's alert channels. */
-  iterChannels(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Channel, void> {
+  iterChannels(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.Channel, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/channels", ids: { "account": account }, query });
   }
 
@@ -876,7 +881,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors and latency of an account's guardrails in the last hour; nodes keep them in memory. */
-  iterGuardrailHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+  iterGuardrailHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ServiceHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/guardrail-health", ids: { "account": account }, query });
   }
 
@@ -901,7 +906,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
-  iterLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string; "spreadsheet"?: boolean }): AsyncGenerator<c.LedgerLine, void> {
+  iterLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "sort"?: "seq" | "time"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string; "spreadsheet"?: boolean }): AsyncGenerator<c.LedgerLine, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
@@ -916,7 +921,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory. */
-  iterMcpServerHealth(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+  iterMcpServerHealth(query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ServiceHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/mcp-server-health", query });
   }
 
@@ -981,7 +986,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory. */
-  iterProviderHealth(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ProviderHealth, void> {
+  iterProviderHealth(query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ProviderHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/provider-health", query });
   }
 
@@ -996,12 +1001,12 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days. */
-  iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "to"?: string | Date; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.RefusedCheck, void> {
+  iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "to"?: string | Date; "unsolved"?: boolean; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.RefusedCheck, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
   /** Iterates over the items of all pages. List the account's latest rejected events from every live node; nodes keep a few in memory. */
-  iterRejected(account: string, query?: { "consistency"?: "linearizable" | "stale"; "code"?: string; "limit"?: c.Integer }): AsyncGenerator<c.RejectedEvent, void> {
+  iterRejected(account: string, query?: { "consistency"?: "linearizable" | "stale"; "code"?: string; "limit"?: c.Integer; "unsolved"?: boolean }): AsyncGenerator<c.RejectedEvent, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/rejected", ids: { "account": account }, query });
   }
 
@@ -1011,7 +1016,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first. */
-  iterRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Request, void> {
+  iterRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "unsolved"?: boolean; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Request, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/requests", ids: { "account": account }, query: { limit: 1000, ...query } });
   }
 
@@ -1026,7 +1031,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts. */
-  iterSinkHealth(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ServiceHealth, void> {
+  iterSinkHealth(query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): AsyncGenerator<c.ServiceHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/sink-health", query });
   }
 
@@ -1046,7 +1051,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named. */
-  iterSumUnattributed(account: string, query?: { "consistency"?: "linearizable" | "stale"; "from"?: string | Date; "to"?: string | Date; "after"?: string }): AsyncGenerator<c.UnattributedSum, void> {
+  iterSumUnattributed(account: string, query?: { "consistency"?: "linearizable" | "stale"; "from"?: string | Date; "to"?: string | Date; "unsolved"?: boolean; "after"?: string }): AsyncGenerator<c.UnattributedSum, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/unattributed", ids: { "account": account }, query });
   }
 
@@ -1081,7 +1086,7 @@ export class Operations extends ControlPlane {
   }
 
   /** An account's own audit trail, newest first; streams as /v1/audit does. */
-  listAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
+  listAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "search"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query });
   }
 
@@ -1096,7 +1101,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory. */
-  listAccountMcpServerHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+  listAccountMcpServerHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListServiceHealth> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/mcp-server-health", ids: { "account": account }, query });
   }
 
@@ -1106,7 +1111,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory. */
-  listAccountProviderHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListProviderHealth> {
+  listAccountProviderHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListProviderHealth> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/provider-health", ids: { "account": account }, query });
   }
 
@@ -1116,7 +1121,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports. */
-  listAccountSinkHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+  listAccountSinkHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListServiceHealth> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/sink-health", ids: { "account": account }, query });
   }
 
@@ -1131,7 +1136,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000. */
-  listAlerts(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "event"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAlert> {
+  listAlerts(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "event"?: string; "unsolved"?: boolean; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAlert> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/alerts", ids: { "account": account }, query });
   }
 
@@ -1141,7 +1146,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
-  listAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
+  listAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "with_sign_ins"?: boolean; "target"?: string; "search"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
     return this._json({ method: "GET", path: "/v1/audit", query });
   }
 
@@ -1161,7 +1166,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List an account's alert channels. */
-  listChannels(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListChannel> {
+  listChannels(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListChannel> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/channels", ids: { "account": account }, query });
   }
 
@@ -1236,7 +1241,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors and latency of an account's guardrails in the last hour; nodes keep them in memory. */
-  listGuardrailHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+  listGuardrailHealth(account: string, query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListServiceHealth> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/guardrail-health", ids: { "account": account }, query });
   }
 
@@ -1261,7 +1266,7 @@ export class Operations extends ControlPlane {
   }
 
   /** The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
-  listLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string; "spreadsheet"?: boolean }): Promise<c.ListLedgerLine> {
+  listLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "sort"?: "seq" | "time"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string; "spreadsheet"?: boolean }): Promise<c.ListLedgerLine> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query });
   }
 
@@ -1276,7 +1281,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory. */
-  listMcpServerHealth(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+  listMcpServerHealth(query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListServiceHealth> {
     return this._json({ method: "GET", path: "/v1/mcp-server-health", query });
   }
 
@@ -1346,7 +1351,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory. */
-  listProviderHealth(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListProviderHealth> {
+  listProviderHealth(query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListProviderHealth> {
     return this._json({ method: "GET", path: "/v1/provider-health", query });
   }
 
@@ -1361,12 +1366,12 @@ export class Operations extends ControlPlane {
   }
 
   /** The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days. */
-  listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "to"?: string | Date; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRefusedCheck> {
+  listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "member"?: string; "subject"?: string; "per_caller"?: c.Integer; "to"?: string | Date; "unsolved"?: boolean; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRefusedCheck> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
   }
 
   /** List the account's latest rejected events from every live node; nodes keep a few in memory. */
-  listRejected(account: string, query?: { "consistency"?: "linearizable" | "stale"; "code"?: string; "limit"?: c.Integer }): Promise<c.RejectedEvents> {
+  listRejected(account: string, query?: { "consistency"?: "linearizable" | "stale"; "code"?: string; "limit"?: c.Integer; "unsolved"?: boolean }): Promise<c.RejectedEvents> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/rejected", ids: { "account": account }, query });
   }
 
@@ -1376,7 +1381,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List the requests that the caller made or can approve, oldest first. */
-  listRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRequest> {
+  listRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "unsolved"?: boolean; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRequest> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/requests", ids: { "account": account }, query });
   }
 
@@ -1391,7 +1396,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts. */
-  listSinkHealth(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListServiceHealth> {
+  listSinkHealth(query?: { "consistency"?: "linearizable" | "stale"; "unsolved"?: boolean }): Promise<c.ListServiceHealth> {
     return this._json({ method: "GET", path: "/v1/sink-health", query });
   }
 
@@ -1826,7 +1831,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Count and sum unattributed events, by the unknown entities that they named. */
-  sumUnattributed(account: string, query?: { "consistency"?: "linearizable" | "stale"; "from"?: string | Date; "to"?: string | Date; "after"?: string }): Promise<c.Unattributed> {
+  sumUnattributed(account: string, query?: { "consistency"?: "linearizable" | "stale"; "from"?: string | Date; "to"?: string | Date; "unsolved"?: boolean; "after"?: string }): Promise<c.Unattributed> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/unattributed", ids: { "account": account }, query });
   }
 

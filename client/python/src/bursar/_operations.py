@@ -205,13 +205,13 @@ class Operations(ControlPlane):
         """Disable a key until it is enabled again; a team's lead may, too."""
         return self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/disable", ids={"account": account, "id": id}, repeatable=False))
 
-    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
+    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. An account's own audit trail, newest first; streams as /v1/audit does."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
+        return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
-    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
+    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
-        return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
+        return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> Iterator[bytes]:
         """Streams the response as a file. Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token."""
@@ -229,9 +229,9 @@ class Operations(ControlPlane):
         """Streams the response as a file. CSV with every row of a month's credit revenue; the last is the total."""
         return self._download(Operation("GET", "/v1/accounts/{account}/credit-revenue/export", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability}, accept=accept))
 
-    def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
+    def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, sort: Literal["seq", "time"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
+        return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "sort": sort, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
 
     def download_preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> Iterator[bytes]:
         """Streams the response as a file. Preview a statement for a month or any range, without finalizing it."""
@@ -449,6 +449,10 @@ class Operations(ControlPlane):
         """Get the longest life that policies allow a new key."""
         return self._json(Operation("GET", "/v1/accounts/{account}/choices/key-life", ids={"account": account}, query={"consistency": consistency, "entity": entity, "own": own, "policies": policies}))
 
+    def get_ledger_total(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None) -> c.LedgerTotal:
+        """The sum of all ledger lines that match the list's filters, corrections included."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/ledger/total", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis}))
+
     def get_mcp_server(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
         """Get one of the cluster's MCP servers, without its secrets."""
         return self._json(Operation("GET", "/v1/mcp-servers/{id}", ids={"id": id}, query={"consistency": consistency}))
@@ -581,9 +585,9 @@ class Operations(ControlPlane):
         """Invite a member, or add roles to an existing one; a new invitation replaces the previous one."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members", ids={"account": account}, body=body, repeatable=False))
 
-    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.AuditEntry]:
+    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.AuditEntry]:
         """Iterates over the items of all pages. An account's own audit trail, newest first; streams as /v1/audit does."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_account_cost_report_runs(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.CostReportRun]:
         """Iterates over the items of all pages. List the last 30 runs of a cost report, newest first."""
@@ -593,25 +597,25 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+    def iter_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.MCPServer]:
         """Iterates over the items of all pages. List an account's MCP servers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ProviderHealth]:
+    def iter_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ProviderHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_account_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Provider]:
         """Iterates over the items of all pages. List an account's own providers, which are tried before the cluster's."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+    def iter_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted."""
@@ -621,17 +625,17 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List accounts."""
         return self._iterate(Operation("GET", "/v1/accounts", query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Alert]:
+    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, unsolved: bool | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Alert]:
         """Iterates over the items of all pages. List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "unsolved": unsolved, "limit": limit, "after": after}))
 
     def iter_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Assignment]:
         """Iterates over the items of all pages. List an account's budgets, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.AuditEntry]:
+    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.AuditEntry]:
         """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
-        return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Balance]:
         """Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
@@ -645,9 +649,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List capabilities, built-in ones included."""
         return self._iterate(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Channel]:
+    def iter_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.Channel]:
         """Iterates over the items of all pages. List an account's alert channels."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Kin]:
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
@@ -709,9 +713,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List entity types."""
         return self._iterate(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+    def iter_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's guardrails in the last hour; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Guardrail]:
         """Iterates over the items of all pages. List an account's guardrails, without their secrets."""
@@ -729,9 +733,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None, spreadsheet: bool | None = None) -> Iterator[c.LedgerLine]:
+    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, sort: Literal["seq", "time"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None, spreadsheet: bool | None = None) -> Iterator[c.LedgerLine]:
         """Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "sort": sort, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
     def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
@@ -741,9 +745,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List manual entries, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+    def iter_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.MCPServer]:
         """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
@@ -793,9 +797,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's policies by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ProviderHealth]:
+    def iter_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ProviderHealth]:
         """Iterates over the items of all pages. Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/provider-health", query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/provider-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_providers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Provider]:
         """Iterates over the items of all pages. List the providers for all accounts, without their credentials."""
@@ -805,21 +809,21 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List a budget's active raises, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.RefusedCheck]:
+    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, unsolved: bool | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.RefusedCheck]:
         """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "unsolved": unsolved, "limit": limit, "after": after}))
 
-    def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> Iterator[c.RejectedEvent]:
+    def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None, unsolved: bool | None = None) -> Iterator[c.RejectedEvent]:
         """Iterates over the items of all pages. List the account's latest rejected events from every live node; nodes keep a few in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit, "unsolved": unsolved}))
 
     def iter_rejected_without_account(self, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> Iterator[c.RejectedEvent]:
         """Iterates over the items of all pages. List the latest rejected events that name an unknown account, from every live node."""
         return self._iterate(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Request]:
+    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, unsolved: bool | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.Request]:
         """Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "unsolved": unsolved, "order": order, "limit": limit, "after": after}))
 
     def iter_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Role]:
         """Iterates over the items of all pages. List an account's roles: the built-in ones, then its own."""
@@ -829,9 +833,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return self._iterate(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
+    def iter_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> Iterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
-        return self._iterate(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/sink-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Sink]:
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
@@ -845,9 +849,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the values of a default's subject with their balances, ascending."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "customer": customer, "prefix": prefix, "limit": limit, "after": after}))
 
-    def iter_sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, after: str | None = None) -> Iterator[c.UnattributedSum]:
+    def iter_sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unsolved: bool | None = None, after: str | None = None) -> Iterator[c.UnattributedSum]:
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "unsolved": unsolved, "after": after}))
 
     def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = 1000, after: str | None = None) -> Iterator[c.UsageSum]:
         """Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
@@ -873,9 +877,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. The account's lost ledger lines that were written off, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
+    def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """An account's own audit trail, newest first; streams as /v1/audit does."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def list_account_cost_report_runs(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListCostReportRun:
         """List the last 30 runs of a cost report, newest first."""
@@ -885,25 +889,25 @@ class Operations(ControlPlane):
         """List the cost reports that are reconciled daily."""
         return self._json(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    def list_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
         """List an account's MCP servers, without their secrets."""
         return self._json(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProviderHealth:
+    def list_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListProviderHealth:
         """Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_account_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProvider:
         """List an account's own providers, which are tried before the cluster's."""
         return self._json(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    def list_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List the caller's accounts with spend, balance and utilization, searched and sorted."""
@@ -913,17 +917,17 @@ class Operations(ControlPlane):
         """List accounts."""
         return self._json(Operation("GET", "/v1/accounts", query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def list_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListAlert:
+    def list_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, unsolved: bool | None = None, limit: int | None = None, after: str | None = None) -> c.ListAlert:
         """List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "unsolved": unsolved, "limit": limit, "after": after}))
 
     def list_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListAssignment:
         """List an account's budgets, oldest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
+    def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
-        return self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def list_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListBalance:
         """List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
@@ -937,9 +941,9 @@ class Operations(ControlPlane):
         """List capabilities, built-in ones included."""
         return self._json(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListChannel:
+    def list_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListChannel:
         """List an account's alert channels."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListKin:
         """List an entity's children by id, with or without budgets; archived entities are included."""
@@ -997,9 +1001,9 @@ class Operations(ControlPlane):
         """List entity types."""
         return self._json(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    def list_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors and latency of an account's guardrails in the last hour; nodes keep them in memory."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListGuardrail:
         """List an account's guardrails, without their secrets."""
@@ -1017,9 +1021,9 @@ class Operations(ControlPlane):
         """List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._json(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
+    def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, sort: Literal["seq", "time"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
         """The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "sort": sort, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
     def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
         """The files that hold the account's sealed ledger lines, oldest first."""
@@ -1029,9 +1033,9 @@ class Operations(ControlPlane):
         """List manual entries, newest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    def list_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
-        return self._json(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
         """List the cluster's MCP servers, without their secrets."""
@@ -1085,9 +1089,9 @@ class Operations(ControlPlane):
         """List an account's policies by id."""
         return self._json(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProviderHealth:
+    def list_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListProviderHealth:
         """Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory."""
-        return self._json(Operation("GET", "/v1/provider-health", query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/provider-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_providers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProvider:
         """List the providers for all accounts, without their credentials."""
@@ -1097,21 +1101,21 @@ class Operations(ControlPlane):
         """List a budget's active raises, oldest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> c.ListRefusedCheck:
+    def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, unsolved: bool | None = None, limit: int | None = None, after: str | None = None) -> c.ListRefusedCheck:
         """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "unsolved": unsolved, "limit": limit, "after": after}))
 
-    def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
+    def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None, unsolved: bool | None = None) -> c.RejectedEvents:
         """List the account's latest rejected events from every live node; nodes keep a few in memory."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit, "unsolved": unsolved}))
 
     def list_rejected_without_account(self, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
         """List the latest rejected events that name an unknown account, from every live node."""
         return self._json(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
+    def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, unsolved: bool | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
         """List the requests that the caller made or can approve, oldest first."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "unsolved": unsolved, "order": order, "limit": limit, "after": after}))
 
     def list_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListRole:
         """List an account's roles: the built-in ones, then its own."""
@@ -1121,9 +1125,9 @@ class Operations(ControlPlane):
         """List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return self._json(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    def list_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
-        return self._json(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/sink-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def list_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListSink:
         """List an account's log exports (sinks)."""
@@ -1469,9 +1473,9 @@ class Operations(ControlPlane):
         """Recent events of all accounts whose cost may be wrong, and the models that were called without a price."""
         return self._json(Operation("GET", "/v1/uncertain", query={"consistency": consistency, "from": from_}))
 
-    def sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, after: str | None = None) -> c.Unattributed:
+    def sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unsolved: bool | None = None, after: str | None = None) -> c.Unattributed:
         """Count and sum unattributed events, by the unknown entities that they named."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "unsolved": unsolved, "after": after}))
 
     def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None) -> c.Uncertain:
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
@@ -1759,13 +1763,13 @@ class AsyncOperations(AsyncControlPlane):
         """Disable a key until it is enabled again; a team's lead may, too."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/disable", ids={"account": account, "id": id}, repeatable=False))
 
-    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
+    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. An account's own audit trail, newest first; streams as /v1/audit does."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
+        return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
-    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
+    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
-        return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
+        return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
         """Streams the response as a file. Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token."""
@@ -1783,9 +1787,9 @@ class AsyncOperations(AsyncControlPlane):
         """Streams the response as a file. CSV with every row of a month's credit revenue; the last is the total."""
         return self._download(Operation("GET", "/v1/accounts/{account}/credit-revenue/export", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability}, accept=accept))
 
-    def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
+    def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, sort: Literal["seq", "time"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
+        return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "sort": sort, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
 
     def download_preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> AsyncIterator[bytes]:
         """Streams the response as a file. Preview a statement for a month or any range, without finalizing it."""
@@ -2003,6 +2007,10 @@ class AsyncOperations(AsyncControlPlane):
         """Get the longest life that policies allow a new key."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/choices/key-life", ids={"account": account}, query={"consistency": consistency, "entity": entity, "own": own, "policies": policies}))
 
+    async def get_ledger_total(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None) -> c.LedgerTotal:
+        """The sum of all ledger lines that match the list's filters, corrections included."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/ledger/total", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis}))
+
     async def get_mcp_server(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
         """Get one of the cluster's MCP servers, without its secrets."""
         return await self._json(Operation("GET", "/v1/mcp-servers/{id}", ids={"id": id}, query={"consistency": consistency}))
@@ -2135,9 +2143,9 @@ class AsyncOperations(AsyncControlPlane):
         """Invite a member, or add roles to an existing one; a new invitation replaces the previous one."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members", ids={"account": account}, body=body, repeatable=False))
 
-    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
+    def iter_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
         """Iterates over the items of all pages. An account's own audit trail, newest first; streams as /v1/audit does."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_account_cost_report_runs(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.CostReportRun]:
         """Iterates over the items of all pages. List the last 30 runs of a cost report, newest first."""
@@ -2147,25 +2155,25 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+    def iter_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.MCPServer]:
         """Iterates over the items of all pages. List an account's MCP servers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ProviderHealth]:
+    def iter_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ProviderHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_account_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Provider]:
         """Iterates over the items of all pages. List an account's own providers, which are tried before the cluster's."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+    def iter_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List the caller's accounts with spend, balance and utilization, searched and sorted."""
@@ -2175,17 +2183,17 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List accounts."""
         return self._iterate(Operation("GET", "/v1/accounts", query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Alert]:
+    def iter_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, unsolved: bool | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Alert]:
         """Iterates over the items of all pages. List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "unsolved": unsolved, "limit": limit, "after": after}))
 
     def iter_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Assignment]:
         """Iterates over the items of all pages. List an account's budgets, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
+    def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
         """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
-        return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Balance]:
         """Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
@@ -2199,9 +2207,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List capabilities, built-in ones included."""
         return self._iterate(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Channel]:
+    def iter_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.Channel]:
         """Iterates over the items of all pages. List an account's alert channels."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Kin]:
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
@@ -2263,9 +2271,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List entity types."""
         return self._iterate(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+    def iter_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's guardrails in the last hour; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Guardrail]:
         """Iterates over the items of all pages. List an account's guardrails, without their secrets."""
@@ -2283,9 +2291,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List suspended or removed members whose API keys, alert channels or log exports still work."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None, spreadsheet: bool | None = None) -> AsyncIterator[c.LedgerLine]:
+    def iter_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, sort: Literal["seq", "time"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None, spreadsheet: bool | None = None) -> AsyncIterator[c.LedgerLine]:
         """Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "sort": sort, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
     def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
@@ -2295,9 +2303,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List manual entries, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+    def iter_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.MCPServer]:
         """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
@@ -2347,9 +2355,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's policies by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ProviderHealth]:
+    def iter_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ProviderHealth]:
         """Iterates over the items of all pages. Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory."""
-        return self._iterate(Operation("GET", "/v1/provider-health", query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/provider-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_providers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Provider]:
         """Iterates over the items of all pages. List the providers for all accounts, without their credentials."""
@@ -2359,21 +2367,21 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List a budget's active raises, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.RefusedCheck]:
+    def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, unsolved: bool | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.RefusedCheck]:
         """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "unsolved": unsolved, "limit": limit, "after": after}))
 
-    def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> AsyncIterator[c.RejectedEvent]:
+    def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None, unsolved: bool | None = None) -> AsyncIterator[c.RejectedEvent]:
         """Iterates over the items of all pages. List the account's latest rejected events from every live node; nodes keep a few in memory."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit, "unsolved": unsolved}))
 
     def iter_rejected_without_account(self, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> AsyncIterator[c.RejectedEvent]:
         """Iterates over the items of all pages. List the latest rejected events that name an unknown account, from every live node."""
         return self._iterate(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Request]:
+    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, unsolved: bool | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.Request]:
         """Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "unsolved": unsolved, "order": order, "limit": limit, "after": after}))
 
     def iter_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Role]:
         """Iterates over the items of all pages. List an account's roles: the built-in ones, then its own."""
@@ -2383,9 +2391,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return self._iterate(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
+    def iter_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> AsyncIterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
-        return self._iterate(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
+        return self._iterate(Operation("GET", "/v1/sink-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     def iter_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Sink]:
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
@@ -2399,9 +2407,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the values of a default's subject with their balances, ascending."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/defaults/{id}/subjects", ids={"account": account, "id": id}, query={"consistency": consistency, "customer": customer, "prefix": prefix, "limit": limit, "after": after}))
 
-    def iter_sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, after: str | None = None) -> AsyncIterator[c.UnattributedSum]:
+    def iter_sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unsolved: bool | None = None, after: str | None = None) -> AsyncIterator[c.UnattributedSum]:
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "unsolved": unsolved, "after": after}))
 
     def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = 1000, after: str | None = None) -> AsyncIterator[c.UsageSum]:
         """Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
@@ -2427,9 +2435,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. The account's lost ledger lines that were written off, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
+    async def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """An account's own audit trail, newest first; streams as /v1/audit does."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     async def list_account_cost_report_runs(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListCostReportRun:
         """List the last 30 runs of a cost report, newest first."""
@@ -2439,25 +2447,25 @@ class AsyncOperations(AsyncControlPlane):
         """List the cost reports that are reconciled daily."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    async def list_account_mcp_server_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/mcp-server-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
         """List an account's MCP servers, without their secrets."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProviderHealth:
+    async def list_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListProviderHealth:
         """Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_account_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProvider:
         """List an account's own providers, which are tried before the cluster's."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/providers", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    async def list_account_sink_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors, latency and dropped records in the last hour, which nodes keep in memory, of an account's log exports."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/sink-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_account_summaries(self, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List the caller's accounts with spend, balance and utilization, searched and sorted."""
@@ -2467,17 +2475,17 @@ class AsyncOperations(AsyncControlPlane):
         """List accounts."""
         return await self._json(Operation("GET", "/v1/accounts", query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
-    async def list_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListAlert:
+    async def list_alerts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, event: str | None = None, unsolved: bool | None = None, limit: int | None = None, after: str | None = None) -> c.ListAlert:
         """List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/alerts", ids={"account": account}, query={"consistency": consistency, "entity": entity, "event": event, "unsolved": unsolved, "limit": limit, "after": after}))
 
     async def list_assignments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListAssignment:
         """List an account's budgets, oldest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
-    async def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
+    async def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, with_sign_ins: bool | None = None, target: str | None = None, search: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
-        return await self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "with_sign_ins": with_sign_ins, "target": target, "search": search, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     async def list_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListBalance:
         """List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
@@ -2491,9 +2499,9 @@ class AsyncOperations(AsyncControlPlane):
         """List capabilities, built-in ones included."""
         return await self._json(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListChannel:
+    async def list_channels(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListChannel:
         """List an account's alert channels."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListKin:
         """List an entity's children by id, with or without budgets; archived entities are included."""
@@ -2551,9 +2559,9 @@ class AsyncOperations(AsyncControlPlane):
         """List entity types."""
         return await self._json(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    async def list_guardrail_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors and latency of an account's guardrails in the last hour; nodes keep them in memory."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/guardrail-health", ids={"account": account}, query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListGuardrail:
         """List an account's guardrails, without their secrets."""
@@ -2571,9 +2579,9 @@ class AsyncOperations(AsyncControlPlane):
         """List suspended or removed members whose API keys, alert channels or log exports still work."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/leavers", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
+    async def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, sort: Literal["seq", "time"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
         """The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "sort": sort, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
     async def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
         """The files that hold the account's sealed ledger lines, oldest first."""
@@ -2583,9 +2591,9 @@ class AsyncOperations(AsyncControlPlane):
         """List manual entries, newest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    async def list_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
-        return await self._json(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/mcp-server-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
         """List the cluster's MCP servers, without their secrets."""
@@ -2639,9 +2647,9 @@ class AsyncOperations(AsyncControlPlane):
         """List an account's policies by id."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProviderHealth:
+    async def list_provider_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListProviderHealth:
         """Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory."""
-        return await self._json(Operation("GET", "/v1/provider-health", query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/provider-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_providers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProvider:
         """List the providers for all accounts, without their credentials."""
@@ -2651,21 +2659,21 @@ class AsyncOperations(AsyncControlPlane):
         """List a budget's active raises, oldest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    async def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> c.ListRefusedCheck:
+    async def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, member: str | None = None, subject: str | None = None, per_caller: int | None = None, to: str | datetime | None = None, unsolved: bool | None = None, limit: int | None = None, after: str | None = None) -> c.ListRefusedCheck:
         """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; each node keeps its own for 14 days."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "member": member, "subject": subject, "per_caller": per_caller, "to": to, "unsolved": unsolved, "limit": limit, "after": after}))
 
-    async def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
+    async def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None, unsolved: bool | None = None) -> c.RejectedEvents:
         """List the account's latest rejected events from every live node; nodes keep a few in memory."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/rejected", ids={"account": account}, query={"consistency": consistency, "code": code, "limit": limit, "unsolved": unsolved}))
 
     async def list_rejected_without_account(self, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
         """List the latest rejected events that name an unknown account, from every live node."""
         return await self._json(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    async def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
+    async def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, unsolved: bool | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
         """List the requests that the caller made or can approve, oldest first."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "unsolved": unsolved, "order": order, "limit": limit, "after": after}))
 
     async def list_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListRole:
         """List an account's roles: the built-in ones, then its own."""
@@ -2675,9 +2683,9 @@ class AsyncOperations(AsyncControlPlane):
         """List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
         return await self._json(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
+    async def list_sink_health(self, *, consistency: Literal["linearizable", "stale"] | None = None, unsolved: bool | None = None) -> c.ListServiceHealth:
         """Errors, latency and dropped records in the last hour, which nodes keep in memory, of the log exports that providers files have for all accounts."""
-        return await self._json(Operation("GET", "/v1/sink-health", query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/sink-health", query={"consistency": consistency, "unsolved": unsolved}))
 
     async def list_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListSink:
         """List an account's log exports (sinks)."""
@@ -3023,9 +3031,9 @@ class AsyncOperations(AsyncControlPlane):
         """Recent events of all accounts whose cost may be wrong, and the models that were called without a price."""
         return await self._json(Operation("GET", "/v1/uncertain", query={"consistency": consistency, "from": from_}))
 
-    async def sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, after: str | None = None) -> c.Unattributed:
+    async def sum_unattributed(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unsolved: bool | None = None, after: str | None = None) -> c.Unattributed:
         """Count and sum unattributed events, by the unknown entities that they named."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "unsolved": unsolved, "after": after}))
 
     async def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None) -> c.Uncertain:
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""

@@ -86,6 +86,7 @@ Allowance = TypedDict("Allowance", {
     "capability": str,
     "credit_grants": NotRequired[list[CreditGrant] | None],
     "credit_remaining": NotRequired[int],
+    "debt": NotRequired[int],
     "decimals": NotRequired[int],
     "every": NotRequired[str],
     "leads_may_add": NotRequired[int],
@@ -97,6 +98,7 @@ Allowance = TypedDict("Allowance", {
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
     "of": Literal["key", "parent", "member", "shared"],
+    "overage": NotRequired[int],
     "overdraft": NotRequired[int],
     "plan_paused": NotRequired[bool],
     "raises": NotRequired[list[Granted] | None],
@@ -146,6 +148,8 @@ Stop = TypedDict("Stop", {
     "entity": NotRequired[str],
     "gateway_only": NotRequired[bool],
     "reason": str,
+    "short": NotRequired[bool],
+    "unallocated": NotRequired[bool],
     "until": NotRequired[str],
 })
 
@@ -200,6 +204,7 @@ HomeKey = TypedDict("HomeKey", {
     "children": int,
     "key": Key,
     "place": KeyPlace,
+    "remaining": NotRequired[int],
     "spend": Spend,
 })
 
@@ -297,6 +302,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "cadence": Cadence,
     "capability": str,
     "credit_remaining": NotRequired[int],
+    "debt": NotRequired[int],
     "decimals": NotRequired[int],
     "default": NotRequired[str],
     "entity": str,
@@ -307,6 +313,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
     "output_limits": NotRequired[int],
+    "overage": NotRequired[int],
     "overdraft": NotRequired[int],
     "own": NotRequired[int],
     "plan_paused": NotRequired[bool],
@@ -329,6 +336,7 @@ RefusedCheck = TypedDict("RefusedCheck", {
     "denied_by": RefusedBudget | None,
     "detail": str | None,
     "entities": list[str],
+    "group": NotRequired[str],
     "key": str | None,
     "member": NotRequired[str],
     "message": NotRequired[str],
@@ -353,6 +361,7 @@ Activity = TypedDict("Activity", {
     "pending_requests": list[PendingRequest],
     "places": list[KeyPlace],
     "refusals": list[RefusedCheck],
+    "remaining": NotRequired[Allowance],
     "spend": Spend,
     "stop": NotRequired[Stop],
 })
@@ -472,6 +481,7 @@ AuditEntry = TypedDict("AuditEntry", {
     "actor": Actor,
     "agent": str,
     "at": str,
+    "author": NotRequired[str],
     "changes": NotRequired[list[ChangeWords] | None],
     "count": int,
     "from": Any,
@@ -510,6 +520,7 @@ BackupStatus = TypedDict("BackupStatus", {
 })
 
 Balance = TypedDict("Balance", {
+    "allocatable": NotRequired[int],
     "allocated": NotRequired[bool],
     "assigned": NotRequired[int],
     "assignment": str,
@@ -521,6 +532,7 @@ Balance = TypedDict("Balance", {
     "counts_from": NotRequired[str],
     "credit_kept": NotRequired[int],
     "credit_remaining": NotRequired[int],
+    "debt": NotRequired[int],
     "default": NotRequired[str],
     "enforcement": str,
     "entity": str,
@@ -534,14 +546,17 @@ Balance = TypedDict("Balance", {
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
     "operator_managed": NotRequired[bool],
+    "overage": NotRequired[int],
     "overdraft": NotRequired[int],
     "period_start": str,
     "plan_paused": NotRequired[bool],
     "policy": NotRequired[str],
     "raised": NotRequired[int],
+    "refusing": NotRequired[bool],
     "reserved": int,
     "resets_at": str | None,
     "scope": list[str],
+    "set_aside": NotRequired[int],
     "subject": NotRequired[str],
     "unallocated": NotRequired[int],
     "unallocated_used": NotRequired[int],
@@ -1098,6 +1113,7 @@ RevenueRow = TypedDict("RevenueRow", {
     "opening": NotRequired[float],
     "prices": Literal["known", "partly_unknown", "unknown"],
     "reason": NotRequired[str],
+    "revenue": NotRequired[float],
     "sold": NotRequired[float],
     "taken_back": NotRequired[float],
     "total_margin": NotRequired[float],
@@ -1527,6 +1543,7 @@ Home = TypedDict("Home", {
     "keys": list[HomeKey],
     "member": Owner,
     "places": list[KeyPlace],
+    "remaining": NotRequired[Allowance],
     "spend": Spend,
     "stop": NotRequired[Stop],
 })
@@ -1586,6 +1603,7 @@ Invitation = TypedDict("Invitation", {
     "expires_at": str,
     "link": NotRequired[str],
     "not_mailed": NotRequired[bool],
+    "replaces_link": NotRequired[bool],
 })
 
 ImportedMember = TypedDict("ImportedMember", {
@@ -1753,6 +1771,7 @@ MetricSpending = TypedDict("MetricSpending", {
     "capability": str,
     "limited_by": NotRequired[LimitingBudget],
     "spendable": NotRequired[int | None],
+    "stopped": NotRequired[bool],
 })
 
 Kin = TypedDict("Kin", {
@@ -1907,6 +1926,12 @@ LedgerSegment = TypedDict("LedgerSegment", {
     "name": str,
     "through": int,
     "written_off": NotRequired[bool],
+})
+
+LedgerTotal = TypedDict("LedgerTotal", {
+    "events": int,
+    "lacks_written_off": NotRequired[bool],
+    "usage": dict[str, int],
 })
 
 VerifiedRows = TypedDict("VerifiedRows", {
@@ -2447,6 +2472,7 @@ ListRefusedCheck = TypedDict("ListRefusedCheck", {
 
 Review = TypedDict("Review", {
     "approval_limit": NotRequired[int],
+    "approval_until": NotRequired[str],
     "approvers": list[Owner],
     "may_decide": bool,
     "may_raise": NotRequired[bool],
@@ -2638,6 +2664,7 @@ Summary = TypedDict("Summary", {
     "name": str,
     "period": NotRequired[UsagePeriod],
     "plan": NotRequired[str],
+    "plan_name": NotRequired[str],
     "plan_status": NotRequired[str],
     "policies": list[str],
     "spend": int | None,
@@ -2683,6 +2710,7 @@ ListToken = TypedDict("ListToken", {
 })
 
 TreeRow = TypedDict("TreeRow", {
+    "allocatable": NotRequired[int],
     "allocated": NotRequired[bool],
     "assigned": NotRequired[int],
     "assignment": str,
@@ -2695,6 +2723,7 @@ TreeRow = TypedDict("TreeRow", {
     "created_at": NotRequired[str],
     "credit_kept": NotRequired[int],
     "credit_remaining": NotRequired[int],
+    "debt": NotRequired[int],
     "default": NotRequired[str],
     "depth": int,
     "enforcement": str,
@@ -2713,16 +2742,20 @@ TreeRow = TypedDict("TreeRow", {
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
     "operator_managed": NotRequired[bool],
+    "overage": NotRequired[int],
     "overdraft": NotRequired[int],
     "parent": str | None,
     "period_start": str,
     "plan_paused": NotRequired[bool],
     "policy": NotRequired[str],
     "raised": NotRequired[int],
+    "refusing": NotRequired[bool],
     "reserved": int,
     "resets_at": str | None,
     "scope": list[str],
+    "set_aside": NotRequired[int],
     "spendable": NotRequired[int | None],
+    "stopped": NotRequired[bool],
     "subject": NotRequired[str],
     "type": str,
     "unallocated": NotRequired[int],
