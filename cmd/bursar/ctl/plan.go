@@ -232,6 +232,28 @@ func cellAmount(ctx context.Context, s *cli.Conn, of string, n int64) string {
 	return cli.FormatAmount(n, capability.Decimals)
 }
 
+// planTermColumns returns the columns for a plan's roll-over and prices. They are empty for any other policy.
+func planTermColumns(ctx context.Context, s *cli.Conn) []cli.Column[client.Policy] {
+	column := func(title string, cell func(*client.PlanAllowance) string) cli.Column[client.Policy] {
+		return cli.Column[client.Policy]{Title: title, Number: true, Optional: true, Cell: func(p client.Policy) string {
+			if p.Allowance == nil {
+				return ""
+			}
+			return cell(p.Allowance)
+		}}
+	}
+	return []cli.Column[client.Policy]{
+		column("ROLL-OVER", func(a *client.PlanAllowance) string {
+			if a.RollOver == 0 {
+				return ""
+			}
+			return cellAmount(ctx, s, a.Capability, a.RollOver)
+		}),
+		column("PRICE", func(a *client.PlanAllowance) string { return a.Price.String() }),
+		column("OVERAGE PRICE", func(a *client.PlanAllowance) string { return a.OveragePrice.String() }),
+	}
+}
+
 func planColumns(ctx context.Context, s *cli.Conn) []cli.Column[client.EntityPlan] {
 	type row = client.EntityPlan
 	ofPeriod := func(cell func(*client.PlanPeriod) string) func(row) string {

@@ -51,7 +51,8 @@ func policyTable(ctx context.Context, s *cli.Conn) cli.Printer[client.Policy] {
 		return map[bool]string{true: "yes"}[p.Strict]
 	}}
 	lowBalance := lowBalanceColumn(ctx, s, func(p client.Policy) []client.Budget { return p.Budgets })
-	return cli.Table(s, append(slices.Clone(policyColumns), allowance, keyLife, strict, lowBalance))
+	optional := []cli.Column[client.Policy]{allowance, keyLife, strict, lowBalance}
+	return cli.Table(s, slices.Concat(policyColumns, optional, planTermColumns(ctx, s)))
 }
 
 var policyColumns = []cli.Column[client.Policy]{
