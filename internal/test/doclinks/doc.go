@@ -1,4 +1,5 @@
 // Package doclinks has only tests. They check that every link in the documentation resolves, that
-// the source names only pages and anchors that exist, that the index lists every page, and that
-// nothing sends a reader to an address at which nothing is published.
+// the source names only pages and anchors that exist, and that the index and the site's navigation
+// list every page. They also check that no page sends a user to a design document or a Go file,
+// and that nothing sends a reader to an address at which nothing is published.
 package doclinks

@@ -1,6 +1,7 @@
 package doclinks
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -14,6 +15,12 @@ import (
 
 const index = "docs/README.md"
 
+// folderIndexes names the pages that list a folder's pages in place of the index.
+var folderIndexes = map[string]string{
+	"docs/reference/control-api": "docs/reference/control-api.md",
+	"docs/releases":              "CHANGELOG.md",
+}
+
 var (
 	repository = os.DirFS("../../..")
 
@@ -24,7 +31,7 @@ var (
 	htmlID  = regexp.MustCompile(`<a (?:id|name)="([^"]+)"`)
 	dropped = regexp.MustCompile(`[^\pL\pN _-]`) // from a heading, to make GitHub's anchor of it
 	// mention is a page as comments, messages and alert rules name it: from the top of the repository.
-	mention = regexp.MustCompile(`\bdocs/(?:reference/)?[a-z-]+\.md(?:#[a-z0-9-]+)?`)
+	mention = regexp.MustCompile(`\bdocs/(?:reference/(?:[a-z-]+/)?)?[a-z-]+\.md(?:#[a-z0-9-]+)?`)
 )
 
 func TestEveryLinkResolves(t *testing.T) {
@@ -48,10 +55,17 @@ func TestTheSourceNamesPagesThatExist(t *testing.T) {
 }
 
 func TestTheIndexListsEveryPage(t *testing.T) {
-	listed := links(index, read(t, index))
+	listed := map[string][]string{} // by the page that lists them
 	for _, page := range files(t, ".md") {
-		if strings.HasPrefix(page, "docs/") && page != index && !slices.Contains(listed, page) {
-			t.Errorf("%s has no link to %s", index, page)
+		if !strings.HasPrefix(page, "docs/") || page == index {
+			continue
+		}
+		list := cmp.Or(folderIndexes[path.Dir(page)], index)
+		if listed[list] == nil {
+			listed[list] = links(list, read(t, list))
+		}
+		if !slices.Contains(listed[list], page) {
+			t.Errorf("%s has no link to %s", list, page)
 		}
 	}
 }
