@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
@@ -12,11 +11,8 @@ import (
 
 const root = "../../.."
 
-// The last release, and its record.
-const (
-	lastRelease = "0.12.0"
-	lastRecord  = releasesDir + "/70de4778"
-)
+// lastRecord is the record of the last release, 0.12.0.
+const lastRecord = releasesDir + "/70de4778"
 
 func readFile(t *testing.T, name string) string {
 	t.Helper()
@@ -53,7 +49,7 @@ func TestWhatTheLastReleaseOfferedStaysOrIsInTheChangelog(t *testing.T) {
 	}
 	released := surface{}
 	released.read(readFile(t, filepath.Join(lastRecord, surfaceFile)))
-	changesSince, _, _ := strings.Cut(readFile(t, root+"/CHANGELOG.md"), "\n## "+lastRelease)
+	changesSince := readFile(t, root+"/CHANGELOG.md") // earlier releases are in docs/releases
 	for _, b := range unannounced(released.breaks(now), changesSince) {
 		t.Errorf("%s. Restore it, or name `%s` in CHANGELOG.md with an upgrade step.", b, b.name())
 	}
