@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// This file lists what a guardrail does not scan, and docs/guardrails.md links here. No exemption applies within a tool's
+// This file lists what a guardrail does not scan, and the manual has examples. No exemption applies within a tool's
 // arguments or another free-form object. An id, a setting or an opaque value is still scanned if it has a space or a
 // character outside ASCII. A message between Codex's agents in encrypted_content is scanned unless OpenAI has encrypted it.
 
