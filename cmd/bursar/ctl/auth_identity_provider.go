@@ -33,7 +33,7 @@ type idpSetCmd struct {
 	SecretFile  string   `names:"client_secret" help:"File with the client's secret; - reads standard input. Omit this flag to keep the stored secret." placeholder:"FILE"`
 	Domain      []string `names:"domains" help:"Email domain whose users may sign in through this provider, such as acme.test; repeatable." placeholder:"DOMAIN"`
 	GroupsClaim string   `help:"Name of the ID token's claim that lists a person's groups." default:"groups"`
-	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
+	Group       []string `names:"roles" help:"Give a group a role on an entity, such as eng=project_admin@chatbot; repeatable. Without an entity, the role applies to the whole account." sep:"none" placeholder:"GROUP=ROLE@ENTITY"`
 	MoveKeys    bool     `names:"-" help:"When a member joins a group named in --group, move their personal keys and logins to that group's team or project."`
 	cli.AdminFlags
 	cli.ChangeFlags[client.IdentityProvider]
