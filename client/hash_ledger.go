@@ -13,7 +13,7 @@ import (
 // ChainHash computes the Hash that the line has if the line before it has the hash prev. prev is
 // empty for the first line of a ledger. If the result differs from Hash, the line or the order of
 // the lines is not what the server wrote. The hash covers every field but Hash, Node, the Assignment of
-// Charges, and PriceAs, PriceSource and PriceRevision. docs/ledger.md describes it for other languages. The error is a hash that
+// Charges, and PriceAs, PriceSource and PriceRevision. docs/reference/cases/ledger.md describes it for other languages. The error is a hash that
 // is not 64 hex digits.
 func (l *LedgerLine) ChainHash(prev string) (string, error) {
 	hash, err := l.chainHash(prev, l.Basis != "")

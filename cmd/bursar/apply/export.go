@@ -19,7 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/message"
 )
 
-// These are the names of the files in an account's export. docs/audit.md describes the files.
+// These are the names of the files in an account's export. docs/reference/cases/audit.md describes the files.
 const (
 	exportLedger        = "ledger.ndjson"
 	exportAudit         = "audit.ndjson"
