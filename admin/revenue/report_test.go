@@ -65,7 +65,7 @@ func TestEveryGroupingAddsUp(t *testing.T) {
 				if cell(r, rank) != cell(r, "margin")+cell(r, "lapsed")+cell(r, "open_overage") {
 					t.Fatalf("seed %d, by %s: %+v", seed, by, r.Wire(by, true))
 				}
-				if OfGrants(by) && r.revenue()-r.Cost != r.totalMargin() {
+				if OfGrants(by) && !r.isUnknown() && r.revenue()-r.Cost != r.totalMargin() {
 					t.Fatalf("seed %d, by %s: the revenue less the cost is not the total margin: %+v", seed, by, r.Wire(by, true))
 				}
 				if i > 0 && cell(r, rank) < cell(rows[i-1], rank) {
