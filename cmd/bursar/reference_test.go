@@ -21,15 +21,12 @@ var writeReference = flag.Bool("write-reference", false, "write the pages of doc
 
 func referencePages(t *testing.T) map[string]string {
 	parser, err := newParser(t.Context(), &commandTree{})
-	data, dataErr := reference.DataAPI(server.Document())
-	control, controlErr := reference.ControlAPI(admin.Document())
-	if err := errors.Join(err, dataErr, controlErr); err != nil {
+	pages, apiErr := reference.APIs(os.DirFS("../.."), admin.Document(), server.Document())
+	if err := errors.Join(err, apiErr); err != nil {
 		t.Fatal(err)
 	}
-	pages := map[string]string{
-		"data-api.md": data, "control-api.md": control,
-		"cli.md": reference.CLI(parser.Model), "settings.md": reference.Settings(parser.Model),
-	}
+	pages["cli.md"] = reference.CLI(parser.Model)
+	pages["settings.md"] = reference.Settings(parser.Model)
 	for name, fromSource := range map[string]func(fs.FS) (string, error){
 		"metrics.md": reference.Metrics, "gateway.md": reference.Gateway, "limits.md": reference.Limits,
 		"alert-events.md": reference.AlertEvents, "quirks.md": reference.Quirks,
@@ -42,15 +39,24 @@ func referencePages(t *testing.T) map[string]string {
 }
 
 func TestReferenceIsCurrent(t *testing.T) {
-	for name, want := range referencePages(t) {
-		path := filepath.Join("../../docs/reference", name)
+	const folder = "../../docs/reference"
+	pages := referencePages(t)
+	for name, want := range pages {
+		path := filepath.Join(folder, name)
 		if *writeReference {
-			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(want), 0o644)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if got, _ := os.ReadFile(path); string(got) != want {
 			t.Errorf("docs/reference/%s is stale. Run: %s\n%.2000s", name, reference.Command, cmp.Diff(string(got), want))
+		}
+	}
+	subjectPages, _ := fs.Glob(os.DirFS(folder), reference.ControlFolder+"/*.md")
+	for _, name := range subjectPages {
+		text, _ := os.ReadFile(filepath.Join(folder, name))
+		if pages[name] == "" && strings.HasPrefix(string(text), reference.Marker) {
+			t.Errorf("docs/reference/%s is no longer generated. Delete it.", name)
 		}
 	}
 }

@@ -1,12 +1,15 @@
 package reference
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"maps"
+	"path"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/tools/reference/example"
 )
 
 // document is the part of an OpenAPI document that a page shows.
@@ -15,6 +18,20 @@ type document struct {
 	Tags       []tag
 	Paths      map[string]map[string]*operation
 	Components struct{ Schemas map[string]*schema }
+
+	// operations are sorted by path and method.
+	operations []*operation
+	// commonParameters are the rows of the parameters that many routes have.
+	commonParameters map[[4]string]bool
+
+	// The following files are paths below docs/reference.
+
+	// file is the page that is being written. Links are relative to it.
+	file string
+	// commonFile is the page that describes the common parameters.
+	commonFile string
+	// typeFiles has the page of each type.
+	typeFiles map[string]string
 }
 
 type tag struct{ Name, Description string }
@@ -28,7 +45,33 @@ type operation struct {
 	RequestBody          *body
 	Responses            map[string]*body
 
-	route string // method and path
+	method, path string
+	// file is the page that describes the route.
+	file     string
+	examples []shownStep
+}
+
+func (o *operation) route() string { return o.method + " " + o.path }
+
+func (o *operation) tag() string { return append(o.Tags, "other")[0] }
+
+// schemas returns the schemas of the route's parameters, its request and its successful responses.
+func (o *operation) schemas() (all []*schema) {
+	for _, x := range o.Parameters {
+		all = append(all, x.Schema)
+	}
+	bodies := []*body{o.RequestBody}
+	for status, response := range o.Responses {
+		if status < "400" {
+			bodies = append(bodies, response)
+		}
+	}
+	for _, b := range bodies {
+		if b != nil {
+			all = append(all, b.Content[typeJSON].Schema)
+		}
+	}
+	return all
 }
 
 type parameter struct {
@@ -41,10 +84,7 @@ type parameter struct {
 type body struct {
 	Description string
 	Headers     map[string]parameter
-	Content     map[string]struct {
-		Schema  *schema
-		Example json.RawMessage
-	}
+	Content     map[string]struct{ Schema *schema }
 }
 
 const (
@@ -53,73 +93,97 @@ const (
 	typeProblem = "application/problem+json"
 )
 
+const dataFile = "data-api.md"
+
 const dataIntroduction = "Every error is a [Problem](#problem-object) with one of the [error codes](#errorcode-values). " +
+	"[Error codes](errors.md) has the remedies. " +
 	"For the OpenAPI document, run `bursar openapi --plane data` or get `/openapi.json`. " +
-	"Budgets are configured on the [control plane](control-api.md)."
+	"Budgets are configured on the [control plane](control-api.md). " +
+	"The examples on this page are steps of [one story](control-api.md#examples), which first creates their account, token and budgets."
 
-const controlIntroduction = `- Requests go to ~--admin-addr~, with ~Authorization: Bearer~ and an access token.
-- Each route names the permission that a member needs. [Some permissions include others](../people.md#custom-roles). ~cluster~ needs a token for all accounts, ~any~ no particular permission, and ~none~ no token.
-- A page is ~{"items":[…],"next":"…"}~. Pass ~next~ as ~after~ until it is ~null~. In a list that is sorted by an amount, the order of later pages may be a minute old, and usage that arrives between pages can move a row past the cursor.
-- Every error is a [Problem](#problem-object) with a stable ~code~. An unknown request field is a 400.
-- The response header ~Bursar-Index~ is the log index that was read or written.
-- Times are in RFC 3339. One after the year 9999 in UTC, such as ~9999-12-31T23:59:59-05:00~, counts as the end of that year.
-- A ~PUT~ replaces its resource, and its response has ~warnings~ of what it has cleared. Only the fields that are marked *stays if omitted* keep their values.
-  To change some fields, or only to create, see [From a program](../configuration.md#from-a-program).
-
-For the OpenAPI document, run ~bursar openapi~ or get ~/openapi.json~. Calls are checked and recorded on the [data plane](data-api.md).`
-
-// DataAPI returns the page of the data plane's OpenAPI document.
-func DataAPI(openapi []byte) (string, error) { return api("Data plane API", dataIntroduction, openapi) }
-
-// ControlAPI returns the page of the control plane's OpenAPI document.
-func ControlAPI(openapi []byte) (string, error) {
-	return api("Control plane API", strings.ReplaceAll(controlIntroduction, "~", "`"), openapi)
+// APIs returns the pages of both planes, by their paths below docs/reference. It takes their OpenAPI documents.
+func APIs(repository fs.FS, controlOpenAPI, dataOpenAPI []byte) (map[string]string, error) {
+	control, err := parseDocument(controlOpenAPI)
+	if err != nil {
+		return nil, fmt.Errorf("the control plane's document: %w", err)
+	}
+	data, err := parseDocument(dataOpenAPI)
+	if err != nil {
+		return nil, fmt.Errorf("the data plane's document: %w", err)
+	}
+	steps, err := example.Read(repository)
+	if err != nil {
+		return nil, err
+	}
+	story, err := attachExamples(steps, control, data)
+	if err != nil {
+		return nil, err
+	}
+	pages := map[string]string{dataFile: data.dataPage()}
+	return pages, control.controlPages(pages, story)
 }
 
-func api(title, introduction string, openapi []byte) (string, error) {
+func parseDocument(openapi []byte) (*document, error) {
 	var d document
 	if err := json.Unmarshal(openapi, &d); err != nil {
-		return "", fmt.Errorf("%s: %w", title, err)
+		return nil, err
 	}
-	p := newPage(title)
+	for _, path := range slices.Sorted(maps.Keys(d.Paths)) {
+		for _, method := range slices.Sorted(maps.Keys(d.Paths[path])) {
+			o := d.Paths[path][method]
+			o.method, o.path = strings.ToUpper(method), path
+			d.operations = append(d.operations, o)
+		}
+	}
+	return &d, nil
+}
+
+// link points from the page that is being written to a heading of any page of the APIs.
+func (d *document) link(text, file, heading string) string {
+	switch folder := path.Dir(d.file); {
+	case file == d.file:
+		file = ""
+	case folder == path.Dir(file):
+		file = path.Base(file)
+	case folder != ".":
+		file = "../" + file
+	}
+	return "[" + text + "](" + file + anchor(heading) + ")"
+}
+
+// dataPage returns the data plane's only page, which has a section for each tag.
+func (d *document) dataPage() string {
+	d.file, d.commonFile, d.typeFiles = dataFile, dataFile, map[string]string{}
+	for _, name := range d.typeNames() {
+		d.typeFiles[name] = dataFile
+	}
+	tags := slices.Clone(d.Tags)
+	for _, o := range d.operations {
+		o.file = dataFile
+		if !slices.ContainsFunc(tags, func(t tag) bool { return t.Name == o.tag() }) {
+			tags = append(tags, tag{Name: o.tag()})
+		}
+	}
+	p := newPage("Data plane API")
 	p.block(prose(d.Info.Description))
-	p.block(introduction)
-	tags, byTag := d.operations()
+	p.block(dataIntroduction)
 	var contents []string
 	for _, t := range tags {
 		contents = append(contents, link(capital(t.Name), t.Name))
 	}
 	p.block(join(" · ", append(contents, link("Types", "Types"))...))
-	common := d.writeCommonParameters(p)
+	d.writeCommonParameters(p)
 	for _, t := range tags {
 		p.block("## " + capital(t.Name))
 		p.block(prose(t.Description))
-		for _, o := range byTag[t.Name] {
-			d.writeOperation(p, o, common)
+		for _, o := range d.operations {
+			if o.tag() == t.Name {
+				d.writeOperation(p, o)
+			}
 		}
 	}
 	d.writeTypes(p)
-	return p.String(), nil
-}
-
-// operations groups the operations by their first tag. Tags that the document lists come first.
-func (d *document) operations() (tags []tag, byTag map[string][]*operation) {
-	byTag = map[string][]*operation{}
-	for _, path := range slices.Sorted(maps.Keys(d.Paths)) {
-		for _, method := range slices.Sorted(maps.Keys(d.Paths[path])) {
-			o := d.Paths[path][method]
-			o.route = strings.ToUpper(method) + " " + path
-			name := append(o.Tags, "other")[0]
-			byTag[name] = append(byTag[name], o)
-		}
-	}
-	tags = slices.Clone(d.Tags)
-	for _, name := range slices.Sorted(maps.Keys(byTag)) {
-		if !slices.ContainsFunc(tags, func(t tag) bool { return t.Name == name }) {
-			tags = append(tags, tag{Name: name})
-		}
-	}
-	return tags, byTag
+	return p.String()
 }
 
 var parameterHead = []string{"Parameter", "In", "Type", "Description"}
@@ -131,24 +195,22 @@ func (d *document) parameterRow(x parameter) (row [4]string, ok bool) {
 	return [4]string{code(x.Name), x.In, kind, text}, x.In != "path" || text != ""
 }
 
-// writeCommonParameters describes the parameters that many routes have, and returns their rows.
-func (d *document) writeCommonParameters(p *page) map[[4]string]bool {
+// writeCommonParameters describes the parameters that many routes have. The routes then only name those parameters.
+func (d *document) writeCommonParameters(p *page) {
 	var all [][4]string
-	for _, methods := range d.Paths {
-		for _, o := range methods {
-			for _, x := range o.Parameters {
-				if row, ok := d.parameterRow(x); ok {
-					all = append(all, row)
-				}
+	for _, o := range d.operations {
+		for _, x := range o.Parameters {
+			if row, ok := d.parameterRow(x); ok {
+				all = append(all, row)
 			}
 		}
 	}
-	common, rows := commonRows(all)
+	var rows [][]string
+	d.commonParameters, rows = commonRows(all)
 	if len(rows) > 0 {
 		p.block("## Common parameters")
 		p.table(parameterHead, rows)
 	}
-	return common
 }
 
 // commonRows returns the rows that occur often, as a set and in order.
@@ -163,14 +225,14 @@ func commonRows(all [][4]string) (common map[[4]string]bool, rows [][]string) {
 	return common, rows
 }
 
-func (d *document) writeOperation(p *page, o *operation, common map[[4]string]bool) {
-	p.block("### " + o.route)
+func (d *document) writeOperation(p *page, o *operation) {
+	p.block("### " + o.route())
 	p.block(join(" ", when(o.Deprecated, "Deprecated."), sentence(o.Summary)))
 	p.block(prose(o.Description))
 	var rows [][]string
 	var shared, facts []string
 	for _, x := range o.Parameters {
-		if row, ok := d.parameterRow(x); common[row] {
+		if row, ok := d.parameterRow(x); d.commonParameters[row] {
 			shared = append(shared, row[0])
 		} else if ok {
 			rows = append(rows, row[:])
@@ -178,7 +240,7 @@ func (d *document) writeOperation(p *page, o *operation, common map[[4]string]bo
 	}
 	fact := func(name, text string) { facts = append(facts, when(text != "", "- "+name+": "+text)) }
 	fact("Permission", code(o.Permission))
-	fact(link("Common parameters", "Common parameters"), join(", ", shared...))
+	fact(d.link("Common parameters", d.commonFile, "Common parameters"), join(", ", shared...))
 	if o.RequestBody != nil {
 		fact("Request", d.content(o.RequestBody))
 	}
@@ -199,8 +261,9 @@ func (d *document) writeOperation(p *page, o *operation, common map[[4]string]bo
 	p.block(join("\n", facts...))
 	p.table(parameterHead, rows)
 	p.table([]string{"Response header", "Description"}, headers)
-	writeExample(p, "Example request:", o.RequestBody)
-	writeExample(p, "Example response:", o.Responses["200"])
+	for _, step := range o.examples {
+		d.writeExample(p, step)
+	}
 }
 
 // content names what a body may be.
@@ -219,14 +282,4 @@ func (d *document) content(b *body) string {
 		}
 	}
 	return join(" or ", all...)
-}
-
-func writeExample(p *page, label string, b *body) {
-	if b == nil || b.Content[typeJSON].Example == nil {
-		return
-	}
-	var text bytes.Buffer
-	_ = json.Indent(&text, b.Content[typeJSON].Example, "", "  ") // it has been parsed
-	p.block(label)
-	p.fenced("json", text.String())
 }

@@ -3,10 +3,12 @@
 //
 //	go generate ./cmd/bursar
 //
-// has that test write the pages.
+// has that test write the pages. A page without the Marker is written by hand, and the test leaves it alone.
 //
 //	api.go        an API, from its OpenAPI document
 //	schema.go     its types
+//	control*.go   the control plane's index, and its pages by subject
+//	examples.go   the requests and responses of package example
 //	cli.go        commands, from the parser's model
 //	settings.go   the flags of servers, and the environment
 //	metrics.go    metrics, from their declarations in the source

@@ -76,7 +76,7 @@ func (d *document) typeOf(s *schema) string {
 		if items := named.pageOf(); items != nil {
 			return "page of " + d.typeOf(items)
 		}
-		return link(name, named.heading(name))
+		return d.link(name, d.typeFiles[name], named.heading(name))
 	}
 	if len(s.AllOf) == 1 { // a named type, with more required properties
 		return d.typeOf(s.AllOf[0]) + ", always with `" + strings.Join(s.Required, "` and `") + "`"
@@ -175,20 +175,48 @@ func when(condition bool, text string) string {
 	return ""
 }
 
-func (d *document) writeTypes(p *page) {
-	p.block("## Types")
-	for _, name := range slices.Sorted(maps.Keys(d.Components.Schemas)) {
-		s := d.Components.Schemas[name]
-		if s.pageOf() != nil {
-			continue
-		}
-		p.block("### " + s.heading(name))
-		p.block(join(" ", capital(sentence(s.Description)), s.bounds()))
-		p.table([]string{"Field", "Type", "Description"}, d.fields("", s))
-		var values [][]string
-		for _, value := range slices.Sorted(maps.Keys(s.EnumDescriptions)) {
-			values = append(values, []string{code(value), sentence(s.EnumDescriptions[value])})
-		}
-		p.table([]string{"Value", "Meaning"}, values)
+// namedTypes returns the named types that a schema refers to directly. A page of a list counts as its items.
+func (d *document) namedTypes(s *schema) (names []string) {
+	if s == nil {
+		return nil
 	}
+	if s.Ref != "" {
+		name := path.Base(s.Ref)
+		if items := d.Components.Schemas[name].pageOf(); items != nil {
+			return d.namedTypes(items)
+		}
+		return []string{name}
+	}
+	parts := slices.Concat(s.OneOf, s.AnyOf, s.AllOf, slices.Collect(maps.Values(s.Properties)))
+	for _, part := range append(parts, s.Items, s.AdditionalProperties) {
+		names = append(names, d.namedTypes(part)...)
+	}
+	return names
+}
+
+// typeNames returns the types that get a section, in order.
+func (d *document) typeNames() []string {
+	isPage := func(name string) bool { return d.Components.Schemas[name].pageOf() != nil }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Components.Schemas)), isPage)
+}
+
+// writeTypes describes the types of the page that is being written, if the page has any.
+func (d *document) writeTypes(p *page) {
+	names := slices.DeleteFunc(d.typeNames(), func(name string) bool { return d.typeFiles[name] != d.file })
+	p.block(when(len(names) > 0, "## Types"))
+	for _, name := range names {
+		d.writeType(p, name)
+	}
+}
+
+func (d *document) writeType(p *page, name string) {
+	s := d.Components.Schemas[name]
+	p.block("### " + s.heading(name))
+	p.block(join(" ", capital(sentence(s.Description)), s.bounds()))
+	p.table([]string{"Field", "Type", "Description"}, d.fields("", s))
+	var values [][]string
+	for _, value := range slices.Sorted(maps.Keys(s.EnumDescriptions)) {
+		values = append(values, []string{code(value), sentence(s.EnumDescriptions[value])})
+	}
+	p.table([]string{"Value", "Meaning"}, values)
 }
