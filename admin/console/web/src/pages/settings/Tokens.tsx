@@ -113,7 +113,7 @@ function NewToken({ close }: { close: () => void }) {
           )}
           {me.everywhere && role !== "backup" && role !== "backend" && <Check label={`Only for ${account}`} checked={own} onChange={setOwn} />}
           <SaveButtons save={create} label="Create" disabled={!name} close={close} />
-          <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : " --all-accounts"}${may.map((p) => ` --may ${p}`).join("")}`} call={{ method: "POST", path: "/v1/tokens", body }} />
+          <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : " --all-accounts"}${may.map((p) => ` --may ${quote(p)}`).join("")}`} call={{ method: "POST", path: "/v1/tokens", body }} />
         </Form>
       )}
     </Modal>
