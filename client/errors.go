@@ -18,7 +18,7 @@ type Problem struct {
 	Errors  []FieldError     `json:"errors,omitempty"`
 	Numbers map[string]int64 `json:"numbers,omitempty"`
 	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, such as master-key-file; the request has changed nothing"`
-	Reason  string           `json:"reason,omitempty" doc:"of some 503s: no_leader, unreachable, stale, stopping, timeout, lease_unreachable or segment_unavailable; of some 404s: account_unknown, key_unknown or path_unknown; of a 403 for the kind of an access token: token_role; of a bill that needs its columns named: format_unknown; of a PDF whose font lacks a character: pdf_unprintable; of a sign-in that is not enough: sso_required, password_required, second_factor_required or fresh_sign_in_required"`
+	Reason  string           `json:"reason,omitempty" doc:"of some 503s: no_leader, unreachable, stale, stopping, timeout, lease_unreachable, segment_unavailable or drill; of some 404s: account_unknown, key_unknown or path_unknown; of a 403 for the kind of an access token: token_role; of a bill that needs its columns named: format_unknown; of a PDF whose font lacks a character: pdf_unprintable; of a sign-in that has ended or is not enough: signed_out, sso_required, password_required, second_factor_required or fresh_sign_in_required"`
 	Segment string           `json:"segment,omitempty" doc:"with the reason segment_unavailable: the segment's name"`
 	Columns []string         `json:"columns,omitempty" doc:"with the reason format_unknown: the names in the bill's header"`
 }
