@@ -1,4 +1,4 @@
-"""Copies an account's plans and credits to another cluster. See docs/sizing.md, "Move an account".
+"""Copies an account's plans and credits to another cluster. See docs/reference/cases/cluster.md#move-an-account.
 
     OLD_TOKEN=bt_… NEW_TOKEN=bt_… python3 move_credits.py ACCOUNT OLD_URL NEW_URL
 
