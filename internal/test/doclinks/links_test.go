@@ -1,7 +1,6 @@
 package doclinks
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -15,7 +14,7 @@ import (
 
 const index = "docs/README.md"
 
-// folderIndexes names the pages that list a folder's pages in place of the index.
+// folderIndexes names the pages that must list a folder's pages too.
 var folderIndexes = map[string]string{
 	"docs/reference/control-api": "docs/reference/control-api.md",
 	"docs/releases":              "CHANGELOG.md",
@@ -60,12 +59,17 @@ func TestTheIndexListsEveryPage(t *testing.T) {
 		if !strings.HasPrefix(page, "docs/") || page == index {
 			continue
 		}
-		list := cmp.Or(folderIndexes[path.Dir(page)], index)
-		if listed[list] == nil {
-			listed[list] = links(list, read(t, list))
+		lists := []string{index}
+		if folderIndex, ok := folderIndexes[path.Dir(page)]; ok {
+			lists = append(lists, folderIndex)
 		}
-		if !slices.Contains(listed[list], page) {
-			t.Errorf("%s has no link to %s", list, page)
+		for _, list := range lists {
+			if listed[list] == nil {
+				listed[list] = links(list, read(t, list))
+			}
+			if !slices.Contains(listed[list], page) {
+				t.Errorf("%s has no link to %s", list, page)
+			}
 		}
 	}
 }
