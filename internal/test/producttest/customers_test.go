@@ -25,12 +25,12 @@ import (
 // readsOthers has the questions about one customer that read rows of others, with how many for each.
 var readsOthers = map[string]int64{
 	// The audit trail has no index by target. A page reads at most 10,000 entries.
-	`~/audit\? by target`: 12,
+	`~/audit\?(search=labs)? by target`: 12,
 
 	// Lines are found through one filter for each 64 of them, and for each 4,096 once they are sealed. No stored sums answer
 	// two of entity, type, member and subject together, or doubts in a part of an hour.
-	`~/(ledger|statements/preview|uncertain|unattributed|assignments/{id}/overspend)\?`:         1,
-	`~/usage.*(entity_type=|=subject:user (by entity|with its token)|=\S+ by (member|subject))`: 1,
+	`~/(ledger|ledger/total|statements/preview|uncertain|unattributed|assignments/{id}/overspend)\?`: 1,
+	`~/usage.*(entity_type=|=subject:user (by entity|with its token)|=\S+ by (member|subject))`:      1,
 
 	// Each customer has its own values of a tag. Without a customer, a prefix asks about all of them.
 	`~/defaults/{id}/subjects\? by prefix`: 3,
