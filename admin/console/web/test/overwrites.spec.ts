@@ -201,6 +201,7 @@ const kinds: Record<string, Kind> = {
     opener: "New trust",
     fields: ({ issuer }) => ({ Name: "taken", Issuer: issuer, Audience: "b", Key: { option: /^ci/ } }),
     edit: ["settings?show=trusts", "Edit taken"],
+    keeps: "Claims that must match",
   },
   "identity provider": {
     path: "identity-providers/taken",
@@ -284,7 +285,9 @@ async function fillNew(page: Page, kind: Kind, outside: Outside) {
       await dialog.getByRole("heading").first().click();
     }
   }
-  for (const own of await dialog.getByText(/^Only (for )?this account/).all()) await own.click();
+  for (const own of await dialog.getByText(/^Only (for )?this account/).all()) {
+    if (!(await own.isChecked())) await own.click();
+  }
   return dialog;
 }
 
@@ -302,6 +305,7 @@ for (const [noun, kind] of Object.entries(kinds)) {
     await save(dialog, link);
     expect(await read()).toEqual(stored);
     await link.click();
+    if (noun === "project") await page.getByRole("button", { name: "Discard" }).click(); // the link leaves the page
     await expect(dialog).toHaveCount(0);
     await expect(page.locator("#main")).toContainText(/taken|Ours|\$5/i);
   });
