@@ -22,7 +22,7 @@ type Kind = {
   fields: (outside: Outside) => Record<string, string | string[] | { option: string | RegExp }>;
   /** The address with the button that edits it, and that button. */
   edit?: [string, string];
-  /** The label of a field that is not emptied, because the node would then call the real service. */
+  /** The label of a field that is not emptied, because the node needs it, or would then call the real service. */
   keeps?: string;
 };
 
