@@ -332,9 +332,9 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 		numbers                  map[string]any
 		todo                     string
 	}{
-		{"more than is left", "PUT", assignments, allocate("alice", 101), map[string]any{"limit": 100.0, "allocated": 0.0, "requested": 101.0, "available": 100.0}, "Allocate less"},
-		{"a full parent", "POST", entities + "/bob/unarchive", "", map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 40.0, "available": 30.0}, "Allocate less"},
-		{"a cut below the parts", "PUT", assignments, pool("69"), map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 69.0, "available": 30.0}, "Lower or delete the allocations below it"},
+		{"more than is left", "PUT", assignments, allocate("alice", 101), map[string]any{"limit": 100.0, "allocated": 0.0, "requested": 101.0, "available": 100.0}, "Set aside less"},
+		{"a full parent", "POST", entities + "/bob/unarchive", "", map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 40.0, "available": 30.0}, "Set aside less"},
+		{"a cut below the parts", "PUT", assignments, pool("69"), map[string]any{"limit": 100.0, "allocated": 70.0, "requested": 69.0, "available": 30.0}, "Lower or delete the budgets below it"},
 		{"no limit to carve from", "PUT", assignments, pool("null"), map[string]any{"allocated": 70.0}, "Set a limit on the budget of"},
 		{"nothing to carve from", "PUT", assignments, allocate("carol", 1), map[string]any{"allocated": 1.0}, "Add a parent budget with the same metric"},
 		{"a move away from it", "POST", entities + "/alice/move", `{"parent":"team-b"}`, map[string]any{"allocated": 70.0}, "Add a parent budget with the same metric"},

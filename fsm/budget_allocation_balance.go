@@ -143,7 +143,7 @@ func (p proposedTree) checkOnePeriod(a, balance *schema.Assignment) *schema.Erro
 		}
 		for _, other := range others {
 			if other.Num != a.Num && other.Mode == schema.Allocated && newTerms(other).CountsSameCalls(newTerms(a)) {
-				const format = "%[1]s and %[3]s would both be allocated %[2]s from the same budget, but for different periods. Give both allocations the same period, or make one a cap (an independent limit)."
+				const format = "%[1]s and %[3]s would both have %[2]s set aside from the same budget, but for different periods. Give both budgets the same period, or make one a cap (an independent limit)."
 				return schema.Conflict(format, message.Entity(a.Entity), message.Metric(a.Capability),
 					message.Entity(other.Entity))
 			}

@@ -99,7 +99,7 @@ func TestAGuaranteeNeedsHardLimits(t *testing.T) {
 	pool := r.assign(100, func(a *schema.Assignment) { a.Entity = "acme" })
 	soft := r.assign(10, allocatedTo("alice"), func(a *schema.Assignment) { a.Enforcement = schema.Soft })
 	on := SetGuarantee{Account: "acme", Assignment: pool.ID, On: true}
-	if err := r.refused(schema.CodeConflict, on); !strings.Contains(err.Message, "a soft limit on its allocation of requests") {
+	if err := r.refused(schema.CodeConflict, on); !strings.Contains(err.Message, "a soft limit on the requests set aside for it") {
 		t.Errorf("with a soft allocation: %v", err)
 	}
 	r.assign(10, allocatedTo("alice"))

@@ -226,7 +226,7 @@ func (p *assignmentPut) checkSubjectOf(f *schema.Faults, i int, a *schema.Assign
 	}
 	p.t.checkProviderPlace(f, p.field(i, "entity"), name, schema.EntityID{Account: p.tn.ID, ID: a.Entity})
 	if len(a.Scope) > 0 || a.Mode != schema.Cap || a.Policy != "" || p.backfillsOnlyEntities(i) {
-		f.Add(p.field(i, "subject"), "This budget is for a person or a tag, and has a setting that such budgets do not support. Remove any of these that you set: a scope, allocation from another budget, or counting earlier usage (backfill).")
+		f.Add(p.field(i, "subject"), "This budget is for a person or a tag, and has a setting that such budgets do not support. Remove any of these that you set: a scope, an amount set aside from another budget, or counting earlier usage (backfill).")
 	}
 	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
 		f.Add(p.field(i, "entity"),

@@ -186,7 +186,7 @@ func (f *Faults) CarryOver(field string, a *Assignment) {
 	switch {
 	case !a.Carries():
 	case a.Mode == Allocated:
-		f.Add(field, "This budget is an allocation from a parent budget, so it cannot carry unused amounts over to the next period. Turn off carry-over, or change the allocation to a cap (an independent limit).")
+		f.Add(field, "This budget is set aside from a parent budget, so it cannot carry unused amounts over to the next period. Turn off carry-over, or make it a cap (an independent limit).")
 	case a.Unlimited:
 		f.Add(field, "A budget without a limit has nothing to carry over. Enter a limit, or turn off carry-over.")
 	case a.Cadence.Every == EveryNever:

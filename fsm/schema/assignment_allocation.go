@@ -48,7 +48,7 @@ func (a *Assignment) GuaranteeFault() *message.Text {
 	switch {
 	case !a.Guarantee:
 	case !a.Leased():
-		return message.New("Only a budget with a hard limit can guarantee allocations. Give it a hard limit first.")
+		return message.New("Only a budget with a hard limit can keep what is set aside from other calls. Give it a hard limit first.")
 	case a.Subject != "":
 		return message.New("This budget is for a person or a tag, so it cannot be divided into allocations. Turn off guaranteed allocations.")
 	}

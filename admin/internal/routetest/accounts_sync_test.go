@@ -281,12 +281,12 @@ func TestASyncChecksAllocationsInTheTreeThatResults(t *testing.T) {
 			}
 		})
 	}
-	r.refused(r.Root, "globex", `"entities":[{"id":"new","type":"team","parent":"ops"},{"id":"ada","parent":"new"}]`, 409, "left to allocate. Allocate less")
+	r.refused(r.Root, "globex", `"entities":[{"id":"new","type":"team","parent":"ops"},{"id":"ada","parent":"new"}]`, 409, "left to set aside. Set aside less")
 	r.sync("globex", `"entities":[{"id":"ada","parent":"ops"},{"id":"cy","parent":"sales"}]`)
 	wantGuaranteed("sales", 8)
 	r.sync("globex", `"entities":[{"id":"sales"},{"id":"ops"},{"id":"ada","parent":"sales"}],"archive_missing":true`)
 	wantGuaranteed("sales", 10)
-	r.refused(r.Root, "globex", `"entities":[{"id":"cy"}],"restore_archived":true`, 409, "left to allocate. Allocate less")
+	r.refused(r.Root, "globex", `"entities":[{"id":"cy"}],"restore_archived":true`, 409, "left to set aside. Set aside less")
 
 	r.Must("PUT", allBudgets, dollarsOf("lab", 10, "cap"))
 	r.sync("initech", `"entities":[{"id":"cy","parent":"lab"}],"restore_archived":true,"take_from_others":true`)

@@ -42,7 +42,7 @@ func TestAPreviewAndTheAuditTrailWordAChangeAlike(t *testing.T) {
 	}
 	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"dora","type":"user","parent":"web"}]}`)
 	refused := p.Call(p.Root, "PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[`+daily+`,"entity":"dora","mode":"allocated"}]}`, 1400))
-	if want := `has only $1,005.00 of its $1,005.00 left to allocate`; !strings.Contains(string(refused.Body), want) {
+	if want := `has only $1,005.00 of its $1,005.00 left to set aside`; !strings.Contains(string(refused.Body), want) {
 		t.Errorf("got %s, want %s", refused.Body, want)
 	}
 }

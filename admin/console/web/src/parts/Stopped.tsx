@@ -51,7 +51,7 @@ export const isUsedUp = (stop?: Stop) => stop?.code === "budget_exhausted";
 /** A customer in an embedded view knows of no gateway. */
 export function whatIsRefused(stop: Stop): string {
   if (stop.code === "ip_blocked") return "Such calls are refused";
-  if (stop.unallocated) return "Without an allocation, calls are refused";
+  if (stop.unallocated) return "Unless an amount is set aside, calls are refused";
   if (!stop.gateway_only) return "Calls are refused";
   return place.root ? "Some calls are refused" : "Calls through the gateway are refused";
 }
