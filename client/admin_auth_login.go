@@ -22,6 +22,9 @@ type Login struct {
 	CreatedAt   time.Time `json:"created_at"`
 	RefreshedAt time.Time `json:"refreshed_at"`
 	ExpiresAt   time.Time `json:"expires_at"`
+
+	AccountName string `json:"account_name,omitempty"`
+	EntityName  string `json:"entity_name,omitempty"`
 }
 
 // LoginRequest is a login that waits for a person's approval.

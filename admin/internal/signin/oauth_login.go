@@ -180,6 +180,12 @@ func (h *Handlers) listLogins(ctx context.Context, _ *api.Nothing) (out *api.Res
 			if k := access.Of(v).Key(l.Account, l.Key); k != nil {
 				x.Entity = k.Entity
 			}
+			if account := v.Account(l.Account); account != nil {
+				x.AccountName = account.Name
+			}
+			if entity := v.Entity(l.Account, x.Entity); entity != nil {
+				x.EntityName = entity.Name
+			}
 			out.Body.Items = append(out.Body.Items, x)
 		}
 		return err

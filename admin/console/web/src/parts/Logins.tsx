@@ -22,7 +22,7 @@ export function Logins() {
           <tbody>{data.items.map((l) => (
             <tr key={l.id}>
               <th scope="row" title={l.agent}>{l.client}</th><td className="text">{l.ip}</td>
-              <td className="text">{[l.entity && `AI calls at ${l.entity}`, l.control && `your roles in ${l.account}`].filter(Boolean).join(", ")}</td><td className="text">{fromNow(l.refreshed_at)}</td>
+              <td className="text">{[l.entity && `AI calls at ${l.entity_name || l.entity}`, l.control && `your roles in ${l.account_name || l.account}`].filter(Boolean).join(", ")}</td><td className="text">{fromNow(l.refreshed_at)}</td>
               <td><Button size="compact-xs" variant="subtle" color="red" aria-label={`End ${l.client} at ${l.ip}`} onClick={() => end.mutate(l.id)}>End</Button></td>
             </tr>
           ))}</tbody>
