@@ -140,6 +140,9 @@ type Balance struct {
 	LowBalance int64 `json:"low_balance,omitempty" doc:"credit_remaining at which the alert credit.low is raised"`
 	CreditKept int64 `json:"credit_kept,omitempty" doc:"the part of limit and of reserved that expired or voided credits will pay, for calls that were allowed before"`
 
+	OverdraftLimit int64 `json:"overdraft_limit,omitempty" doc:"of a limited budget with credit grants: how far its balance may go below zero"`
+	Overassigned   bool  `json:"overassigned,omitempty" doc:"assigned is more than the plan has granted and rolled over for this period. Without a plan: more than the next renewal, or else than the balance"`
+
 	OperatorManaged bool `json:"operator_managed,omitempty" doc:"it is a cap that an operator has set at a shared provider, so only an operator can change it"`
 }
 

@@ -80,6 +80,7 @@ type Spending struct {
 type MetricSpending struct {
 	Capability string `json:"capability"`
 	Spending
+	BeyondBalance int64 `json:"beyond_balance,omitempty" doc:"the part of spendable that the entity's own credits do not cover, and that would be overage or debt"`
 }
 
 // LimitingBudget is the budget that leaves an entity the least to spend.

@@ -181,6 +181,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules
 		OverdraftParts:  wire.OverdraftParts(credits),
 		Refusing:        x.Leased() && isRefusing(&r.budget),
 	}
+	b.OverdraftLimit = overdraftLimit(&r.budget)
 	if x.CountsFrom > r.start {
 		b.CountsFrom = new(api.Moment(x.CountsFrom))
 	}

@@ -159,6 +159,9 @@ func (h *Handlers) addAssigned(account string, balances []client.Balance) {
 			}
 			return true
 		})
+		h.Machine().View(func(v *fsm.View) {
+			b.Overassigned = *b.Assigned > creditsPerPeriod(v, account, b)
+		})
 	}
 }
 

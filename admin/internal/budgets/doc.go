@@ -19,7 +19,8 @@
 //	credit_debit.go       debits, which take credits back
 //	credit_position.go, credit_compare.go   what customers had before a restore, and giving back what they lack
 //	balance*.go           what is used, reserved and left: of any budget, and of those that a key or a member meets;
-//	                      balance_fence.go has what an embedded view may know of it
+//	                      balance_fence.go has what an embedded view may know of it, and balance_credits.go what
+//	                      lies beyond a prepaid balance
 //	tree*.go              entities, or their budgets, filtered and sorted
 //	tree_page.go          the first rows in a query's order
 //	tree_standing.go      what used, limit and utilization mean in the row of an entity

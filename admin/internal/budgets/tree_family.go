@@ -118,6 +118,7 @@ func (h *Handlers) addSpending(ctx context.Context, account string, items []clie
 	}
 	for i := range items {
 		items[i].Spending = limits.all(i)
+		addBeyondBalance(&items[i])
 		items[i].Stopped = limits.spenders[i].isStopped
 	}
 	return nil

@@ -3,7 +3,7 @@ import { Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
 import { placesOfBudget, show, showUsed } from "../api/amount";
-import { canTakeCredits, credited, hasCredits, isVendors } from "../api/credits";
+import { canTakeCredits, hasCredits, isVendors } from "../api/credits";
 import { useChain, useMay, useMayBudget, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, type Balance } from "../api/queries";
@@ -44,7 +44,6 @@ function BudgetDetails({ budget: b, brief }: Props) {
   const takesCredits = !place.root && canTakeCredits(b);
   const isForCredits = prepaid || (takesCredits && Number(b.limit) === 0);
   const mayGrant = useMay("credit:grant", isForCredits ? b.entity : undefined) && !place.root;
-  const ownLimit = BigInt(b.limit ?? 0) - credited(b);
   const { zone } = useAccount();
   const name = budgetName(b);
   const names = useNames([b.entity, ...b.scope]);
@@ -69,7 +68,7 @@ function BudgetDetails({ budget: b, brief }: Props) {
       {b.allocated && <div className="note">This amount is set aside from a higher-level budget or credit balance</div>}
       {b.policy && <div className="note">From <PolicyLink id={b.policy} /></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
-      {prepaid && b.limit != null && ownLimit > 0n && <Note>The balance may be overdrawn by up to {show(b.capability, ownLimit)}.</Note>}
+      {!!b.overdraft_limit && <Note>The balance may be overdrawn by up to {show(b.capability, b.overdraft_limit)}.</Note>}
       {prepaid && Number(b.in_doubt) > 0 && <Note>{show(b.capability, b.in_doubt)} cannot be spent while a node is down.</Note>}
       {isForCredits && mayGrant && !granting && !brief && <SmallButton mt={6} onClick={() => setGranting(true)}>Grant credits</SmallButton>}
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}

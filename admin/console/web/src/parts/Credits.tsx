@@ -63,11 +63,7 @@ export function GrantList({ grants, capability }: { grants: CreditGrant[]; capab
 
 /** Warns if the limits below a customer add up to more than the customer has for a period. */
 function LimitsBeyondCredits({ of: b }: { of: Balance }) {
-  const { data: plan } = usePlan(b.entity);
-  if (!b.assigned || !plan) return null;
-  const period = plan.assignment === b.assignment ? plan.period : undefined;
-  const total = period ? BigInt(period.granted) + BigInt(period.rolled_in) : BigInt(b.next_renewal?.amount ?? b.credit_remaining ?? 0);
-  if (b.assigned <= total) return null;
+  if (!b.assigned || !b.overassigned) return null;
   return (
     <Text size="sm" className="warm" mb={4}>
       The limits add up to {quantity(b.capability, b.assigned)}. That is more than the plan gives, so the credits can run out first.

@@ -11,7 +11,7 @@ import { noun } from "../api/words";
 import { place } from "../place";
 import { Amount } from "./Amount";
 
-export type Spending = Pick<Schemas["MetricSpending"], "capability" | "spendable" | "limited_by" | "stopped">;
+export type Spending = Schemas["MetricSpending"];
 
 export const isSpent = (s: Partial<Spending>): boolean => !!s.stopped;
 
@@ -65,15 +65,9 @@ export function SpendableCell({ of: s, entity }: { of: Spending | undefined; ent
   );
 }
 
-/** By how much an entity's own credits let it spend more than their balance. */
-function overageOf(s: Spending, kin: Kin): number {
-  const credits = kin.budgets.find((b) => hasCredits(b) && b.capability === s.capability);
-  return credits ? Math.max(0, Number(s.spendable) - Number(credits.credit_remaining)) : 0;
-}
-
 function refusedOf(s: Spending, entity: string): string {
   const needsMore = Number(s.spendable) > 0 ? " if they need more" : "";
-  return `${isOwnRest(s, entity) ? "Without an allocation, calls" : "Calls"} are refused${needsMore}.`;
+  return `${isOwnRest(s, entity) ? "Unless an amount is set aside, calls" : "Calls"} are refused${needsMore}.`;
 }
 
 /** Says what an entity can spend of each limited metric, and why if that is decided above it. */
@@ -81,7 +75,7 @@ export function SpendableList({ of: kin, spending = kin.spending ?? [] }: { of: 
   return spending.map((s) => (
     <Text key={s.capability} size="sm" className={isSpent(s) ? "full" : undefined} role="status">
       <b>{withUnit(s)}</b> can be spent now
-      {overageOf(s, kin) > 0 && `, including ${show(s.capability, overageOf(s, kin))} of overage beyond the balance`}
+      {!!s.beyond_balance && `, including ${show(s.capability, s.beyond_balance)} of overage beyond the balance`}
       {isLimitedFromAbove(s, kin.id) && `, because ${whyNoMore(s)}`}.{isSpent(s) && ` ${refusedOf(s, kin.id)}`}
       {isSpent(s) && s.limited_by?.resets_at && ` The budget resets ${fromNow(s.limited_by.resets_at)}.`}
     </Text>
@@ -95,8 +89,7 @@ export function OwnSpendable() {
     !!top?.budgets.some((b) => hasCredits(b) && b.assignment === s.limited_by?.assignment);
   const isStoppedWithCredits = (s: Spending): boolean =>
     isSpent(s) && (Number(s.spendable) > 0 || !!s.limited_by?.unallocated);
-  const spending =
-    top?.spending?.filter((s) => !isBalance(s) || overageOf(s, top) > 0 || isStoppedWithCredits(s)) ?? [];
+  const spending = top?.spending?.filter((s) => !isBalance(s) || !!s.beyond_balance || isStoppedWithCredits(s)) ?? [];
   if (!top || spending.length === 0) return null;
   return (
     <section className="pool" aria-label="Available to spend">
