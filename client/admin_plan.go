@@ -27,9 +27,9 @@ type EntityPlan struct {
 	Quantity     int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
 	Anchor       *time.Time  `json:"anchor,omitempty" omitted:"stays" replace:"keeps" empty:"meant" doc:"any boundary of the customer's periods, past or future. A new one closes the period and opens a full one. Absent: the stored one, or when the plan begins"`
 	Then         *PlanChange `json:"then,omitempty" label:"next change" merge:"whole" doc:"one pending change. One in the past counts as applied"`
-	Paused       bool        `json:"paused,omitempty" doc:"withholds the allowance's rest, renewals and overage. Packs can still be spent"`
+	Paused       bool        `json:"paused,omitempty" lost:"is no longer paused" doc:"withholds the allowance's rest, renewals and overage. Packs can still be spent"`
 	OverageLimit int64       `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"how far the balance may go below zero in each period, in the capability's smallest unit"`
-	Price        json.Number `json:"price,omitempty" doc:"of one seat and period, in place of the plan's"`
+	Price        json.Number `json:"price,omitempty" lost:"no longer has its own price of %s" doc:"of one seat and period, in place of the plan's"`
 	Used         *int64      `json:"used,omitempty" unit:"capability" label:"opening usage" omitted:"stays" replace:"keeps" minimum:"0" maximum:"1000000000000000000" doc:"what the customer had used in its period before it got its first plan. It counts once. The present usage is period.used"`
 	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" replace:"keeps" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing. While a restore holds periods, the write counts from this time"`
 
@@ -51,12 +51,12 @@ type EntityPlan struct {
 
 // PlanChange is a change of plans at a time: a trial's end, a downgrade, a cancellation or a contract's start.
 type PlanChange struct {
-	At       time.Time   `json:"at"`
-	Plan     string      `json:"plan" doc:"empty cancels"`
-	Quantity int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
-	Price    json.Number `json:"price,omitempty" doc:"the customer's own price from then on. Default: the request's, unless that is for another plan"`
+	At       time.Time   `json:"at" lost:"no longer has the change that was scheduled for %s"`
+	Plan     string      `json:"plan" lost:"will end at its next change, and no longer become %s" doc:"empty cancels"`
+	Quantity int64       `json:"quantity,omitempty" unset:"1" label:"seats" lost:"will have 1 seat after its next change, and no longer %s" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
+	Price    json.Number `json:"price,omitempty" lost:"will no longer have its own price of %s after its next change" doc:"the customer's own price from then on. Default: the request's, unless that is for another plan"`
 
-	OverageLimit *int64 `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"from then on. Default: the request's, or 0 if only the present plan has a price for overage"`
+	OverageLimit *int64 `json:"overage_limit,omitempty" unit:"capability" lost:"will no longer have an overage limit of %s after its next change" minimum:"0" maximum:"1000000000000000000" doc:"from then on. Default: the request's, or 0 if only the present plan has a price for overage"`
 }
 
 // EntityPlans are the plans of several customers.

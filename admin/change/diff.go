@@ -218,7 +218,7 @@ func (c Scope) Losses(s *Setting, before, after, given Object) (all []Loss) {
 	for _, d := range differences(was, is) {
 		loss := Loss{Difference: d, Omitted: !isSent[withoutZone(d.Path)]}
 		switch setting := d.From.Setting; {
-		case d.From.IsDefault:
+		case d.From.IsDefault, isLostWithObject(d, all, after):
 			continue
 		case !stays[d.From.Item] && rezoned[withoutZone(d.From.Item)+".limit"]: // the budget stays, in another zone
 			if rezoned[withoutZone(d.Path)] {
@@ -240,4 +240,14 @@ func (c Scope) Losses(s *Setting, before, after, given Object) (all []Loss) {
 		all = append(all, loss)
 	}
 	return all
+}
+
+// isLostWithObject reports whether a field went with an object that edits replace whole, and the latest loss is already
+// of that object. The object's first field then speaks for the others.
+func isLostWithObject(d Difference, earlier []Loss, after Object) bool {
+	object := d.From.Of
+	if len(earlier) == 0 || object.Tag("merge") != "whole" {
+		return false
+	}
+	return earlier[len(earlier)-1].From.Of == object && after[object.Name] == nil
 }

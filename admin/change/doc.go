@@ -24,6 +24,7 @@
 //	item:"per-member"      a word before the name of each budget in the list
 //	rule:"block"           the list blocks or allows what it names
 //	cleared:"…"            a sentence that says what follows if a write clears it
+//	lost:"is no longer …"  what a warning says of the resource if a write clears it. %s stands for the former value
 //	entity:"team"           it names an entity, which errors call so. below:"under": only one below the resource's field under counts
 //	file:"rates"           its key in a file of apply, which also takes its name and an alias:"metric". "-": none
 //

@@ -201,6 +201,9 @@ func (c Scope) Sentence(title string, l Loss) string {
 		gone.Value = l.Members
 		return fmt.Sprintf("%s loses %s from its %s.", capitalized(title), c.Words(gone), words.Setting)
 	}
+	if lost := l.From.Setting.Tag("lost"); lost != "" {
+		return fmt.Sprintf("%s %s.", capitalized(title), strings.Replace(lost, "%s", words.From, 1))
+	}
 	sentence := fmt.Sprintf("%s changes its %s from %s to %s%s.", capitalized(title), words.Setting, words.From, cmp.Or(words.To, "none"), reason)
 	return strings.TrimSpace(sentence + " " + l.From.Setting.Tag("cleared"))
 }

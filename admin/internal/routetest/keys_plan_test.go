@@ -54,6 +54,35 @@ func TestNothingButThePlanRemovesItsParts(t *testing.T) {
 	admintest.SameJSON(t, p.Must("GET", planAccount+"/entities/gil/plan", ""), `{"entity":"gil","plan":"","status":"none","balance":0}`)
 }
 
+func TestAPlansWarningsSayWhatItHasLost(t *testing.T) {
+	t.Parallel()
+	p := planeWithPlan(t)
+	putPlan(t, p, `{"plan":"pro","price":20,"then":{"plan":"pro","quantity":2,"at":"2099-02-15T12:00:00Z"}}`)
+	warnings := putPlan(t, p, `{"plan":"pro"}`).Warnings
+	text := strings.Join(warnings, " ")
+	namesPrice := strings.Contains(text, "no longer has its own price of 20")
+	namesChange := strings.Contains(text, "no longer has the change that was scheduled for ") && strings.Contains(text, "Feb 2099")
+	if !namesPrice || !namesChange || strings.Contains(text, "its next change") {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}
+
+func TestAChainSaysWhatLiesBeyondAPlansCredits(t *testing.T) {
+	t.Parallel()
+	p := planeWithPlan(t)
+	putPlan(t, p, `{"plan":"pro","overage_limit":200}`)
+	embed := p.Must("POST", planAccount+"/embeds", `{"entity":"globex","permissions":["entity:read","assignment:read"]}`)
+	for limit, isTooMuch := range map[int]bool{1000: false, 1001: true} {
+		const share = `{"assignments":[{"entity":"gil","capability":"requests","cadence":"month","limit":%d}]}`
+		p.Must("PUT", planAccount+"/assignments", fmt.Sprintf(share, limit))
+		chain := string(p.Call(embed.JSON["token"].(string), "GET", planAccount+"/entities/globex/chain", "").Body)
+		hasOverage := strings.Contains(chain, `"overdraft_limit":200`) && strings.Contains(chain, `"beyond_balance":200`)
+		if !hasOverage || strings.Contains(chain, `"overassigned":true`) != isTooMuch {
+			t.Errorf("with a limit of %d below it, the customer's chain is %s", limit, chain)
+		}
+	}
+}
+
 func TestPlansInBulkAreAllOrNothing(t *testing.T) {
 	t.Parallel()
 	p := planeWithPlan(t)
