@@ -1,16 +1,26 @@
 // No form loses what was entered, and a creation that is repeated after a lost response makes one object.
-import type { Page } from "@playwright/test";
+import type { Locator, Page } from "@playwright/test";
 import { emptyAccount, unique } from "./company";
 import { ask, check, expect, signIn, test } from "./console";
+import { serveServices, startIssuer } from "./services";
+
+/** A text is typed, a list is typed as tags, and an option is chosen. */
+type Fields = Record<string, string | string[] | { option: RegExp }>;
 
 type Creation = {
   place: string;
   opener: string;
-  /** The texts to type, by the labels of their fields. */
-  fields: Record<string, string>;
+  /** By label. The first is a text. SERVICES, ISSUER and ACCOUNT stand for the test's own. */
+  fields: Fields;
   action: string;
-  /** The path of the write and of the list, below the account. */
-  resource: string;
+  /** The path of the write and of the list, below the account. A form without one is only left. */
+  resource?: string;
+  /** What is corrected after the response was lost. */
+  corrected?: Fields;
+  /** The form has no address of its own, so Back would leave the console. */
+  isWithoutAddress?: boolean;
+  /** The form begins with a choice, and focuses no field. */
+  isUnfocused?: boolean;
 };
 
 const creations: Creation[] = [
@@ -43,6 +53,90 @@ const creations: Creation[] = [
     action: "Create",
     resource: "channels",
   },
+  {
+    place: "providers",
+    opener: "New provider",
+    fields: { Name: "eu", "API key": "sk-test", "Base URL": "SERVICES/v1", Budget: "5" },
+    corrected: { Priority: "3" },
+    action: "Test and save",
+    resource: "providers",
+    isUnfocused: true,
+  },
+  {
+    place: "providers",
+    opener: "New MCP server",
+    fields: { Name: "exa", URL: "SERVICES/mcp" },
+    action: "Test and save",
+    resource: "mcp-servers",
+  },
+  {
+    place: "providers",
+    opener: "New export",
+    fields: { Name: "logs", URL: "SERVICES/traces" },
+    action: "Create",
+    resource: "sinks",
+    isWithoutAddress: true,
+  },
+  {
+    place: "policies?view=guardrails",
+    opener: "New guardrail",
+    fields: { Name: "pii", URL: "SERVICES/scan" },
+    action: "Test and save",
+    resource: "guardrails",
+  },
+  {
+    place: "budgets?view=defaults",
+    opener: "New default",
+    fields: { Limit: "20", ID: "each-person" },
+    action: "Create",
+    resource: "defaults",
+    isUnfocused: true,
+  },
+  {
+    place: "members?view=roles",
+    opener: "New role",
+    fields: { Name: "Helper", Permissions: { option: /./ } },
+    action: "Create",
+    resource: "roles",
+    isWithoutAddress: true,
+  },
+  {
+    place: "settings?show=trusts",
+    opener: "New trust",
+    fields: {
+      Name: "jobs",
+      Issuer: "ISSUER",
+      Audience: "bursar",
+      "Claims that must match": ["repo=search"],
+      Key: { option: /^jobs/ },
+    },
+    action: "Create",
+    resource: "trusts",
+    isWithoutAddress: true,
+  },
+  {
+    place: "settings?show=sign-in",
+    opener: "New identity provider",
+    fields: {
+      Name: "okta",
+      Issuer: "ISSUER",
+      "Client ID": "c",
+      "Client secret": "d",
+      "Allowed email domains": ["ACCOUNT.test"],
+    },
+    action: "Create",
+    resource: "identity-providers",
+    isWithoutAddress: true,
+  },
+  {
+    place: "settings?show=tokens",
+    opener: "New token",
+    fields: { Name: "ci" },
+    action: "Create",
+    isWithoutAddress: true,
+  },
+  { place: "customers?view=plans", opener: "New plan", fields: { Name: "Pro" }, action: "Create" },
+  { place: "customers", opener: "New customer", fields: { Name: "Globex" }, action: "Create" },
 ];
 
 const waysOut: Record<string, (page: Page) => Promise<unknown>> = {
@@ -51,33 +145,60 @@ const waysOut: Record<string, (page: Page) => Promise<unknown>> = {
   Back: (page) => page.evaluate("history.back()"),
 };
 
-for (const { place, opener, fields, action, resource } of creations) {
-  test(`“${opener}” keeps its work, and creates once`, async ({ page }) => {
+/** Sends a form, also over its objection, until `isDone` passes. */
+async function submit(form: Locator, action: string, isDone: () => Promise<void>) {
+  await form.getByRole("button", { name: action, exact: true }).click();
+  const anyway = form.getByRole("button", { name: "Save anyway" });
+  await expect(async () => {
+    if (await anyway.isVisible()) await anyway.click({ timeout: 1000 });
+    await isDone();
+  }).toPass({ timeout: 45_000, intervals: [50] });
+}
+
+for (const { place, opener, fields, action, resource, corrected, isWithoutAddress, isUnfocused } of creations) {
+  test(`“${opener}” keeps its work${resource ? ", and creates once" : ""}`, async ({ page }) => {
     const account = await emptyAccount("work");
-    const path = `/v1/accounts/${account}/${resource}`;
-    const listed = async () => ((await ask(path)) as { items: unknown[] }).items.length;
-    const before = await listed();
+    const base = `/v1/accounts/${account}`;
+    const [services, issuer] = [await serveServices(), await startIssuer()];
+    if (resource === "trusts") await ask(`${base}/keys`, "POST", { name: "jobs", entity: "search" });
     await signIn(page, `/${account}/${place}`);
     const question = page.getByRole("dialog", { name: "Discard your changes?" });
     const form = page.getByRole("dialog").filter({ has: page.locator("form") });
     const field = (label: string) =>
       form
-        .getByRole("textbox", { name: label })
-        .or(form.getByRole("combobox", { name: label }))
+        .getByLabel(new RegExp(`^${label}( \\*)?$`))
+        .and(form.locator("input, textarea"))
         .first();
-    const [label, text] = Object.entries(fields)[0]!;
+    const [label, text] = Object.entries(fields)[0] as [string, string];
     async function openForm() {
       await page.getByRole("button", { name: opener, exact: true }).first().click();
-      await expect(form.locator("input:focus")).toHaveCount(1);
+      await expect(form.locator(isUnfocused ? ":focus" : "input:focus")).toHaveCount(1);
+    }
+    async function enter(values: Fields) {
+      for (const [name, value] of Object.entries(values)) {
+        await form.locator("details:not(.same)").evaluateAll((all) => {
+          for (const part of all) part.setAttribute("open", "");
+        });
+        if (typeof value === "string") {
+          await field(name).fill(value.replace("SERVICES", services).replace("ISSUER", issuer));
+        } else if (Array.isArray(value)) {
+          await field(name).fill(value.join().replace("ACCOUNT", account));
+          await field(name).press("Enter");
+        } else {
+          await field(name).click();
+          await page.getByRole("option", { name: value.option }).first().click();
+        }
+      }
     }
 
     for (const [way, leave] of Object.entries(waysOut)) {
+      if (way === "Back" && isWithoutAddress) continue;
       await openForm();
       await leave(page);
       await expect(form, `an unchanged form closes by ${way}`).toBeHidden();
 
       await openForm();
-      await field(label).fill(text);
+      await enter({ [label]: text });
       const address = page.url();
       await leave(page);
       await question.getByRole("button", { name: "Keep editing" }).click();
@@ -87,26 +208,36 @@ for (const { place, opener, fields, action, resource } of creations) {
       await question.getByRole("button", { name: "Discard" }).click();
       await expect(form).toBeHidden();
     }
+    if (!resource) return;
 
+    const path = `${base}/${resource}`;
+    const listed = async () => ((await ask(path)) as { items: unknown[] }).items.length;
+    const before = await listed();
     let isLost = false;
     await page.route(`**${path}{,/*}`, async (route) => {
-      if (isLost || route.request().method() === "GET") return route.continue();
+      const method = route.request().method();
+      const creates = method === "PUT" || (method === "POST" && route.request().url().endsWith(path));
+      if (isLost || !creates) return route.continue();
       isLost = true;
       await route.fetch();
       await route.abort();
     });
     await openForm();
-    for (const [name, value] of Object.entries(fields)) await field(name).fill(value);
+    await enter(fields);
+    if (resource === "providers") await form.getByText("Only for this account").click();
     await form.getByRole("heading").first().click(); // closes a list of suggestions
-    const send = form.getByRole("button", { name: action, exact: true });
-    await send.click();
-    await expect(form).toContainText("No response");
-    await send.click();
-    await expect(form).toBeHidden();
+    await submit(form, action, () => expect(form).toContainText("No response", { timeout: 200 }));
+    if (resource === "providers") await expect(page.locator("#main th", { hasText: /^eu/ })).toBeVisible();
+    await enter(corrected ?? {});
+    await submit(form, action, () => expect(form).toBeHidden({ timeout: 200 }));
     expect(await listed()).toBe(before + 1);
     if (resource === "keys") {
       const key = await page.getByLabel("Secret", { exact: true }).innerText();
       expect(await check({ key, model: "gpt-4o" })).toMatchObject({ allowed: true });
+    }
+    if (resource === "providers") {
+      expect(await ask(`${path}/eu`)).toMatchObject({ priority: 3 });
+      await expect(page.locator("#main")).toContainText("Budget: $5.00 left");
     }
   });
 }

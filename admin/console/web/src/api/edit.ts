@@ -41,19 +41,54 @@ function nameOf({ path, body }: Write) {
   ]);
 }
 
+/** Whether a write that has failed may have taken effect. */
+const isUnanswered = ({ status }: Problem) => !status || status >= 500;
+
+/** What a form knows of an object that it has tried to create. */
+type Attempts = { isCreated: boolean; unanswered: Write[] };
+
+const replace = (write: Write) => send({ ...write, create_only: undefined });
+
+/** Creates an object, or replaces the object that an earlier attempt has created. */
+async function createOrFinish(write: Write, attempts: Attempts): Promise<unknown> {
+  if (attempts.isCreated) return replace(write);
+  try {
+    return await send(write);
+  } catch (problem) {
+    if (isUnanswered(problem as Problem)) attempts.unanswered.push(write);
+    if (!isTaken(problem)) throw problem;
+    // The fields may have changed since a response was lost. Only the write that took the name succeeds again.
+    for (const earlier of attempts.unanswered) {
+      const first = await send(earlier).catch((again) => {
+        if (!isTaken(again)) throw again;
+      });
+      if (!first) continue;
+      attempts.isCreated = true;
+      return Object.assign(first, await replace(write)); // only the first response has a secret
+    }
+    throw problem;
+  }
+}
+
 /**
  * Sends a form's writes. What the form has created is its own, so it may send that again after a later write has failed.
- * `name` is what the form calls the new object. `taken` says that it belongs to another.
+ * `name` is what the form calls the new object. `taken` says that it belongs to another. Once the name `wasSent`, a list
+ * may show the form's own object, so only the node can say that it is taken.
  */
 export function useCreation(name?: string) {
-  const [created, setCreated] = useState<string[]>([]);
+  const [attemptsByKey] = useState(() => new Map<string, Attempts>());
+  const [sent, setSent] = useState<(string | undefined)[]>([]);
   const [refused, setRefused] = useState<string>();
   async function create(write: Write) {
     const key = nameOf(write);
+    const attempts = attemptsByKey.get(key) ?? { isCreated: false, unanswered: [] };
     setRefused(undefined);
     try {
-      const stored = await send(created.includes(key) ? { ...write, create_only: undefined } : write);
-      if (write.create_only) setCreated((before) => [...before, key]);
+      if (!write.create_only) return await send(write);
+      attemptsByKey.set(key, attempts);
+      setSent((before) => [...before, name]);
+      const stored = await createOrFinish(write, attempts);
+      attempts.isCreated = true;
       return stored;
     } catch (problem) {
       if (name === undefined || !isTaken(problem)) throw problem;
@@ -61,7 +96,7 @@ export function useCreation(name?: string) {
       throw Object.assign(new Error(), problem, { shownAtName: true });
     }
   }
-  return { send: create, created: created.length > 0, taken: name !== undefined && refused === name };
+  return { send: create, wasSent: sent.includes(name), taken: name !== undefined && refused === name };
 }
 
 /** Changes what differs between two forms of a setting. Both may leave out what stays. */
@@ -108,7 +143,7 @@ export function useNamedEdit<T>(exists: boolean, body: T, name: string) {
     /** What makes a call an edit, or a creation. */
     how: exists ? { from: edit.from } : { create_only: true },
     save: exists ? edit.save : create,
-    created: creation.created,
+    wasSent: creation.wasSent,
     taken: creation.taken,
   };
 }

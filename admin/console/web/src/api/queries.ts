@@ -49,8 +49,12 @@ export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, 
   });
 }
 
-/** Changes something, and has whatever is on the screen asked for again. */
-export function useChange<I, O>(change: (input: I, account: string) => Promise<O>, then?: (output: O, input: I) => void) {
+/** Changes something, and has whatever is on the screen asked for again. `wasMade` is false of a change that held back. */
+export function useChange<I, O>(
+  change: (input: I, account: string) => Promise<O>,
+  then?: (output: O, input: I) => void,
+  wasMade: (output: O) => boolean = () => true,
+) {
   const { account } = useAddress();
   const queries = useQueryClient();
   // A double click is faster than the render that disables its button.
@@ -64,7 +68,7 @@ export function useChange<I, O>(change: (input: I, account: string) => Promise<O
       }
     },
     onSuccess: async (output, input) => {
-      forgetUnanswered();
+      if (wasMade(output)) forgetUnanswered();
       then?.(output, input);
       await new Promise((closed) => setTimeout(closed, 50)); // what is gone now is not asked for again
       await queries.invalidateQueries();

@@ -25,7 +25,7 @@ export function useCheckedSave({ of, check, save, then }: Options) {
     const objection = checked ? await check?.(account) : undefined;
     if (!objection) await save(account);
     return objection;
-  }, (objection) => { if (!objection) then?.(); });
+  }, (objection) => { if (!objection) then?.(); }, (objection) => !objection);
   return {
     submit: () => change.mutate({ checked: true, inputs }),
     anyway: () => change.mutate({ checked: false, inputs }),

@@ -45,7 +45,6 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   const [listed, setListed] = useState<{ url: string; tools?: Tool[] }>();
   const { prices, valid, fields } = useToolPrices(was?.prices, listed?.url === url ? listed.tools : undefined);
   const sent = headers.map(headerOf), headersValid = sent.every((pair) => pair.every(Boolean)), stored = was?.header_names ?? [];
-  const exists = !was && taken.some((s) => s.id === id && s.own === own);
   const body: Schemas["MCPServer"] = {
     url, prices, credential: credential.value, headers: sent.length || dropsHeaders ? Object.fromEntries(sent) : undefined, free_errors: freeErrors || undefined, timeout_ms: timeout,
     // A write that leaves these out keeps them, so the form states them once they are set.
@@ -59,6 +58,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
   };
   const listing = useMutation<Objection | undefined, Problem>({ mutationFn: async () => objectionOf(await test()), gcTime: 0 });
   const form = useNamedEdit(!!was, body, id);
+  const exists = !was && !form.wasSent && taken.some((s) => s.id === id && s.own === own);
   const save = useCheckedSave({
     of: [id, own, body], then: close,
     check: async () => { const result = await test(); return objectionOf(result) ?? unpriced(result.tools); },

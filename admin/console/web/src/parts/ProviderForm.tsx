@@ -122,7 +122,7 @@ function Fields({ of: p, preset, isShown, close }: { of?: Provider; preset: stri
   // A preset knows its name and its URL. A name that is taken must be seen.
   const stored = useProviders().items?.filter((x) => !x.from_environment) ?? [];
   const taken = stored.some((x) => x.id === preset || x.id === id) || form.taken;
-  const exists = !p && !form.created && stored.some((x) => x.id === id && x.own === own);
+  const exists = !p && !form.wasSent && stored.some((x) => x.id === id && x.own === own);
   const ready = !!id && !exists && located && partsValid && !badAlias && !incomplete(quirkPairs) && servesModels;
   const lacksAddress = !start.url && !isCloud(kind) && kind !== "demo";
   const asksAddress = !!p || taken || preset === "other" || lacksAddress || !!start.url?.startsWith("http:");

@@ -74,7 +74,7 @@ function AddPlace({ kind, close }: { kind: Kind; close: () => void }) {
   const id = slug(name);
   const namesakes = useAsk(["namesakes", id], () => post("/v1/accounts/{account}/names", { account }, { ids: [id] }), { enabled: !!id, refetchInterval: false }).data;
   const creation = useCreation(id);
-  const isListed = !creation.created && !!namesakes?.items.some((n) => n.id === id);
+  const isListed = !creation.wasSent && !!namesakes?.items.some((n) => n.id === id);
   const taken = isListed || creation.taken;
   const above = useChain(parent).data?.items ?? [];
   const joining = useJoining(id, !!monthly.amount, kind);

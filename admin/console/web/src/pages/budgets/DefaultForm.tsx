@@ -80,7 +80,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
     of: [id, body], then: () => close(id), check: was && ((a) => stoppedByDefault(a, was, body)),
     save: (a) => form.save(["accounts", a, "defaults", id]),
   });
-  const wrongTag = kind === "tag:" && !/^[a-z0-9_]{1,32}$/.test(tag), duplicate = !was && !save.saved && taken.includes(id);
+  const wrongTag = kind === "tag:" && !/^[a-z0-9_]{1,32}$/.test(tag), duplicate = !was && !form.wasSent && taken.includes(id);
   const tooHigh = !!project && !kind.startsWith("type:") && under === project && me.places("assignment:write").length === 1;
   // The command has one --timezone for all budgets.
   const zones = [...new Set(budgets.filter((b) => periodOf(b.cadence) !== "never").map((b) => (typeof b.cadence === "string" ? "UTC" : (b.cadence.timezone ?? "UTC"))))];

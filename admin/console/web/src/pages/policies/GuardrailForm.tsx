@@ -53,13 +53,14 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   // A stored credential never goes to another address.
   const keeps = !!was?.credential_set && g.type === was.type && g.url === was.url && g.region === was.region;
   const credential = useCredential(bedrock ? "bedrock" : "openai", true, keeps);
-  const headersValid = headers.every((h) => headerOf(h).every(Boolean)), exists = !was && taken.includes(id);
+  const headersValid = headers.every((h) => headerOf(h).every(Boolean));
   const body: Guardrail = {
     type: g.type, url: g.url, scan: g.scan, mode: g.mode, fail_open: g.fail_open || undefined, timeout_ms: g.timeout_ms, params: params ?? undefined, providers: g.providers,
     ...(bedrock && { region: g.region, guardrail_id: g.guardrail_id, guardrail_version: g.guardrail_version }),
     credential: credential.value, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined,
   };
   const form = useNamedEdit(!!was, body, id);
+  const exists = !was && !form.wasSent && taken.includes(id);
   const save = useCheckedSave({
     of: [id, body], then: close,
     check: async (a) => {

@@ -98,10 +98,11 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
   const usable = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status === "active") ?? [];
   const { name } = useNames([key, ...usable.map((k) => k.entity)]);
   const choices = usable.map((k) => ({ value: k.id!, label: `${k.name} (${name(k.entity)})` }));
-  const jwks = keySet(pasted), exists = !t && taken.includes(id);
+  const jwks = keySet(pasted);
   const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
   const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(allClaims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
   const form = useNamedEdit(!!t, body, id);
+  const exists = !t && !form.wasSent && taken.includes(id);
   const save = useChange((_: void, a) => form.save(["accounts", a, "trusts", id]), close);
   const complete = id && !exists && !ownerWrong && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
   const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: allClaims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
