@@ -11,6 +11,7 @@
 // A reader who wants today's rules takes every such condition as false. Whole old functions are in files such as
 // fsm/replay_lease_holder.go. When a release changes what an entry writes or refuses, add the former rule to the table in rules.go.
 // words.txt has the former words of the refusals that releases summed or stored.
+// words_13.txt has those that release 0.12.0 stored.
 //
 // It is not for: keeping older programs running. The rules of the previous release are the only ones that a serving
 // cluster follows, and only until its rolling upgrade ends.

@@ -357,6 +357,8 @@ const (
 
 // Rules that ended with cluster version 14. Release 0.12.0 was the last to follow them.
 const (
+	// WordsOf13AreStored: The sentences that an entry stores have the words of words_13.txt.
+	WordsOf13AreStored Rule = 14
 	// LeadsRuleWholeMembers: Whoever is in charge of a member suspends them, signs them out and revokes their keys in the
 	// whole account, and nobody does so in a part of it.
 	LeadsRuleWholeMembers Rule = 14

@@ -125,6 +125,9 @@ func StoredWords(version Version, text *message.Text) string {
 	if replay.FormerWordsAreStored.HoldsAt(uint8(version)) {
 		return text.Reworded(replay.FormerWords)
 	}
+	if replay.WordsOf13AreStored.HoldsAt(uint8(version)) {
+		return text.WithFormats(replay.WordsOf13).Error()
+	}
 	return text.Error()
 }
 

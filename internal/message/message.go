@@ -2,6 +2,7 @@ package message
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -131,4 +132,16 @@ func (t *Text) Reworded(formats func(string) string) string {
 		args = args[:min(verbs, len(args))]
 	}
 	return sprintf(format, args)
+}
+
+// WithFormats returns the message with each format in it replaced by what formats returns for it. Unlike Reworded, it
+// keeps the typed arguments, so the other format must use them all. The Text must be from New.
+func (t *Text) WithFormats(formats func(string) string) *Text {
+	args := slices.Clone(t.args)
+	for i, arg := range args {
+		if inner, isText := arg.(*Text); isText {
+			args[i] = inner.WithFormats(formats)
+		}
+	}
+	return New(formats(t.format), args...)
 }

@@ -99,7 +99,14 @@ func TestFormerWordsBelongToMessagesOfToday(t *testing.T) {
 			return true
 		})
 	}
-	file, err := os.ReadFile(path.Join(root, "fsm/replay/words.txt"))
+	checkFormerWords(t, "fsm/replay/words.txt", today)
+	checkFormerWords(t, "fsm/replay/words_13.txt", today)
+}
+
+// checkFormerWords checks that each "now" of a file of words is one of today's formats.
+func checkFormerWords(t *testing.T, name string, today map[string]bool) {
+	t.Helper()
+	file, err := os.ReadFile(path.Join(root, name))
 	if err != nil {
 		t.Fatal(err)
 	}
