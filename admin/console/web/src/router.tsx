@@ -35,6 +35,19 @@ export const router = createRouter({
   },
 });
 
+// The router numbers the entries of the history, so that it can undo a step that would discard a form. An address that
+// is typed or pasted makes an entry without a number, and Back to that entry could not be undone.
+function numberTypedAddress({ state }: PopStateEvent) {
+  if (state !== null) return;
+  const before = router.history.location;
+  const isNewEntry = location.hash !== `#${before.href}`;
+  const number = before.state.__TSR_index + (isNewEntry ? 1 : 0);
+  const key = `typed-${Date.now()}`;
+  // The router has replaced history.replaceState with a function that navigates.
+  History.prototype.replaceState.call(history, { __TSR_index: number, __TSR_key: key, key }, "");
+}
+addEventListener("popstate", numberTypedAddress, { capture: true });
+
 declare module "@tanstack/react-router" {
   interface Register { router: typeof router }
 }

@@ -1,6 +1,7 @@
 // A page that stays open follows what happens elsewhere.
 import { as, dollars, emptyAccount, join, unique } from "./company";
 import { ask, check, expect, ingest, signIn, test, url } from "./console";
+import { goTo } from "./views";
 
 test("an open tab follows a freeze, and solved problems leave the overview", async ({ open }) => {
   const account = await emptyAccount("tabs");
@@ -59,4 +60,26 @@ test("a lead sees the request of a new hire without a key, and when the raise wo
 
   await page.goto(`${url}/console/#/${account}/requests?request=${request.id}`);
   await expect(page.getByText("As their lead")).toContainText(/which lasts until .*\d:\d\d/);
+});
+
+test("at a pasted address, a form outlasts Back and the search, and then returns the focus", async ({ open }) => {
+  const account = await emptyAccount("pasted");
+  const page = await open(`/${account}/keys`);
+  await goTo(page, `/${account}/policies`);
+  const opener = page.getByRole("button", { name: "New policy" }).first();
+  const form = page.getByRole("dialog", { name: "New policy" });
+  const name = form.getByRole("textbox", { name: "Name" }).first();
+  await opener.press("Enter");
+  await name.fill("Strict");
+
+  await page.evaluate("history.back()");
+  await page.getByRole("button", { name: "Keep editing" }).click();
+  await name.press("Control+k");
+  const search = page.getByRole("textbox", { name: "Search", exact: true });
+  await search.press("Escape");
+  await expect(search).toBeHidden();
+  await expect(name).toHaveValue("Strict");
+
+  await form.getByRole("button", { name: "Cancel" }).press("Enter");
+  await expect(opener).toBeFocused();
 });

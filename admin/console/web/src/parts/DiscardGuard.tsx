@@ -1,11 +1,13 @@
 // Asks before Escape, a click outside, Back, a link or a reload discards the changes in a form. Cancel and a dialog's
 // Close say what they do, so they ask nothing. One guard serves every form of the page.
 import { Button, Group, Modal, Text } from "@mantine/core";
+import { spotlight } from "@mantine/spotlight";
 import { useQueryClient } from "@tanstack/react-query";
 import { useBlocker, type ShouldBlockFn } from "@tanstack/react-router";
 import { useCallback, useEffect, useState } from "react";
 import { isObjection } from "./CheckedSave";
 import { dialogSelector, formAround, noteOutcome, unsavedForms, watchForms } from "./formChanges";
+import { useFocusAfterDialogs } from "./useFocusAfterDialogs";
 
 type Question = { discard: () => void; keep?: () => void; focused: Element | null };
 type Navigation = Parameters<ShouldBlockFn>[0];
@@ -16,7 +18,7 @@ const listSettings = ["search", "sort", "order"];
 /** Whether a form's own button is being pressed, which may lead on from the form. */
 let isPressingButton = false;
 
-/** Whether the latest address was typed or pasted. The router cannot take such a step back. */
+/** Whether the latest address was typed or pasted. Such a step leaves a form without a question. */
 let isAddressTyped = false;
 addEventListener("popstate", ({ state }) => (isAddressTyped = state === null), { capture: true });
 
@@ -41,6 +43,10 @@ function closesDropdown({ target }: KeyboardEvent): boolean {
   return target instanceof Element && !!target.closest(marks);
 }
 
+/** Whether Escape only closes the search, which opens above any form. */
+const closesSearch = ({ target }: KeyboardEvent) =>
+  target instanceof Element && !!target.closest(".mantine-Spotlight-content");
+
 /** Follows the changes that forms submit. */
 function useOutcomes() {
   const queries = useQueryClient();
@@ -60,6 +66,7 @@ export function DiscardGuard() {
   const queries = useQueryClient();
   const [question, setQuestion] = useState<Question>();
   useOutcomes();
+  useFocusAfterDialogs();
 
   useEffect(() => {
     function askBeforeClosing(event: Event, dialog: Element) {
@@ -75,6 +82,9 @@ export function DiscardGuard() {
       if (keepButton) {
         event.stopImmediatePropagation();
         keepButton.click();
+      } else if (dialog && closesSearch(event)) {
+        event.stopImmediatePropagation();
+        spotlight.close();
       } else if (dialog && !closesDropdown(event)) {
         askBeforeClosing(event, dialog);
       }

@@ -100,7 +100,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   return (
     <FormDialog title={was ? `Edit “Each ${each(was)}”` : "New default budget"} size="lg" close={() => close()} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <Select label="For" value={kind} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
+        <Select label="For" data-autofocus={!was || undefined} value={kind} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
           ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
           ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
         ]} />
