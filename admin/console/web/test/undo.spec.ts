@@ -28,6 +28,17 @@ test("an exception returns to its default on the person's page, and follows it a
   await dialog.getByRole("button", { name: "Return to the default" }).click();
   await expect(remaining).toContainText("$50.00");
   await expect(page.getByText("An exception")).toHaveCount(0);
+
+  // A limit of another period comes with an exemption from the default, and both end together.
+  await page.getByRole("button", { name: "Change limit" }).click();
+  await dialog.getByLabel("New limit").fill("5");
+  await dialog.getByRole("combobox", { name: "Period" }).click();
+  await page.getByRole("option", { name: "a day", exact: true }).click();
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(page.getByText("An exception to the default: Unlimited")).toBeVisible();
+  await page.getByText("Set for them alone: $5.00/day").locator("..").getByRole("button").click();
+  await dialog.getByRole("button", { name: "Return to the default" }).click();
+  await expect(remaining).toContainText("$50.00");
 });
 
 for (const type of ["webhook", "slack"]) {

@@ -24,7 +24,7 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
   if (isLoading || !limits.length) return null;
   /** An exemption from a default ends with the last limit that stands in for it. */
   function returnsToDefault(l: Limit): boolean {
-    const others = limits.filter((other) => other !== l && countSameCalls(other, l));
+    const others = limits.filter((other) => other.id !== l.id && countSameCalls(other, l));
     const areExemptions = others.every((other) => other.base === undefined) && others.some(hasDefault);
     return hasDefault(l) || (l.base !== undefined && areExemptions);
   }
