@@ -1,12 +1,11 @@
 // A thin, typed door to ECharts: only the parts used are bundled, and tooltips are elements, since a strict
 // Content-Security-Policy refuses styles in markup (apache/echarts#19938).
-import { useComputedColorScheme } from "@mantine/core";
 import { BarChart, LineChart } from "echarts/charts";
 import { AriaComponent, GridComponent, LegendComponent, MarkLineComponent, TooltipComponent } from "echarts/components";
 import * as echarts from "echarts/core";
 import type { EChartsCoreOption } from "echarts/core";
 import { CanvasRenderer } from "echarts/renderers";
-import { useEffect, useRef } from "react";
+import { useEffect, useRef, useSyncExternalStore } from "react";
 import { finestStep } from "../api/amount";
 
 echarts.use([BarChart, LineChart, AriaComponent, GridComponent, LegendComponent, MarkLineComponent, TooltipComponent, CanvasRenderer]);
@@ -23,10 +22,20 @@ export type ChartProps = {
   onPick?: (bucket: number) => void;
 };
 
+// A chart reads its colours from the document, and Mantine's hook reports a new scheme before the document has it.
+const schemeAttribute = "data-mantine-color-scheme";
+const appliedScheme = () => document.documentElement.getAttribute(schemeAttribute);
+
+function watchScheme(changed: () => void) {
+  const observer = new MutationObserver(changed);
+  observer.observe(document.documentElement, { attributeFilter: [schemeAttribute] });
+  return () => observer.disconnect();
+}
+
 export default function Chart({ label, height, times, series, format, kind = "bar", marks, onPick }: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
   const chart = useRef<echarts.ECharts>(undefined);
-  const scheme = useComputedColorScheme("light");
+  const scheme = useSyncExternalStore(watchScheme, appliedScheme);
   useEffect(() => {
     const c = (chart.current = echarts.init(box.current!));
     const sizes = new ResizeObserver(() => c.resize());
@@ -40,7 +49,7 @@ export default function Chart({ label, height, times, series, format, kind = "ba
       animationDuration: 200, animationDurationUpdate: 300,
       textStyle: { fontFamily: style.fontFamily, color: text },
       aria: { enabled: true, label: { description: label } },
-      grid: { left: 4, right: 4, top: 10, bottom: 0, containLabel: true },
+      grid: { left: 4, right: 4, top: 10, bottom: 4, containLabel: true },
       tooltip: { trigger: "axis", confine: true, axisPointer: { type: "shadow", shadowStyle: { opacity: 0.25 } }, formatter: tip(format), className: "tip-box", backgroundColor: "transparent", borderWidth: 0, padding: 0, extraCssText: "" },
       xAxis: { type: "category", data: times, axisTick: { show: false }, axisLine: { lineStyle: { color: line } }, axisLabel: { color: text, hideOverlap: true, fontSize: 11 } },
       yAxis: { type: "value", minInterval: finestStep(format), max: marks && ((v: { max: number }) => Math.max(v.max, ...marks.map((m) => m.value)) * 1.06), axisLabel: { color: text, formatter: format, fontSize: 11, showMaxLabel: !marks }, splitNumber: 4, splitLine: { lineStyle: { color: line } } },

@@ -24,9 +24,6 @@ import { Sinks } from "../parts/Sinks";
 
 const isOf = (p: Provider, h: Health) => h.provider === p.id && h.own === p.own;
 
-/** The table scrolls before a name breaks. */
-const nameWidth = { minWidth: "13rem" };
-
 export function Providers() {
   const { query, set } = useAddress();
   const me = useMe();
@@ -65,7 +62,7 @@ export function Providers() {
               <tbody>
                 {items?.map((p) => (
                   <tr key={`${p.own} ${p.id}`}>
-                    <th scope="row" style={nameWidth}>{p.id}<Details of={p} /><BudgetLeft provider={p.id!} /></th>
+                    <th scope="row" className="provider-name">{p.id}<Details of={p} /><BudgetLeft provider={p.id!} /></th>
                     <HealthCells of={health.find((h) => isOf(p, h))} />
                     <td className="text"><Text size="xs" maw="16rem" style={{ whiteSpace: "pre-line" }}>{served(p).join("\n")}</Text></td>
                     <td>{Number(p.priority ?? 0)}</td>
@@ -75,7 +72,7 @@ export function Providers() {
                 ))}
                 {unlisted.map((h) => (
                   <tr key={h.provider}>
-                    <th scope="row" style={nameWidth}>{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "Set in a gateway’s flags or file"}</Text><BudgetLeft provider={h.provider} /></th>
+                    <th scope="row" className="provider-name">{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "Set in a gateway’s flags or file"}</Text><BudgetLeft provider={h.provider} /></th>
                     <HealthCells of={h} /><td /><td /><td /><td />
                   </tr>
                 ))}

@@ -89,7 +89,7 @@ function BudgetDetails({ budget: b, brief }: Props) {
         {Number(b.reserved) > 0 && <div><dt><i className="held" />Reserved</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
         <div><dt><i className="free" />Remaining</dt><dd>{b.available == null ? "Unlimited" : <Amount capability={b.capability} value={b.available} />}</dd></div>
-        {b.unallocated != null && <div><dt>Not set aside</dt><dd><Amount capability={b.capability} value={b.unallocated} /></dd></div>}
+        {isDivided(b) && <div><dt>Not set aside</dt><dd><Amount capability={b.capability} value={b.unallocated} /></dd></div>}
         <div><dt>Limit</dt><dd>{b.limit == null ? "None" : <Amount capability={b.capability} value={b.limit} />}</dd></div>
         {!!b.carried && <div><dt>{b.carried < 0 ? "Overage from the last period" : "Carried over"}</dt><dd>{show(b.capability, b.carried)}</dd></div>}
       </dl></Precision>}
@@ -128,4 +128,10 @@ function callsOf({ entity, subject, period_start }: Balance) {
   const whose = subject?.startsWith("member:") ? { member: subject.slice("member:".length) } : { subject };
   const start = new Date(Math.max(0, Date.parse(period_start) || 0));
   return { entity, ...whose, range: between(start) };
+}
+
+/** Below the top of a view, a budget is shown as divided only once a part of it is set aside. */
+function isDivided(b: Balance): boolean {
+  if (b.unallocated == null) return false;
+  return b.entity === place.root || Number(b.set_aside) > 0;
 }

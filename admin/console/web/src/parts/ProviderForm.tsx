@@ -44,7 +44,7 @@ export function ProviderForm({ of: p, close }: { of?: Provider; close: () => voi
   if (!visited.includes(preset)) setVisited([...visited, preset]);
   return (
     <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg">
-      {!p && <Select label="Provider" mb="sm" value={preset} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
+      {!p && <Select label="Provider" data-autofocus mb="sm" value={preset} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
       {/* Each preset keeps its own fields, so that no credential goes to another provider. */}
       {visited.map((id) => <Fields key={id} of={p} preset={p ? "other" : id} isShown={id === preset} close={close} />)}
     </Modal>
@@ -162,7 +162,7 @@ function Fields({ of: p, preset, isShown, close }: { of?: Provider; preset: stri
       {price.fields}
       <More isSet={!!p} hasError={badAlias || incomplete(quirkPairs) || !options.valid || !budget.valid}>
         {!asksAddress && address}
-        {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
+        {!p && me.operates && <SegmentedControl className="wrapping-choices" aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
         {budget.field}
         {!asksModels && modelList}
         <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}

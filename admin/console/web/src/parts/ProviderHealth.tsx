@@ -36,9 +36,9 @@ function Status({ of: h }: { of: Shown }) {
   return (
     <>
       <Badge size="sm" variant="light" color={statuses[h.status].color} miw="max-content">{statuses[h.status].label}</Badge>
-      {h.stop && <Text size="xs" miw="9rem" maw="14rem" mt={2}>{skipText(h.stop, zone)}</Text>}
+      {h.stop && <Text size="xs" className="skip-reason" maw="14rem" mt={2}>{skipText(h.stop, zone)}</Text>}
       {h.paused_until && <Text span size="xs" c="dimmed"> tried last; back {fromNow(h.paused_until)}</Text>}
-      {h.last_error && h.last_error_at && <Text size="xs" miw="13rem" maw="22rem" mt={2} style={{ whiteSpace: "normal" }}>Last error, {fromNow(h.last_error_at)}: {h.last_error}</Text>}
+      {h.last_error && h.last_error_at && <Text size="xs" className="last-error" maw="22rem" mt={2} style={{ whiteSpace: "normal" }}>Last error, {fromNow(h.last_error_at)}: {h.last_error}</Text>}
     </>
   );
 }

@@ -17,7 +17,7 @@ export function SubjectFilter() {
   };
   return (
     <form data-filter onSubmit={(e) => { e.preventDefault(); apply(); }}>
-      <Field size="xs" w={170} aria-label="Tag" placeholder="End user or tag (name:value)" value={text} error={wrong && "e.g. end_user:u-17"}
+      <Field size="xs" w={170} aria-label="Tag" placeholder="Tag or end_user:u-17" value={text} error={wrong && "e.g. end_user:u-17"}
         onChange={(text) => { setText(text); setWrong(false); }} />
     </form>
   );

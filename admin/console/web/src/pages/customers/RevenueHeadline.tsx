@@ -15,6 +15,9 @@ type Props = { month: string; entity?: string };
 
 const chartHeight = 180;
 
+/** Six such names fit on a phone. */
+const shortMonth = new Intl.DateTimeFormat("en", { month: "short", timeZone: "UTC" });
+
 const tiles = [
   { figure: "revenue", title: "Revenue", note: "From credits used or expired, and overage" },
   { figure: "cost", title: "Model cost", note: "Of customers with a plan or credits" },
@@ -62,7 +65,7 @@ function RevenueChart({ report, entity }: { report: Report; entity?: string }) {
     );
     return {
       label: `Revenue by month. ${spoken.join(", ")}`,
-      times: months.map((m) => monthName(m.month)),
+      times: months.map((m) => shortMonth.format(new Date(m.month))),
       series: [{ name: "Revenue", colour: palette[0]!, values: months.map((m) => m.revenue ?? 0) }],
       format,
     };

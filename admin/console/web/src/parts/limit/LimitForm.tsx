@@ -119,8 +119,8 @@ function Now({ limit: l }: { limit: Limit }) {
     <Text size="sm">
       Now <b>{limitText({ ...l, limit: l.base })}</b>
       {l.default && source}
-      {l.total !== l.base && `, and temporarily ${quantity(l.capability, l.total)}`}. {quantity(l.capability, l.used)}{" "}
-      is used.
+      {l.total !== l.base && `, and temporarily ${quantity(l.capability, l.total)}`}. Usage so far is{" "}
+      {quantity(l.capability, l.used)}.
       {l.may.upTo !== undefined && ` You may add up to ${quantity(l.capability, l.may.upTo)} in this period.`}
     </Text>
   );
