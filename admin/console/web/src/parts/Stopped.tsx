@@ -52,7 +52,7 @@ export const isUsedUp = (stop?: Stop) => stop?.code === "budget_exhausted";
 export function whatIsRefused(stop: Stop): string {
   if (stop.code === "ip_blocked") return "Such calls are refused";
   if (stop.unallocated) return "Unless an amount is set aside, calls are refused";
-  if (!stop.gateway_only) return "Calls are refused";
+  if (!stop.gateway_only) return stop.short ? "Such calls are refused" : "Calls are refused";
   return place.root ? "Some calls are refused" : "Calls through the gateway are refused";
 }
 
