@@ -253,7 +253,9 @@ export type Balance = {
   "next_renewal"?: CreditEvent;
   "operator_managed"?: boolean;
   "overage"?: Integer;
+  "overassigned"?: boolean;
   "overdraft"?: Integer;
+  "overdraft_limit"?: Integer;
   "period_start": string;
   "plan_paused"?: boolean;
   "policy"?: string;
@@ -1843,12 +1845,14 @@ export type ListWriteOff = {
 
 export type Login = {
   "account": string;
+  "account_name"?: string;
   "agent": string;
   "client": string;
   "control": boolean;
   "created_at": string;
   "current": boolean;
   "entity"?: string;
+  "entity_name"?: string;
   "expires_at": string;
   "id": string;
   "ip": string;
@@ -2027,6 +2031,7 @@ export type MemberSpend = {
 };
 
 export type MetricSpending = {
+  "beyond_balance"?: Integer;
   "capability": string;
   "limited_by"?: LimitingBudget;
   "spendable"?: Integer | null;
@@ -3321,7 +3326,9 @@ export type TreeRow = {
   "next_renewal"?: CreditEvent;
   "operator_managed"?: boolean;
   "overage"?: Integer;
+  "overassigned"?: boolean;
   "overdraft"?: Integer;
+  "overdraft_limit"?: Integer;
   "parent": string | null;
   "period_start": string;
   "plan_paused"?: boolean;

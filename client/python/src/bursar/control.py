@@ -547,7 +547,9 @@ Balance = TypedDict("Balance", {
     "next_renewal": NotRequired[CreditEvent],
     "operator_managed": NotRequired[bool],
     "overage": NotRequired[int],
+    "overassigned": NotRequired[bool],
     "overdraft": NotRequired[int],
+    "overdraft_limit": NotRequired[int],
     "period_start": str,
     "plan_paused": NotRequired[bool],
     "policy": NotRequired[str],
@@ -1768,6 +1770,7 @@ LimitingBudget = TypedDict("LimitingBudget", {
 })
 
 MetricSpending = TypedDict("MetricSpending", {
+    "beyond_balance": NotRequired[int],
     "capability": str,
     "limited_by": NotRequired[LimitingBudget],
     "spendable": NotRequired[int | None],
@@ -2118,12 +2121,14 @@ ListLedgerSegment = TypedDict("ListLedgerSegment", {
 
 Login = TypedDict("Login", {
     "account": str,
+    "account_name": NotRequired[str],
     "agent": str,
     "client": str,
     "control": bool,
     "created_at": str,
     "current": bool,
     "entity": NotRequired[str],
+    "entity_name": NotRequired[str],
     "expires_at": str,
     "id": str,
     "ip": str,
@@ -2743,7 +2748,9 @@ TreeRow = TypedDict("TreeRow", {
     "next_renewal": NotRequired[CreditEvent],
     "operator_managed": NotRequired[bool],
     "overage": NotRequired[int],
+    "overassigned": NotRequired[bool],
     "overdraft": NotRequired[int],
+    "overdraft_limit": NotRequired[int],
     "parent": str | None,
     "period_start": str,
     "plan_paused": NotRequired[bool],
