@@ -8,8 +8,9 @@ const unneeded =
   /\b(organi[sz]ations?|departments?|projects?|entit(y|ies)|units?|capabilit(y|ies)|bursts?|hard|soft|(?<!Bursar-)subjects?|service keys?|team’s admin|exempt teams?|spenders?|observe|request more)\b/gi;
 /** The audit trail says what the setup has made, under the names that it gave. */
 const madeBySetup = /^Bursar (created the type \w+|added the project General to Initech)\.$/;
-/** Counts of nothing, terms of storage, and the ID of the setup's default. */
-const jargon = /\b0( \w+)? of 0\b|\d places?\b|\bat level \d|under-replicated|default budget “?everybody/gi;
+/** Counts of nothing, terms of storage, and the ID of the setup's default outside the audit trail. */
+const jargon =
+  /\b0( \w+)? of 0\b|\d places?\b|\bat level \d|under-replicated|(?<!created the )default budget “?everybody/gi;
 const generatedID = /\b(rules-)?(key|mem|per|asg|tok)_[0-9A-Z]{26}/g;
 
 /** What a reader meets: texts, hints and labels, also of closed groups. Commands and ids to copy keep the API's names. */
