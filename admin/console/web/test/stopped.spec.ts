@@ -313,13 +313,13 @@ for (const [name, { stop, says, of, code, back, removes, atGateway }] of Object.
 
 test("a provider whose budget is used up is skipped, and is deleted with that budget", async ({ open, browser }) => {
   const c = await company(browser);
-  await ask(`${c.path}/providers/first`, "PUT", { kind: "demo", models: ["gpt-4o"], priority: 0 });
-  await ask(`${c.path}/providers/second`, "PUT", { kind: "demo", models: ["gpt-4o"], priority: 1 });
-  await ask(`${c.path}/providers/other`, "PUT", { kind: "demo", models: ["gpt-4o-mini"] });
+  await ask(`${c.path}/providers/first`, "PUT", { kind: "demo", models: ["demo"], priority: 0 });
+  await ask(`${c.path}/providers/second`, "PUT", { kind: "demo", models: ["demo"], priority: 1 });
+  await ask(`${c.path}/providers/other`, "PUT", { kind: "demo", models: ["demo-big"] });
   const budget = { entity: c.account, subject: "bursar_provider:first", capability: "requests", cadence: "month" };
   await ask(`${c.path}/assignments`, "PUT", { assignments: [{ ...budget, limit: 1 }] });
   async function servedBy() {
-    const answer = await callGateway(c.shared.secret, "gpt-4o");
+    const answer = await callGateway(c.shared.secret, "demo");
     expect(answer.status, await answer.text()).toBe(200);
     const lines = `${c.path}/ledger?event_id=${answer.headers.get("Bursar-Event")}`;
     await expect.poll(() => ask(lines)).toMatchObject({ items: [{}] });
@@ -328,24 +328,37 @@ test("a provider whose budget is used up is skipped, and is deleted with that bu
   await expect.poll(servedBy).toBe("first");
   await expect.poll(servedBy).toBe("second");
 
-  const page = await open(`/${c.account}/providers?model=gpt-4o`);
+  const page = await open(`/${c.account}/providers?model=demo`);
   const row = page.getByRole("table", { name: "Providers" }).getByRole("row", { name: /^first/ });
   await expect(row).toContainText(/Skipped.*It resets on 1 /);
   await expect(page.locator(".which").getByRole("status")).toHaveText(/^second/);
   await expect(page.locator(".which")).toContainText("first is skipped");
   const dialog = page.getByRole("dialog");
-  await page.getByRole("button", { name: "Delete second" }).click();
-  await expect(dialog).toContainText("Every other provider of gpt-4o is skipped");
-  await dialog.getByRole("button", { name: "Cancel" }).click();
-  await expect(dialog).toHaveCount(0);
   await row.getByRole("button", { name: "Delete first" }).click();
   await expect(dialog).toContainText("Its budget is deleted");
   await expect(dialog).toContainText(/Requests go to second/);
   await expect(dialog).not.toContainText("other instead");
   await dialog.getByRole("button", { name: "Delete" }).click();
   await expect(row).toHaveCount(0);
-  await ask(`${c.path}/providers/first`, "PUT", { kind: "demo", models: ["gpt-4o"], priority: 0 });
+  await ask(`${c.path}/providers/first`, "PUT", { kind: "demo", models: ["demo"], priority: 0 });
   await expect.poll(servedBy).toBe("first");
+});
+
+test("deleting the spare of a skipped provider warns that calls are refused, as they are", async ({
+  open,
+  browser,
+}) => {
+  const c = await company(browser);
+  await useUpProvider(c, "first");
+  const spare = { kind: "openai", base_url: `${await serveServices()}/v1`, models: ["gpt-4o"], priority: 1 };
+  await ask(`${c.path}/providers/spare`, "PUT", spare);
+  const page = await open(`/${c.account}/providers`);
+  await page.getByRole("button", { name: "Delete spare" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText("Every other provider of gpt-4o is skipped");
+  await dialog.getByRole("button", { name: "Delete" }).click();
+  await expect(dialog).toHaveCount(0);
+  await expect.poll(async () => (await callGateway(c.shared.secret, "gpt-4o")).status).toBe(429);
 });
 
 test("deleting the only provider says that the built-in demo takes over, as it does", async ({ open, browser }) => {
