@@ -76,6 +76,7 @@ test("a company with only teams meets no needless word, and no generated id", as
     }
   }
   await goTo(page, "/initech/overview");
+  await page.reload(); // the page still remembers an account without a team
   await everyView(page, undefined, settled, async () => {
     await read();
     const rows = page.locator("#main .split .row[data-index]");
