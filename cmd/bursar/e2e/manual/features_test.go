@@ -24,17 +24,17 @@ const asOperator = "BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token) "
 
 // assumed has what the pages take for granted, by the beginning of the command that needs it.
 var assumed = map[string]string{
-	"bursar raise create acme cleo":        "bursar default admit acme everybody cleo@acme.test",
-	"bursar cost-report import":            `printf "user_email,total_net_spend_usd\ndan@acme.test,60\n" > spend-2026-10-01-to-2026-10-31.csv`,
-	"bursar default set acme users":        "bursar entity set acme customers project && bursar entity set acme globex customer --parent customers",
-	"export BURSAR_KEY":                    "bursar key create acme alice desktop --budget usd=10/day",
-	"bursar provider set openai --webs":    "bursar provider set openai --preset openai --credential-file openai.key --websockets realtime",
-	"bursar provider set openai --pres":    "bursar provider delete openai",
-	"bursar policy set acme residency":     "for id in azure-eu bedrock-eu-1; do bursar provider set $id --kind demo --models $id; done",
-	"bursar mcp-server set exa --open-to":  asOperator + "bursar account create research Research",
-	"bursar policy set acme customer-s":    "bursar entity set acme umbrella customer",
-	"bursar policy set acme tools":         "bursar mcp-server set github --url https://github.invalid/mcp",
-	"bursar account freeze initech":        asOperator + "bursar account create initech Initech",
+	"bursar raise create acme cleo":       "bursar default admit acme everybody cleo@acme.test",
+	"bursar cost-report import":           `printf "user_email,total_net_spend_usd\ndan@acme.test,60\n" > spend-2026-10-01-to-2026-10-31.csv`,
+	"bursar default set acme users":       "bursar entity set acme customers project && bursar entity set acme globex customer --parent customers",
+	"export BURSAR_KEY":                   "bursar key create acme alice desktop --budget usd=10/day",
+	"bursar provider set openai --webs":   "bursar provider set openai --preset openai --credential-file openai.key --websockets realtime",
+	"bursar provider set openai --pres":   "bursar provider delete openai",
+	"bursar policy set acme residency":    "for id in azure-eu bedrock-eu-1; do bursar provider set $id --kind demo --models $id; done",
+	"bursar mcp-server set exa --open-to": asOperator + "bursar account create research Research",
+	"bursar policy set acme customer-s":   "bursar entity set acme umbrella customer",
+	"bursar policy set acme tools":        "bursar mcp-server set github --url https://github.invalid/mcp",
+	"bursar account freeze initech":       asOperator + "bursar account create initech Initech",
 }
 
 // typed puts what a reader would type in the place of what the pages leave open.
