@@ -175,11 +175,13 @@ func TestScenarios(t *testing.T) {
 	runScenarios(t, c, drivers, scenarios, "", nodes)
 }
 
-// runsBehindBalancer leaves out the scenarios that stop nodes. A quick run has only those whose callers share requests.
+// runsBehindBalancer leaves out the scenarios that stop nodes, and those in which the client itself needs a second node to
+// fail over to. A quick run has only the scenarios whose callers share requests.
 func (s scenario) runsBehindBalancer() bool {
 	const mostAlone = 4
 	shares := slices.ContainsFunc(s.Steps, func(s step) bool { return s.Workers > mostAlone })
-	return !s.Kill && !s.LoseQuorum && (shares || suite.Full())
+	needsNodes := s.Kill || s.LoseQuorum || s.DeadEndpoints > 0
+	return !needsNodes && (shares || suite.Full())
 }
 
 // runScenarios runs each scenario with every driver. targets are the URLs of the nodes, or that of their balancer.

@@ -13,7 +13,7 @@ var needsMore = regexp.MustCompile(strings.Join([]string{
 	`(provider|channel|mcp-server|guardrail) test|prices refresh|identity-provider set|trust set`, // they call other servers
 	`bursar (reconcile|login|context)\b|cost-report (set|run|history)`,                            // a provider's bill or API, a browser, or another cluster
 	`bursar (run|gateway) |--data-dir`,                                                            // other programs, or a stopped node
-	`me token create|request (approve|deny)|member (suspend|end-date)|key hand-over|# Ben knows`,  // a password, or a second person
+	`me token create|request (approve|deny)|member (suspend|end-date)|key hand-over|# Ian knows`,  // a password, or a second person
 }, "|"))
 
 // outsideHost matches the hosts in the pages' commands. The test puts names that never resolve in their places.

@@ -110,9 +110,11 @@ func newReader(t *testing.T) *reader {
 		time.Sleep(left)
 	}
 	port := e2e.FreeDevPorts(t)
+	past := time.Now().UTC().AddDate(0, 0, -70)
+	lastDay := past.AddDate(0, 0, 1-past.Day()).AddDate(0, 1, -1)
 	return &reader{t: t, dir: e2e.DataDir(t), port: port, printed: map[string]string{}, adapt: strings.NewReplacer(
 		":7060", fmt.Sprint(":", port+e2e.DevGatewayOffset), ":7070", fmt.Sprint(":", port), ":7080", fmt.Sprint(":", port+e2e.DevAdminOffset),
-		"2026-10", time.Now().UTC().AddDate(0, 0, -70).Format("2006-01"))}
+		"2026-10-31", lastDay.Format(time.DateOnly), "2026-10", past.Format("2006-01"))}
 }
 
 // install takes the steps with which every guide begins.
