@@ -138,7 +138,7 @@ func TestAPutWarnsOfEachOmittedFieldUnlessTheReferenceSaysThatItStays(t *testing
 			changed := changedFields(values(t, first, c.sample, c.writable), values(t, second, c.sample, c.writable))
 			isNews := func(w any) bool {
 				text := w.(string)
-				isOfLoss := strings.Contains(text, "left out") || strings.Contains(text, " loses ")
+				isOfLoss := strings.Contains(text, "left out") || strings.Contains(text, " loses ") || strings.Contains(text, " no longer ")
 				return isOfLoss && !slices.Contains(warningsOf(first.Body), w)
 			}
 			warns := slices.ContainsFunc(warningsOf(second.Body), isNews)
