@@ -80,6 +80,7 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 	} else if name := c.name(); len(name) > 0 {
 		e.notePassed(c.Account, name)
 	}
+	sc.conceal(c, d)
 	return nil
 }
 

@@ -38,6 +38,9 @@ type Call struct {
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
 	Estimate   []byte // of that event, if the held amounts are a worst case; see schema.MetadataEstimate
 
+	// ReadsOnlyCustomers says that the caller's token is a backend token; see check_conceal.go.
+	ReadsOnlyCustomers bool
+
 	// OutputLimit is the most output tokens of a call that is lost if it is cut; 0: none. See check_output_limit.go.
 	OutputLimit int64
 

@@ -52,7 +52,9 @@ func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 		if sc.logged != 0 {
 			left = t.leftAfter(sc.logged)
 		}
-		if u := &sc.usage[t.use]; !u.unstated { // a proxy hands these amounts on, so they are only those that it asked about
+		u := &sc.usage[t.use]
+		isAskedAbout := !u.unstated // a proxy hands these amounts on
+		if isAskedAbout && !sc.concealsLevel(c, t.level) {
 			lowerRemaining(d, t, u, max(0, left))
 		}
 		if kind == room.Soft && t.exceeds(c, sc, left) {

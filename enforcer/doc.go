@@ -33,6 +33,7 @@
 //	  check_shared.go                     a check that must not wait, because other callers share its request
 //	  check_headroom.go                   how far the call is from its limits
 //	  check_decision.go                   the answer
+//	  check_conceal.go                    what a backend token may not read of the answer
 //	  check_refusals*.go                  what the node keeps of a refusal; package refusallog has it on disk
 //	  check_count.go                      whether its admission counts as local
 //	ratelimit*.go     a call's rate limits, and the reports to the leader; package rate has the arithmetic

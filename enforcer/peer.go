@@ -127,6 +127,8 @@ type ExtendRequest struct {
 	Wait        int64             `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
 	Estimate    string            `msgpack:"e,omitempty"` // that replaces the call's when it grows
 
+	ReadsOnlyCustomers bool `msgpack:"c,omitempty"` // as in Call
+
 	forwarded bool // it has come through another node
 }
 

@@ -286,6 +286,7 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 		return &ExtendReply{Field: "add", Message: "This reservation was made before the upgrade, so it cannot grow. Reserve the rest with a new check."}, nil
 	}
 	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, Wait: g.wait, growth: g}
+	c.ReadsOnlyCustomers = req.ReadsOnlyCustomers
 	d := &Decision{Code: CodeOK, Index: e.applied.Load()}
 	event := caller(g.was.Caller).event()
 	e.noteGrowthBegins(c.Account, event)
@@ -343,6 +344,7 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 	c.growth.rec.Caller = slices.Clone(sc.caller)
 	err = e.decide(ctx, c, d, sc, ap, at)
 	e.advise(c, d, sc)
+	sc.conceal(c, d)
 	return err
 }
 

@@ -53,34 +53,42 @@ func (s *server) tokenOf(secret []byte) (schema.Token, *problem) {
 	return t, nil
 }
 
-// authenticate returns the account that a request's token covers; empty: all.
-func (s *server) authenticate(h *fasthttp.RequestHeader, now int64) (account string, p *problem) {
+// reach is what a token opens at the data plane.
+type reach struct {
+	// account is the account that the token covers, or empty if it covers all.
+	account string
+	// readsOnlyCustomers is true for a backend token.
+	readsOnlyCustomers bool
+}
+
+// authenticate returns the reach of a request's token.
+func (s *server) authenticate(h *fasthttp.RequestHeader, now int64) (reach, *problem) {
 	t, p := s.token(h)
 	if p != nil {
-		return "", p
+		return reach{}, p
 	}
 	return dataPlane(&t, now)
 }
 
 // authenticateSecret is authenticate of a token that does not stand in the Authorization header.
-func (s *server) authenticateSecret(secret []byte, now int64) (account string, p *problem) {
+func (s *server) authenticateSecret(secret []byte, now int64) (reach, *problem) {
 	t, p := s.tokenOf(secret)
 	if p != nil {
-		return "", p
+		return reach{}, p
 	}
 	return dataPlane(&t, now)
 }
 
-// dataPlane returns the account that a token covers, if the data plane is open to it.
-func dataPlane(t *schema.Token, now int64) (account string, p *problem) {
+// dataPlane returns a token's reach, if the data plane is open to the token.
+func dataPlane(t *schema.Token, now int64) (reach, *problem) {
 	if t.ExpiresAt != 0 && now >= t.ExpiresAt {
-		return "", newProblem(codeNoToken, "The token has expired. Create a new service token.")
+		return reach{}, newProblem(codeNoToken, "The token has expired. Create a new service token.")
 	}
 	if t.Role == schema.RoleRoot && t.IsNarrowed() {
-		return "", errNarrowedRoot
+		return reach{}, errNarrowedRoot
 	}
 	if t.Role != schema.RoleService && t.Role != schema.RoleBackend && t.Role != schema.RoleRoot {
-		return "", newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot make this request. Use a service token.")
+		return reach{}, newProblem(codeForbidden, "A token with the role "+string(t.Role)+" cannot make this request. Use a service token.")
 	}
-	return t.Account, nil
+	return reach{account: t.Account, readsOnlyCustomers: t.Role == schema.RoleBackend}, nil
 }

@@ -98,11 +98,12 @@ func (s *server) authorized(r *request) *problem {
 	if len(secret) == 0 {
 		return newProblem(codeNoToken, "The proxy must send a service token in the header "+headerToken+".")
 	}
-	account, p := s.authenticateSecret(secret, s.e.Wall(r.at))
+	token, p := s.authenticateSecret(secret, s.e.Wall(r.at))
 	if p != nil {
 		return p
 	}
-	c := enforcer.Call{Within: account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
+	c := enforcer.Call{Within: token.account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
+	c.ReadsOnlyCustomers = token.readsOnlyCustomers
 	c.DefaultUsage()
 	c.Subjects = r.parser.subjectsHeader(h.Peek(headerSubjects))
 	if text := h.Peek(headerIP); len(text) > 0 {

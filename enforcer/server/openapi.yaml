@@ -504,7 +504,7 @@ components:
         remaining:
           type: object
           additionalProperties: {type: integer, format: int64}
-          description: If allowed, the least that remains in any matching budget, for each limited capability.
+          description: If allowed, the least that remains in any matching budget, for each limited capability. For a backend token, only budgets within customers count.
         warnings: {type: array, items: {$ref: '#/components/schemas/Warning'}, description: 'The names that are unknown or foreign. If allowed, also the soft limits that are exceeded, and a hard limit that cannot count the call.'}
         denied_by: {$ref: '#/components/schemas/Denial', description: With `budget_exhausted` and `exceeds_limit`.}
         would_refuse: {$ref: '#/components/schemas/WouldRefuse', description: 'If allowed, what would have refused the call, were it not only observed.'}
@@ -521,7 +521,7 @@ components:
         headroom: {type: integer, format: int64, description: 'If allowed with `on_expiry` or `output_limit`, and no limit is near: how many more such calls the budgets have left, up to 1,000. If the call ends within a minute, its event may be sent up to 200 ms later: a check that needs its amount waits for it, within its `wait_ms`.'}
         ample: {type: boolean, description: 'If allowed with `on_expiry`, the budgets have 1,000 such calls left: a larger reservation would refuse nobody.'}
         foreign: {type: boolean, description: 'The budget or policy that has refused belongs to a named entity outside the key''s own part of the tree. Show the key''s holder nothing of it.'}
-        above_customer: {type: boolean, description: 'The budget or policy that has refused is above the call''s customer, so `message` does not name it. Show the customer nothing of it.'}
+        above_customer: {type: boolean, description: 'The budget or policy that has refused is above the call''s customer, so `message` does not name it. Show the customer nothing of it. For a backend token, it is also set for anything else outside customers, and `denied_by` then has no name, and 0 for the budget''s amounts.'}
         concurrency_limited: {type: boolean, description: The rate limit that has refused is a concurrency limit.}
         output_limit_reserved: {type: boolean, description: 'If allowed, the budgets have reserved `output_limit`, so they refuse no growth up to it.'}
         estimate_limited: {type: boolean, description: 'The rate limit that has refused counts estimates, such as tokens, so a settlement may make room before `retry_after_ms`.'}

@@ -3,6 +3,14 @@ package main
 // backendBugs break a sign-up, or widen a backend token.
 var backendBugs = []bug{
 	{
+		name:   "backend: a decision shows the company's own budgets",
+		breaks: "a vendor's service reads any team's limit and spend from a check",
+		file:   "enforcer/check_conceal.go",
+		old:    "if at >= 0 && fromTypedCustomer(chain[at:]) != nil {",
+		new:    "if at >= 0 {",
+		test:   "TestABackendTokenReadsNoBudgetOutsideCustomersInADecision",
+	},
+	{
 		name:   "backend: the token reaches the company's own teams",
 		breaks: "a vendor's service reads and changes what is outside customers",
 		file:   "fsm/people/judge.go",
