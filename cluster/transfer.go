@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -116,7 +117,7 @@ func noVoter(name string) error {
 }
 
 // handOver has raft give leadership to a voter, the one with the longest log if to is empty. A node
-// that stops calls it directly: a transfer that is stuck ends with the process.
+// that stops calls it directly: a transfer that is stuck ends with the node.
 func (n *Node) handOver(ctx context.Context, to string) error {
 	n.transfers.Add(1)
 	defer n.transfers.Add(-1)
@@ -133,6 +134,7 @@ func (n *Node) handOver(ctx context.Context, to string) error {
 	if f == nil {
 		return noVoter(to)
 	}
+	endWhenClosed(f, n.closed)
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	select {
@@ -143,5 +145,16 @@ func (n *Node) handOver(ctx context.Context, to string) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// endWhenClosed makes the wait for a transfer end once a channel is closed.
+//
+// raft never answers a transfer that is still queued when it shuts down, as behind a slow disk. Its futures have the
+// field ShutdownCh for that case, but raft leaves the field unset for transfers, and does not export their type.
+func endWhenClosed(transfer raft.Future, closed chan struct{}) {
+	future := reflect.ValueOf(transfer)
+	if isQueued := future.Kind() == reflect.Pointer; isQueued {
+		future.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(closed))
 	}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -72,6 +73,22 @@ func TestALeaderThatHandsOverAnswersNoReportOfRates(t *testing.T) {
 		}
 		if err := <-done; err != nil {
 			t.Errorf("the transfer: %v", err)
+		}
+	})
+}
+
+// A raft that has shut down queues every other transfer, and answers none of those.
+func TestTheWaitForATransferEndsWithTheNode(t *testing.T) {
+	inBubble(t, 1, func(r *rig) {
+		r.startAll()
+		node := r.leader().node
+		if err := node.Close(r.within(10 * time.Second)); err != nil {
+			t.Fatal(err)
+		}
+		for range 40 {
+			if err := node.handOver(r.within(time.Second), ""); err == nil || errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("got %v, want a refusal at once", err)
+			}
 		}
 	})
 }
