@@ -66,11 +66,7 @@ func (r Retirements) CheckAccounts(ctx context.Context, at int64, propose func(c
 			return err
 		}
 		for _, account := range accounts {
-			use := modelUse{m: r.Machine, book: book, rare: r.rare, account: account.ID, now: at}
-			use.days.Bucket = schema.BucketDay
-			use.zone = r.Machine.ZoneRules().Zone(account.Timezone)
-			use.days.From, _ = use.zone.Day(at - retirementUse*api.DayMS)
-			_, use.days.To = use.zone.Day(at)
+			use := r.newModelUse(book, account.ID, at, retirementUse)
 			last = cmp.Or(use.announce(ctx, propose), last)
 		}
 		after = next
@@ -92,21 +88,9 @@ func (r Retirements) book(at int64) (*price.Book, error) {
 
 // announce proposes the alerts that the account has not had.
 func (u *modelUse) announce(ctx context.Context, propose func(context.Context, fsm.Body) error) error {
-	models, err := u.called(ctx, fsmledger.ByModel, "")
+	due, calledAs, err := u.dueEntries(ctx)
 	if err != nil {
 		return err
-	}
-	due := map[string]*price.Entry{}
-	calledAs := map[string][]string{} // the ledger's names for each entry's model
-	for _, model := range models {
-		entries, err := u.retiring(ctx, model)
-		if err != nil {
-			return err
-		}
-		for name, entry := range entries {
-			due[name] = entry
-			calledAs[name] = append(calledAs[name], model)
-		}
 	}
 	for _, name := range sorting.Keys(due) {
 		if u.command(due[name], nil) == nil {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -37,6 +38,23 @@ type modelUse struct {
 	now     int64
 }
 
+// newModelUse returns a reader of an account's calls on the day of now and on some days before it, in the account's time
+// zone. Call it outside any view.
+func (r Retirements) newModelUse(book *price.Book, account string, now, daysBefore int64) *modelUse {
+	var timezone string
+	r.Machine.View(func(v *fsm.View) {
+		if stored := v.Account(account); stored != nil {
+			timezone = stored.Timezone
+		}
+	})
+	u := &modelUse{m: r.Machine, book: book, rare: r.rare, account: account, now: now}
+	u.zone = r.Machine.ZoneRules().Zone(timezone)
+	u.days.Bucket = schema.BucketDay
+	u.days.From, _ = u.zone.Day(now - daysBefore*api.DayMS)
+	_, u.days.To = u.zone.Day(now)
+	return u
+}
+
 // providerDay names an account's calls of a model at one provider, on the day that starts at a time.
 type providerDay struct {
 	account, model, provider string
@@ -62,6 +80,28 @@ func (u *modelUse) called(ctx context.Context, by schema.Dimension, model string
 		return nil
 	})
 	return sorting.Keys(found), err
+}
+
+// dueEntries returns the entries that are due among the calls of all models, and the ledger's names for each entry's model.
+// Both maps have the entry's name as their key.
+func (u *modelUse) dueEntries(ctx context.Context) (due map[string]*price.Entry, calledAs map[string][]string, err error) {
+	models, err := u.called(ctx, fsmledger.ByModel, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	due = map[string]*price.Entry{}
+	calledAs = map[string][]string{}
+	for _, model := range models {
+		entries, err := u.retiring(ctx, model)
+		if err != nil {
+			return nil, nil, err
+		}
+		for name, entry := range entries {
+			due[name] = entry
+			calledAs[name] = append(calledAs[name], model)
+		}
+	}
+	return due, calledAs, nil
 }
 
 // retiring returns, by name, the entries that are due among the calls of a model.

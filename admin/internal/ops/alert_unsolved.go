@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"sync"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/attention"
@@ -17,6 +18,7 @@ import (
 // unsolvedAlerts takes the solved spikes and retirements out of a page that has the newest alert first.
 func (h *Handlers) unsolvedAlerts(ctx context.Context, account string, page []schema.Alert) (unsolved []schema.Alert, err error) {
 	announced := map[string]bool{} // the newest alert of a model has its present date
+	readRecent := sync.OnceValues(func() (*recentCalls, error) { return h.readRecentCalls(ctx, account) })
 	for _, x := range page {
 		isSolved := false
 		switch x.Event {
@@ -27,7 +29,7 @@ func (h *Handlers) unsolvedAlerts(ctx context.Context, account string, page []sc
 				continue
 			}
 			announced[x.Target] = true
-			if isSolved, err = h.updateRetirement(ctx, &x); err != nil {
+			if isSolved, err = h.updateRetirement(ctx, &x, readRecent); err != nil {
 				return nil, err
 			}
 		}
@@ -40,7 +42,9 @@ func (h *Handlers) unsolvedAlerts(ctx context.Context, account string, page []sc
 
 // updateRetirement leaves in a retirement only the keys that still use its model, and reports whether it is solved.
 // A key has switched if it has made calls yesterday or today, and none of them to that model.
-func (h *Handlers) updateRetirement(ctx context.Context, x *schema.Alert) (isSolved bool, _ error) {
+func (h *Handlers) updateRetirement(
+	ctx context.Context, x *schema.Alert, readRecent func() (*recentCalls, error),
+) (isSolved bool, _ error) {
 	var details client.Retirement
 	if err := json.Unmarshal(x.Details, &details); err != nil {
 		return false, err
@@ -49,7 +53,11 @@ func (h *Handlers) updateRetirement(ctx context.Context, x *schema.Alert) (isSol
 	if h.attention.IsSolved(ctx, x.Account, problem) { // the ledger need not be read for a day that has passed
 		return true, nil
 	}
-	callers, users, err := h.recentCallers(ctx, x.Account, x.Target)
+	recent, err := readRecent()
+	if err != nil {
+		return false, err
+	}
+	users, err := recent.use.keysOf(ctx, x.Target, recent.calledAs[x.Target])
 	if err != nil {
 		return false, err
 	}
@@ -58,7 +66,7 @@ func (h *Handlers) updateRetirement(ctx context.Context, x *schema.Alert) (isSol
 		narrowRetirement(x, func(id string) bool {
 			key := access.Of(v).Key(x.Account, id)
 			isActive := key != nil && key.Status(api.Now()) == access.Active
-			hasSwitched := slices.Contains(callers, id) && !slices.Contains(users, id)
+			hasSwitched := slices.Contains(recent.callers, id) && !slices.Contains(users, id)
 			stillUses := isActive && !hasSwitched
 			if stillUses {
 				problem.Users++
@@ -69,41 +77,31 @@ func (h *Handlers) updateRetirement(ctx context.Context, x *schema.Alert) (isSol
 	return h.attention.IsSolved(ctx, x.Account, problem), nil
 }
 
-// recentCallers returns the keys that have made calls yesterday or today, and the keys that have then called the model of
-// a retiring price entry.
-func (h *Handlers) recentCallers(ctx context.Context, account, entry string) (callers, users []string, err error) {
-	use := modelUse{m: h.Machine(), rare: rareCalls{}, account: account, now: api.Now()}
-	if use.book, err = (Retirements{Machine: use.m}).book(use.now); err != nil {
-		return nil, nil, err
-	}
-	var timezone string
-	use.m.View(func(v *fsm.View) {
-		if stored := v.Account(account); stored != nil {
-			timezone = stored.Timezone
-		}
-	})
-	use.zone = use.m.ZoneRules().Zone(timezone)
-	use.days.Bucket = schema.BucketDay
-	use.days.From, _ = use.zone.Day(use.now - api.DayMS)
-	_, use.days.To = use.zone.Day(use.now)
+// recentCalls describes an account's calls of yesterday and today.
+type recentCalls struct {
+	use *modelUse
+	// callers lists the keys that have made any call.
+	callers []string
+	// calledAs has the ledger's names for the model of each retiring price entry.
+	calledAs map[string][]string
+}
 
-	models, err := use.called(ctx, fsmledger.ByModel, "")
+// readRecentCalls makes the searches that all retirements of an account share.
+func (h *Handlers) readRecentCalls(ctx context.Context, account string) (*recentCalls, error) {
+	retirements := Retirements{Machine: h.Machine(), rare: rareCalls{}}
+	now := api.Now()
+	book, err := retirements.book(now)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	var calledAs []string
-	for _, model := range models {
-		due, err := use.retiring(ctx, model)
-		if err != nil {
-			return nil, nil, err
-		}
-		if due[entry] != nil {
-			calledAs = append(calledAs, model)
-		}
+	use := retirements.newModelUse(book, account, now, 1)
+	_, calledAs, err := use.dueEntries(ctx)
+	if err != nil {
+		return nil, err
 	}
-	if users, err = use.keysOf(ctx, entry, calledAs); err != nil {
-		return nil, nil, err
+	callers, err := use.called(ctx, fsmledger.ByKey, "")
+	if err != nil {
+		return nil, err
 	}
-	callers, err = use.called(ctx, fsmledger.ByKey, "")
-	return callers, users, err
+	return &recentCalls{use: use, callers: callers, calledAs: calledAs}, nil
 }
