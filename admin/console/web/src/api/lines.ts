@@ -20,7 +20,20 @@ function withFresh(paged: Line[], fresh: Line[]): Line[] {
   return timed.sort((a, b) => b.at - a.at || Number(b.line.seq) - Number(a.line.seq)).map(({ line }) => line);
 }
 
-/** The node's sum of all lines that match. It is null if there are too many lines to add up. */
+/** Names the last line that was written of those that match, or else the place where the node's search has stopped. */
+async function lastWritten(account: string, filter: LineFilter): Promise<string | undefined> {
+  try {
+    const { items, next } = await ledger(account, { ...filter, limit: 1 });
+    return items[0] ? `line ${items[0].seq}` : `no line down to ${next}`;
+  } catch {
+    return undefined; // the request for the total reports what is wrong
+  }
+}
+
+/**
+ * The node's sum of all lines that match. It is null if there are too many lines to add up.
+ * A live total is added up again only after a new line, which the list may not show: a late line has an early time.
+ */
 export function useLinesTotal(filter: LineFilter, isLive: boolean) {
   async function read(account: string) {
     try {
@@ -30,7 +43,11 @@ export function useLinesTotal(filter: LineFilter, isLive: boolean) {
       throw problem;
     }
   }
-  return useAsk(["lines total", filter], read, { refetchInterval: isLive && live, placeholderData: undefined });
+  return useAsk(["lines total", filter], read, {
+    refetchInterval: isLive && live,
+    readVersion: isLive ? (account) => lastWritten(account, filter) : undefined,
+    placeholderData: undefined,
+  });
 }
 
 export function useLines(filter: LineFilter, isLive: boolean, order?: "asc") {

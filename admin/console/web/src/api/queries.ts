@@ -20,23 +20,36 @@ const rest = { times: 20, most: 30_000 };
 /** How long the last two answers to each question took. One slow answer may be a hiccup. */
 const durations = new Map<string, number[]>();
 
+/** The version that was read before the last answer to each question. */
+const versions = new Map<string, string | undefined>();
+
+type AskOptions<T> = Partial<UseQueryOptions<T, Problem>> & {
+  /** A cheap question whose answer changes whenever the real answer may have changed. Undefined means unknown. */
+  readVersion?: (account: string) => Promise<string | undefined>;
+};
+
 /**
  * Asks for something of the account in the address.
  * The answer before stays on the screen until the next is there, and parts/Freshness.tsx marks it.
  */
-export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, options: Partial<UseQueryOptions<T, Problem>> = {}) {
+export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, { readVersion, ...options }: AskOptions<T> = {}) {
   const { account } = useAddress();
+  const queries = useQueryClient();
   const queryKey = [account, ...key], id = hashKey(queryKey);
   async function queryFn() {
+    const version = readVersion && (await readVersion(account));
+    const cached = queries.getQueryState<T>(queryKey);
+    const isSameVersion = version !== undefined && version === versions.get(id);
+    if (isSameVersion && cached?.data !== undefined && !cached.isInvalidated) return cached.data;
     const start = performance.now();
     const answer = await ask(account);
+    if (readVersion) versions.set(id, version);
     durations.set(id, [durations.get(id)?.[1] ?? 0, performance.now() - start]);
     return answer;
   }
   const every = options.refetchInterval ?? live;
   const refetchInterval = typeof every === "number" ? () => Math.max(every, Math.min(rest.most, rest.times * Math.min(...(durations.get(id) ?? [0])))) : every;
   // It does not stay if no next one will come, or under another account's name, and it does not return after an error.
-  const queries = useQueryClient();
   const isAwaited = () => options.enabled !== false && !queries.getQueryState(queryKey)?.errorUpdateCount;
   const earlier = (data: T, of?: { queryKey: unknown[] }) => (isAwaited() && of?.queryKey[0] === account ? data : undefined);
   return useQuery<T, Problem>({
