@@ -1,5 +1,15 @@
 // A form asks first for what everybody needs, and amounts that are shown together add up.
-import { brief, dollars as onAxis, finestStep, placesOfBudget, show, showRemaining } from "../src/api/amount";
+import {
+  brief,
+  dollars as onAxis,
+  finestStep,
+  placesOfBudget,
+  show,
+  showLimit,
+  showRemaining,
+  showUsed,
+} from "../src/api/amount";
+import { limitText } from "../src/api/words";
 import { dollars, emptyAccount } from "./company";
 import { ask, expect, settling, test } from "./console";
 import { goTo } from "./views";
@@ -90,6 +100,12 @@ test("a budget's amounts add up to its limit, as they are shown", () => {
   }
   expect(wrong).toEqual([]);
   expect(placesOfBudget({ capability: "usd", limit: dollars(20), used: 12_345_678_901 })).toBe(2);
+});
+
+test("a limit has the decimals of the usage beside it", () => {
+  const budget = { capability: "usd", limit: 300_000, used: 260_000, cadence: "month" as const };
+  expect([showUsed(budget), showLimit(budget)]).toEqual(["$0.00026", "$0.00030"]);
+  expect(limitText({ ...budget, places: placesOfBudget(budget) })).toBe("$0.00030/month");
 });
 
 test("an axis has no label twice", () => {

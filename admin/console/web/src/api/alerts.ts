@@ -1,6 +1,6 @@
 // Alerts as people read them.
 import type { Query } from "../address";
-import { showUsed, show, type Amount } from "./amount";
+import { placesOfBudget, show, type Amount } from "./amount";
 import type { Schemas } from "./client";
 import { reasonOf } from "./insight";
 import { shortDate } from "./time";
@@ -54,6 +54,13 @@ export const needsAttention = (a: Alert) => !routine.includes(a.event);
 /** An event's name. */
 export const nameOfEvent = (id: string) => (id === "channel.test" ? "A test" : events[id] ?? id);
 
+/** An alert's usage in words, and its decimals, which the limit beside it needs too. */
+function usageOf(a: Alert) {
+  const capability = a.capability!;
+  const places = placesOfBudget({ capability, used: a.used, limit: a.limit });
+  return { capability, used: quantity(capability, a.used ?? 0, places), places };
+}
+
 /** What happened, in half a sentence after the entity's name. */
 export function says(a: Alert, zone: string): string {
   const over = a.period_start && a.resets_at && new Date(a.resets_at) <= new Date(a.at) ? ` (${shortDate(a.period_start, zone)})` : ""; // told of a period that was over, as by late events
@@ -67,8 +74,9 @@ export function says(a: Alert, zone: string): string {
   const overageLimit = Number((a.details as { overage_limit?: Amount } | undefined)?.overage_limit ?? 0);
   const isEarlyRefusal = a.event === "budget.exhausted" && Number(a.used) < Number(a.limit) + overageLimit;
   if (a.unallocated) {
-    const used = `${quantity(a.capability!, a.used ?? 0)} of ${quantity(a.capability!, a.limit ?? 0)}`;
-    return `refuses calls for which nothing is set aside: they have used ${used}`;
+    const { capability, used, places } = usageOf(a);
+    const limit = quantity(capability, a.limit ?? 0, places);
+    return `refuses calls for which nothing is set aside: they have used ${used} of ${limit}`;
   }
   if (credits) {
     const left = `${quantity(a.capability!, credits.credit_remaining)} left`;
@@ -84,8 +92,9 @@ export function says(a: Alert, zone: string): string {
     return `is ${a.event === "credit.low" ? "low on" : "out of"} credits: ${left}`;
   }
   if (isEarlyRefusal) {
-    const used = a.capability === "usd" ? showUsed({ capability: "usd", used: a.used, limit: a.limit }) : quantity(a.capability!, a.used ?? 0);
-    return `had a call refused with ${used} of ${budget} used`;
+    const { capability, used, places } = usageOf(a);
+    const limit = limitText({ ...a, capability, cadence: a.cadence ?? "never", places });
+    return `had a call refused with ${used} of ${limit}${over} used`;
   }
   switch (a.event) {
     case "budget.threshold_reached": return `has used ${a.threshold}% of ${budget}`;

@@ -71,8 +71,11 @@ export function placesOfBudget(b: Usage): number {
   return b.limit == null || remaining < 0n ? 2 : placesOfSum([...taken, remaining]);
 }
 
-/** A budget's usage, to stand beside its limit: "$0.027" of $0.03. */
+/** A budget's usage, to stand beside its limit: "$0.027" of $0.030. */
 export const showUsed = (b: Usage) => show(b.capability, b.used ?? 0, placesOfBudget(b));
+
+/** A budget's limit, with the decimals of the usage beside it. */
+export const showLimit = (b: Usage) => show(b.capability, b.limit ?? 0, placesOfBudget(b));
 
 /** The decimals that give a single call's cost two significant digits, or cents. */
 export const placesOfCall = (amount: Amount) => Math.min(9, Math.max(2, 11 - String(amount).replace("-", "").length));

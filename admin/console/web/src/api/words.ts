@@ -22,12 +22,18 @@ export function budgetName(b: { capability: string; cadence?: Cadence; every?: s
 }
 
 /** "$7.00", "5,000 tokens". */
-export const quantity = (capability: string, amount: Amount) => `${show(capability, amount)}${capability === "usd" ? "" : ` ${noun(capability)}`}`;
+export function quantity(capability: string, amount: Amount, places?: number): string {
+  const unit = capability === "usd" ? "" : ` ${noun(capability)}`;
+  return `${show(capability, amount, places)}${unit}`;
+}
+
+/** `places` is the decimals of dollars, for a limit that stands beside a usage with more than two. */
+type Limit = { capability: string; limit?: Amount | null; cadence: Cadence; models?: string[] | null; places?: number };
 
 /** "$7.00/day", "5,000 tokens in total on gpt-*". */
-export function limitText(b: { capability: string; limit?: Amount | null; cadence: Cadence; models?: string[] | null }): string {
+export function limitText(b: Limit): string {
   const period = periodOf(b.cadence);
-  const amount = b.limit == null ? `Unlimited ${noun(b.capability)}` : quantity(b.capability, b.limit);
+  const amount = b.limit == null ? `Unlimited ${noun(b.capability)}` : quantity(b.capability, b.limit, b.places);
   return `${amount}${period === "never" ? " in total" : `/${period}`}${onModels(b.models)}`;
 }
 

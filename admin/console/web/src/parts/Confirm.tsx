@@ -9,6 +9,7 @@ import { useChain, useMay } from "../api/me";
 import { useAsk, useChange, type Balance } from "../api/queries";
 import { span } from "../api/time";
 import { top } from "../api/top";
+import { count } from "../api/words";
 import { Failure } from "./Say";
 import { Same } from "./Same";
 
@@ -47,7 +48,7 @@ export function WhatStops({ entity }: { entity: string }) {
   const keys = Number(used.data.groups), calls = Number(used.data.total.events);
   return (
     <ul className="says">
-      <li>{calls ? <><b>{calls.toLocaleString("en")} calls</b> were charged to it in the last {days} days{keys ? <>, with <b>{keys} {keys === 1 ? "key" : "keys"}</b></> : null}. Further calls are refused.</> : `No call was charged to it in the last ${days} days.`}</li>
+      <li>{calls ? <><b>{count(calls, "call")}</b> {calls === 1 ? "was" : "were"} charged to it in the last {days} days{keys ? <>, with <b>{keys} {keys === 1 ? "key" : "keys"}</b></> : null}. Further calls are refused.</> : `No call was charged to it in the last ${days} days.`}</li>
       <li><Held budgets={own.data?.items.at(-1)?.budgets ?? []} /></li>
     </ul>
   );

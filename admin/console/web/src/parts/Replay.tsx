@@ -6,7 +6,7 @@ import { post, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { Amount } from "./Amount";
-import { noun } from "../api/words";
+import { count, noun } from "../api/words";
 import { SmallButton } from "./controls";
 import { Name } from "./Name";
 import { Failure } from "./Say";
@@ -25,7 +25,7 @@ export function Replay({ id, policy, bindings = {} }: { id: string; policy: Sche
     <section aria-label="Replay">
       <div className="section"><h3>What it would have refused</h3><SmallButton loading={isFetching} onClick={() => void refetch()}>Replay 30 days</SmallButton></div>
       <Failure error={error} />
-      {data && <Text size="sm" role="status" my={6}>{unbound ? "If it applied to everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {data.calls.toLocaleString("en")} calls.</Text>}
+      {data && <Text size="sm" role="status" my={6}>{unbound ? "If it applied to everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {count(Number(data.calls), "call")}.</Text>}
       <dl className="parts">
         {data?.items.slice(0, named).map((i, n) => (
           <div key={n}>

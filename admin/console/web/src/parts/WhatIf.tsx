@@ -29,7 +29,7 @@ export function WhatIf({ of: { since, limit, ...budget } }: { of: Proposed }) {
   const worth = data.items.reduce((sum, i) => sum + BigInt(i.usd), 0n);
   return (
     <Text size="sm" className="what-if warm" role="status">
-      It would have refused <b>{data.refused.toLocaleString("en")} calls</b> {when}, worth {show("usd", worth)}:{" "}
+      It would have refused <b>{count(Number(data.refused), "call")}</b> {when}, worth {show("usd", worth)}:{" "}
       {data.items.slice(0, named).map((i) => `${name(i.entity)} ${i.refused.toLocaleString("en")}×`).join(", ")}{data.items.length > named ? ` and ${count(data.items.length - named, "other")}` : ""}.
     </Text>
   );
