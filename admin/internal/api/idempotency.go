@@ -79,7 +79,8 @@ type keyedWrites struct {
 func (ws *keyedWrites) claim(write *keyedWrite) (earlier *keyedWrite) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	if earlier = ws.byDigest[write.digest]; earlier != nil {
+	earlier = ws.byDigest[write.digest]
+	if earlier != nil {
 		return earlier
 	}
 	if ws.byDigest == nil {

@@ -79,6 +79,7 @@ type Refusal struct{ *enforcer.Refusal }
 
 func (p Refusal) isSolved(ctx context.Context, j *Judge, account string) bool {
 	code := client.Code(p.Code)
+	isOverBudget := code == client.CodeBudgetExhausted || code == client.CodeExceedsLimit
 	switch {
 	case p.Observed:
 		return true
@@ -86,7 +87,7 @@ func (p Refusal) isSolved(ctx context.Context, j *Judge, account string) bool {
 		return j.hasRecovered(ctx, account, p.Provider)
 	case j.holds(func(v *fsm.View) bool { return p.keyHasChanged(v, account) }):
 		return true
-	case p.DeniedBy != nil && (code == client.CodeBudgetExhausted || code == client.CodeExceedsLimit):
+	case p.DeniedBy != nil && isOverBudget:
 		hasReset := p.DeniedBy.ResetsAt <= api.Now()
 		return hasReset || !p.isRefusedAgain(ctx, j, account)
 	case isOlderThan(p.At, quietRefusal):
@@ -182,7 +183,12 @@ func (p Refusal) isRefusedAgain(ctx context.Context, j *Judge, account string) b
 
 // call rebuilds the call that a budget has refused.
 func (p Refusal) call(account string) *enforcer.Call {
-	call := &enforcer.Call{Account: []byte(account), Model: []byte(p.Model), Member: []byte(p.Member), Subjects: slices.Clone(p.Subjects)}
+	call := &enforcer.Call{
+		Account:  []byte(account),
+		Model:    []byte(p.Model),
+		Member:   []byte(p.Member),
+		Subjects: slices.Clone(p.Subjects),
+	}
 	if tool, ok := modelname.Tool(p.Model); ok {
 		call.Tool = []byte(tool)
 	}

@@ -275,7 +275,8 @@ func (p *importPlan) update(ctx context.Context, v *fsm.View, c *memberChange, m
 	case m.Status == people.Suspended:
 		c.Note = "stays suspended"
 	case m.Status == people.Invited && p.asked.Reinvite:
-		c.invites, c.Note = true, "gets a new link, and the earlier one stops working"
+		c.invites = true
+		c.Note = "gets a new link, and the earlier one stops working"
 		if c.Action == actionUnchanged {
 			c.Action = actionInvited
 		}

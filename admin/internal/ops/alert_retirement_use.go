@@ -197,7 +197,9 @@ func (u *modelUse) searchDay(ctx context.Context, model string, start int64, las
 
 // search calls isLast for the calls on some pages of the ledger, the newest first, until it returns true. hasMore reports
 // that the pages have run out before the ledger has.
-func (u *modelUse) search(ctx context.Context, filter fsmledger.Filter, pages int, isLast func(*schema.Event) bool) (hasMore bool, err error) {
+func (u *modelUse) search(
+	ctx context.Context, filter fsmledger.Filter, pages int, isLast func(*schema.Event) bool,
+) (hasMore bool, err error) {
 	filter.SkipWrittenOff = true
 	var after uint64
 	limit := latestLines

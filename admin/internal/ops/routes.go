@@ -19,7 +19,13 @@ type Handlers struct {
 
 // New returns the handlers. They serve nothing before Register.
 func New(a *api.API, c api.Config) *Handlers {
-	return &Handlers{API: a, attention: attention.New(a, c), gatherer: c.Gatherer, spendMetrics: c.SpendMetrics, backups: make(chan struct{}, maxBackups)}
+	return &Handlers{
+		API:          a,
+		attention:    attention.New(a, c),
+		gatherer:     c.Gatherer,
+		spendMetrics: c.SpendMetrics,
+		backups:      make(chan struct{}, maxBackups),
+	}
 }
 
 // Register adds the routes to the API.

@@ -153,7 +153,9 @@ func (d *document) link(text, file, heading string) string {
 
 // dataPage returns the data plane's only page, which has a section for each tag.
 func (d *document) dataPage() string {
-	d.file, d.commonFile, d.typeFiles = dataFile, dataFile, map[string]string{}
+	d.file = dataFile
+	d.commonFile = dataFile
+	d.typeFiles = map[string]string{}
 	for _, name := range d.typeNames() {
 		d.typeFiles[name] = dataFile
 	}

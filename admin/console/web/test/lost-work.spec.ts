@@ -216,7 +216,8 @@ for (const { place, opener, fields, action, resource, corrected, isWithoutAddres
     let isLost = false;
     await page.route(`**${path}{,/*}`, async (route) => {
       const method = route.request().method();
-      const creates = method === "PUT" || (method === "POST" && route.request().url().endsWith(path));
+      const postsToList = method === "POST" && route.request().url().endsWith(path);
+      const creates = method === "PUT" || postsToList;
       if (isLost || !creates) return route.continue();
       isLost = true;
       await route.fetch();

@@ -43,12 +43,20 @@ function rounded(amount: bigint, decimals: number, places: number): string {
 }
 
 /** Dollars are in cents, unless `places` is given: "$1.50", "<$0.01", "1,234,567". */
-export const show = (capability: string, amount: Amount, places = 2) => (capability === "usd" ? fixed(amount, places) : exact(capability, amount));
+export function show(capability: string, amount: Amount, places = 2): string {
+  return capability === "usd" ? fixed(amount, places) : exact(capability, amount);
+}
 
 /** For a remainder in a column of cents. Half a cent rounds down, because the usage beside it rounds up. */
-export const showRemaining = (capability: string, amount: Amount) => show(capability, capability === "usd" && amount > 1 ? BigInt(amount) - 1n : amount);
+export function showRemaining(capability: string, amount: Amount): string {
+  const roundsHalfDown = capability === "usd" && amount > 1;
+  return show(capability, roundsHalfDown ? BigInt(amount) - 1n : amount);
+}
 
-/** The fewest decimals, from `least` on, at which rounded dollars add up to their rounded sum, and the first does not pass for the sum. */
+/**
+ * The fewest decimals, from `least` on, at which rounded dollars add up to their rounded sum, and the first does not
+ * pass for the sum.
+ */
 export function placesOfSum(amounts: Amount[], least = 2): number {
   const parts = amounts.map(BigInt);
   const sum = parts.reduce((a, b) => a + b, 0n);
@@ -62,7 +70,13 @@ export function placesOfSum(amounts: Amount[], least = 2): number {
   return 9;
 }
 
-type Usage = { capability: string; limit?: Amount | null; used?: Amount | null; reserved?: Amount | null; in_doubt?: Amount | null };
+type Usage = {
+  capability: string;
+  limit?: Amount | null;
+  used?: Amount | null;
+  reserved?: Amount | null;
+  in_doubt?: Amount | null;
+};
 
 /** The decimals at which a budget's usage, reservations and remainder add up to its limit. */
 export function placesOfBudget(b: Usage): number {

@@ -33,7 +33,9 @@ export function group(items: Refusal[], most: number, perCaller = most): Refused
 
 const bounds = { limit: 1000, per_caller: 50 };
 
-export const useRefusals = (filter: { entity?: string; key?: string; code?: string; request_id?: string; unsolved?: boolean } = {}, enabled = true) => {
+type RefusalFilter = { entity?: string; key?: string; code?: string; request_id?: string; unsolved?: boolean };
+
+export const useRefusals = (filter: RefusalFilter = {}, enabled = true) => {
   const answer = useAsk(["refusals", filter], (account) => get("/v1/accounts/{account}/refusals", { account }, { ...filter, ...bounds }), { enabled });
   return { refused: answer.data && group(answer.data.items, bounds.limit, bounds.per_caller), error: answer.error };
 };

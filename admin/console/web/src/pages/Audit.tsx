@@ -43,11 +43,15 @@ export function Audit() {
     queryFn: async ({ pageParam }) => (await take(api.GET("/v1/audit", { params: { query: { ...filter, after: pageParam, limit: 200 } }, headers: { Accept: "application/json" } }))) as Schemas["ListAuditEntry"],
     select: (d) => d.pages.flatMap((p) => p.items.map(namedEntry)), refetchInterval: !query.search && live * 3,
   });
-  const search = useDebouncedCallback((text: string) => set({ search: text.trim() || undefined, entry: undefined }, { replace: true }), 300);
+  const search = useDebouncedCallback((text: string) => {
+    set({ search: text.trim() || undefined, entry: undefined }, { replace: true });
+  }, 300);
   // The node looks through a limited number of entries for one page, so a page of a search may be empty.
   const { hasNextPage, isFetching, isError, fetchNextPage } = trail;
   const looksFurther = hasNextPage && !isError && !trail.data?.length;
-  useEffect(() => { if (looksFurther && !isFetching) void fetchNextPage(); }, [looksFurther, isFetching, fetchNextPage, trail.dataUpdatedAt]);
+  useEffect(() => {
+    if (looksFurther && !isFetching) void fetchNextPage();
+  }, [looksFurther, isFetching, fetchNextPage, trail.dataUpdatedAt]);
   // The operators' account also lists the changes of what all accounts share, which only the cluster's chain covers.
   const listsShared = query.all === "yes" || (me.operator && !!trail.data?.some((e) => !e.account));
   const verify = useChange(() => (listsShared ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
@@ -60,7 +64,17 @@ export function Audit() {
   return (
     <div className="page fill">
       <Head title="Audit">
-        <Field size="xs" w={170} type="search" aria-label="Search changes" placeholder="Search changes" maxLength={200} leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(text) => search(text)} />
+        <Field
+          size="xs"
+          w={170}
+          type="search"
+          aria-label="Search changes"
+          placeholder="Search changes"
+          maxLength={200}
+          leftSection={<IconSearch size={14} />}
+          defaultValue={query.search}
+          onChange={(text) => search(text)}
+        />
         <Select size="xs" w={150} aria-label="Kind of change" placeholder="All changes" clearable value={query.action ?? null} onChange={(v) => set({ action: v ?? undefined })} data={Object.entries(actions).map(([value, label]) => ({ value, label }))} />
         <ActorFilter seen={trail.data ?? []} />
         {me.everywhere && <Select size="xs" w={170} aria-label="Scope" value={query.all ?? "no"} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}

@@ -75,7 +75,17 @@ export function Ledger() {
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
       <WriteOffOffer error={error} />
       <div className={open ? "split open" : "split"}>
-        <Grid key={order} label="Calls" sorted={sorted} rows={lines} error={error ?? total.error} columns={columns} footer={lines?.length ? totalRow(total.data) : undefined} id={(l) => String(l.seq)} more={more} phone={{ second: (l) => <>{moment(l.at, zone)} · <Models line={l} /></> }}
+        <Grid
+          key={order}
+          label="Calls"
+          sorted={sorted}
+          rows={lines}
+          error={error ?? total.error}
+          columns={columns}
+          footer={lines?.length ? totalRow(total.data) : undefined}
+          id={(l) => String(l.seq)}
+          more={more}
+          phone={{ second: (l) => <>{moment(l.at, zone)} · <Models line={l} /></> }}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}
           empty={looking ? "Searching the ledger…" : <NoCalls filtered={Object.keys(query).length > 0} />} />
         {open && <LinePanel key={open.event_id} line={open} close={() => set({ line: undefined, event: undefined })} />}

@@ -87,7 +87,9 @@ export function Providers() {
         <Card title="Call through the gateway" note="a client needs the gateway’s URL and a Bursar key"><ClientSetup /></Card>
       </div>
       {(editing || query.new === "provider") && <ProviderForm of={editing} close={close} />}
-      {deleting && items && <Delete of={deleting} all={items} health={health} mayBeMore={mayBeMore} close={() => setDeleting(undefined)} />}
+      {deleting && items && (
+        <Delete of={deleting} all={items} health={health} mayBeMore={mayBeMore} close={() => setDeleting(undefined)} />
+      )}
     </div>
   );
 }
@@ -171,7 +173,9 @@ function Clients({ found }: { found: Answering[] }) {
   );
 }
 
-function Delete({ of: p, all, health, mayBeMore, close }: { of: Provider; all: Provider[]; health: Health[]; mayBeMore: boolean; close: () => void }) {
+type DeleteProps = { of: Provider; all: Provider[]; health: Health[]; mayBeMore: boolean; close: () => void };
+
+function Delete({ of: p, all, health, mayBeMore, close }: DeleteProps) {
   const { id: account } = useAccount();
   const others = all.filter((o) => o.id !== p.id || o.own !== p.own);
   const names = [...Object.keys(p.aliases ?? {}), ...(p.models ?? [])];
@@ -194,8 +198,18 @@ function Delete({ of: p, all, health, mayBeMore, close }: { of: Provider; all: P
       <ul className="says">
         <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Requests in progress finish.</li>
         {lost.length > 0 && <li><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</li>}
-        {stopped.length > 0 && <li><b>Every other provider of {stopped.join(", ")} is skipped:</b> those requests are refused until a provider’s budget is raised or resets{unless}.</li>}
-        {hasUnchecked && skipped.length > 0 && <li><b>The budget of {skipped.join(", ")} is refusing calls,</b> so requests that no further provider serves are refused{unless}.</li>}
+        {stopped.length > 0 && (
+          <li>
+            <b>Every other provider of {stopped.join(", ")} is skipped:</b> those requests are refused until a
+            provider’s budget is raised or resets{unless}.
+          </li>
+        )}
+        {hasUnchecked && skipped.length > 0 && (
+          <li>
+            <b>The budget of {skipped.join(", ")} is refusing calls,</b> so requests that no further provider serves
+            are refused{unless}.
+          </li>
+        )}
         {spares.length > 0 && <li>{lost.length + stopped.length ? "Other requests" : "Requests"} go to {spares.join(", ")} instead, and are still charged.</li>}
         {hasUnchecked && <li>{others.length === 0 && <b>No other provider is listed here. </b>}Requests for models that no other provider serves are refused{unless}.</li>}
         {budgets.length > 0 && <li>{keepsBudget ? "The provider’s budget is kept, and applies to any other provider that has the same name as this one." : "Its budget is deleted."}</li>}

@@ -134,7 +134,13 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
             <Field size="xs" label="Amount" value={text} onChange={setText} unit={capability} error={!amount || tooMuch} flex={1} />
             <Button loading={approve.isPending} disabled={!amount || tooMuch || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>
           </Group>
-          {most !== undefined && <Text size="xs" c="dimmed">As their lead, you can approve up to {quantity(capability, most)} extra{review.approval_until && `, which lasts until ${moment(review.approval_until, zone)}`}. An owner can approve more.</Text>}
+          {most !== undefined && (
+            <Text size="xs" c="dimmed">
+              As their lead, you can approve up to {quantity(capability, most)} extra
+              {review.approval_until && `, which lasts until ${moment(review.approval_until, zone)}`}. An owner can
+              approve more.
+            </Text>
+          )}
           <Group align="end" gap={8}>
             <Field size="xs" label="Reason for denying" value={why} onChange={setWhy} flex={1} />
             <Button variant="light" color="red" loading={deny.isPending} onClick={() => deny.mutate(undefined)}>Deny</Button>

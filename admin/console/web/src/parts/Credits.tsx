@@ -14,7 +14,10 @@ import { Note } from "./Say";
 import { invoiceText, usePlan } from "../api/plans";
 import "./credits.css";
 
-/** What becomes of an overdraft. The plan adds its price only if it has the same overage, which that of an earlier refusal may not. */
+/**
+ * What becomes of an overdraft. The plan adds its price only if it has the same overage, which that of an earlier
+ * refusal may not.
+ */
 function Overdraft({ of: b }: { of: Credits & { entity?: string; assignment?: string } }) {
   const { zone } = useAccount();
   const { data: plan } = usePlan(b.entity ?? "", !!b.entity && !!b.overage);

@@ -64,7 +64,10 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const tier = chosenTier ?? ["project", "team"].find((id) => types.some((t) => t.id === id)) ?? "account";
   const [ticked, setTicked] = useState(r?.permissions ?? []);
   // Permissions that the tier lacks are left out, and return with a tier that has them.
-  const fitsTier = (p: (typeof ticked)[number]) => permissionsAt(tier).includes(p) || (tier === r?.tier && r.permissions.includes(p));
+  function fitsTier(p: (typeof ticked)[number]) {
+    const isSavedAtTier = tier === r?.tier && r.permissions.includes(p);
+    return permissionsAt(tier).includes(p) || isSavedAtTier;
+  }
   const chosen = ticked.filter(fitsTier);
   const setChosen = (next: typeof ticked) => setTicked([...next, ...ticked.filter((p) => !fitsTier(p))]);
   const id = r?.id ?? slug(name).replaceAll("-", "_");

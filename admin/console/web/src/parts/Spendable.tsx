@@ -87,8 +87,10 @@ export function OwnSpendable() {
   const top = useChain(place.root).data?.items.at(-1);
   const isBalance = (s: Spending): boolean =>
     !!top?.budgets.some((b) => hasCredits(b) && b.assignment === s.limited_by?.assignment);
-  const isStoppedWithCredits = (s: Spending): boolean =>
-    isSpent(s) && (Number(s.spendable) > 0 || !!s.limited_by?.unallocated);
+  function isStoppedWithCredits(s: Spending): boolean {
+    const hasCreditsLeft = Number(s.spendable) > 0 || !!s.limited_by?.unallocated;
+    return isSpent(s) && hasCreditsLeft;
+  }
   const spending = top?.spending?.filter((s) => !isBalance(s) || !!s.beyond_balance || isStoppedWithCredits(s)) ?? [];
   if (!top || spending.length === 0) return null;
   return (

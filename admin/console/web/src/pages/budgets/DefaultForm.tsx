@@ -92,7 +92,8 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } },
           ),
         );
-  const isTaken = (duplicate && list.valid) || form.taken; // the ID is suggested, so the error waits for a limit
+  const showsDuplicate = duplicate && list.valid; // the ID is suggested, so the error waits for a limit
+  const isTaken = showsDuplicate || form.taken;
   const hasOptions = list.isSet || !countsSoFar || lead !== "" || max !== "" || idle !== "";
   const nameError = isTaken && (
     <Taken says="A default budget has this ID already. Edit that budget, or choose another ID." by="default" page="budgets" q={{ view: "defaults", default: id }} />
@@ -100,7 +101,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   return (
     <FormDialog title={was ? `Edit “Each ${each(was)}”` : "New default budget"} size="lg" close={() => close()} submit={save.submit}>
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        <Select label="For" data-autofocus={!was || undefined} value={kind} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
+        <Select label="For" data-autofocus={was ? undefined : true} value={kind} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
           ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
           ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
         ]} />

@@ -58,7 +58,13 @@ export function Allowances({ all, others, listed }: { all: Allowance[]; others?:
           <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · only warns"}{a.unmet && " · no key is charged to it"}</small></div>
           <div className="right"><Precision value={hasCredits(a) ? undefined : placesOfBudget(a)}>
             {a.remaining == null ? "Unlimited" : <b className={Number(a.remaining) === 0 ? "full" : undefined}><Amount capability={a.capability} value={a.remaining} /> {a.capability !== "usd" && noun(a.capability)} remaining</b>}
-            {a.used != null && !hasCredits(a) && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used{Number(a.reserved) > 0 && <>, <Amount capability={a.capability} value={a.reserved} /> reserved</>}</small>}
+            {a.used != null && !hasCredits(a) && (
+              <small>
+                <Amount capability={a.capability} value={a.used} />
+                {a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used
+                {Number(a.reserved) > 0 && <>, <Amount capability={a.capability} value={a.reserved} /> reserved</>}
+              </small>
+            )}
           </Precision></div>
           {a.limit != null && !hasCredits(a) && <Bar budget={{ entity: a.name, capability: a.capability, limit: a.limit, used: a.used ?? 0, reserved: a.reserved ?? 0, in_doubt: 0, available: a.remaining }} />}
           <small>{hasCredits(a) ? <CreditOutlook of={a} /> : <Resets at={a.resets_at} />}{!listed?.includes(a) && <Raised of={a} />}</small>

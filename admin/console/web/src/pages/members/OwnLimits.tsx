@@ -26,7 +26,8 @@ export function OwnLimits({ member, name }: { member: string; name: string }) {
   function returnsToDefault(l: Limit): boolean {
     const others = limits.filter((other) => other.id !== l.id && countSameCalls(other, l));
     const areExemptions = others.every((other) => other.base === undefined) && others.some(hasDefault);
-    return hasDefault(l) || (l.base !== undefined && areExemptions);
+    const endsExemptions = l.base !== undefined && areExemptions;
+    return hasDefault(l) || endsExemptions;
   }
   const actionOf = (l: Limit) => (returnsToDefault(l) ? "Return to the default" : "Remove limit");
   const step = ending && endStep(account, ending, false);

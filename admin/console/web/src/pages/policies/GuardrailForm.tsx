@@ -77,7 +77,14 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     provider: g.providers, params: params && JSON.stringify(params), header: headers.map((h) => `${headerOf(h)[0]}=VALUE`), "credential-file": credential.value && "credential.txt",
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(Object.keys(body.headers).map((name) => [name, "…"])) };
-  const options = [g.fail_open, g.providers?.length, g.timeout_ms, was?.header_names?.length, headers.length, bedrock ? g.url : params];
+  const options = [
+    g.fail_open,
+    g.providers?.length,
+    g.timeout_ms,
+    was?.header_names?.length,
+    headers.length,
+    bedrock ? g.url : params,
+  ];
   const hasOptions = options.some(Boolean);
   const isTaken = exists || form.taken;
   const nameError = isTaken && <Taken by="guardrail" page="policies" q={{ view: "guardrails" }} />;

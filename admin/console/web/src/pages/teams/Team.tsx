@@ -89,7 +89,8 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   const team = chain.at(-1)!;
   const { spendable = null, limited_by: by } = team.spending?.find((s) => s.capability === "usd") ?? {};
   const whose = by && by.entity !== team.id ? "shared" as const : "member" as const;
-  const least = spendable === null ? undefined : { remaining: spendable, name: by?.name ?? "", of: whose, resets_at: by?.resets_at ?? null };
+  const limitedBy = { name: by?.name ?? "", of: whose, resets_at: by?.resets_at ?? null };
+  const least = spendable === null ? undefined : { remaining: spendable, ...limitedBy };
   return (
     <div className="tiles">
       <Remaining of={least} stop={team.stop} />
