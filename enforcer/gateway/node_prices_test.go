@@ -121,6 +121,8 @@ func (n *node) grow(id string, by client.ExtendRequest) *client.CheckResponse {
 	d := n.take(id, max(0, n.worst(c)-n.holds[id]))
 	if d.Allowed {
 		n.checks[id], d.ExpiresAt = c, new(time.Now().Add(time.Duration(by.TTLMS)*time.Millisecond))
+	} else {
+		d.DeniedBy.Own = n.holds[id]
 	}
 	return d
 }
