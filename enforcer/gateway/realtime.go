@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -29,6 +30,7 @@ import (
 //   - The provider's socket is read until all that it was sent has been answered, and its calls have reported their usage.
 //     The client cannot delay that reading.
 //   - The client's socket is read while its messages are held, so that its pings are answered (realtime_wait.go).
+//   - A refusal that reservations have caused ends a session only once its own calls are settled (realtime_wait.go).
 //   - A session goes on only with settings that the client has sent, or has been told of.
 
 const (
@@ -55,6 +57,7 @@ type session struct {
 	standing standing
 	inbox    *socket.Inbox[clientMessage]
 	patience context.Context // ends when the client has sent its last message: nothing waits for a budget after that
+	wasCut   atomic.Bool     // a response was canceled for lack of budget, and the client has not been told
 
 	mu       sync.Mutex
 	state    realtime.Session

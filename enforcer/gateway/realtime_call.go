@@ -118,7 +118,14 @@ func (s *session) meter(c *sessionCall, r *reserved) {
 		if respondsByItself {
 			s.standing.wake()
 		}
-		if why := c.run(r, lacking); why != nil {
+		why := c.run(r, lacking)
+		switch {
+		case why == nil:
+		case r != nil && onlyReserved(why):
+			// The refusal counts reservations that are about to end, so it cannot say whether the budget is spent. The
+			// next reservation decides that.
+			s.wasCut.Store(true)
+		default:
 			s.end(socket.Refused, why)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/gateway/internal/realtime"
+	"github.com/bursar-dev/bursar/internal/modelcall/provider"
 )
 
 // The hazard: the reservation of a running call ends soon, and leaves most of its amount. The standing one of an idle session
@@ -31,7 +32,11 @@ func (s *session) reserveWhenFree(in *realtime.Input) error {
 		if err == errMadeWay {
 			continue
 		}
-		if err == nil || in != nil && !in.IsAudio() && isAboutMessage(err) {
+		if err == nil {
+			s.reportCut()
+			return nil
+		}
+		if in != nil && !in.IsAudio() && isAboutMessage(err) {
 			return err
 		}
 		// The session's own calls were admitted, so they may finish. They have reserved more than they will use, and have its
@@ -57,6 +62,16 @@ func (s *session) reserveWhenFree(in *realtime.Input) error {
 		case <-s.patience.Done():
 			return context.Canceled
 		}
+	}
+}
+
+// errResponseCut is no refusal by a budget, because voice agents give a session up at such an error.
+var errResponseCut = &gatewayError{message: "A response was canceled because the rest of the budget was reserved. The budget can pay for another response now, so the session stays open."}
+
+// reportCut tells the client of a session that goes on why a response was canceled, if one was.
+func (s *session) reportCut() {
+	if s.wasCut.Swap(false) {
+		s.refuse(provider.Message{}, errResponseCut)
 	}
 }
 

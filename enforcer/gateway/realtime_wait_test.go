@@ -155,6 +155,87 @@ func TestAResponseThatEndsBeforeItsCutEndsNoSession(t *testing.T) {
 	})
 }
 
+func TestASessionWhoseResponseIsCutEndsOnlyIfItsBudgetIsSpent(t *testing.T) {
+	t.Parallel()
+	const limit, others = 2000, 1600
+	runsFor := func(r *socketRig, d time.Duration) {
+		r.node.with(func() { r.node.holds["call"] = others })
+		time.AfterFunc(d, func() { r.node.with(func() { delete(r.node.holds, "call") }) })
+	}
+	for name, c := range map[string]struct {
+		occupy func(r *socketRig)
+		code   string
+		goesOn bool
+	}{
+		"by its own reservation, which is settled late": {
+			occupy: func(r *socketRig) { r.node.with(func() { r.node.ingestTakes = time.Second }) },
+			code:   "insufficient_quota",
+		},
+		"by an idle session": {
+			occupy: func(r *socketRig) { r.node.standsFor(others) },
+			code:   "insufficient_quota",
+		},
+		"by a call that outlasts the session's patience": {
+			occupy: func(r *socketRig) { runsFor(r, 3*maxSessionWait) },
+			code:   "rate_limit_exceeded",
+		},
+		"by a call that ends soon": {
+			occupy: func(r *socketRig) { runsFor(r, maxSessionWait) },
+			code:   "unavailable",
+			goesOn: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSockets(t, limit, func(t *testing.T, r *socketRig) {
+				p := r.dial(voicePath)
+				p.update(`"instructions":"[[out=4000]]"`)
+				p.expect("session.updated")
+				c.occupy(r)
+				p.say(1)
+				if e := p.expect("response.done"); e.Response.Status != "cancelled" {
+					t.Fatalf("the response is not cut: %+v", e)
+				}
+				if e := p.expect("error"); e.Error.Code != c.code {
+					t.Fatalf("got %+v, want the code %s", e, c.code)
+				}
+				if c.goesOn {
+					p.update(`"instructions":"[[out=10]]"`)
+					p.say(1)
+					if e := p.expect("response.done"); e.Response.Status != "completed" {
+						t.Errorf("the next response: %+v", e)
+					}
+					p.conn.CloseNow()
+				} else if e := p.expect("closed"); e.closed != socket.Refused {
+					t.Errorf("%+v", e)
+				}
+				r.node.with(func() { delete(r.node.holds, "idle") })
+				if r.equalsBooks(); r.node.spent() > limit {
+					t.Errorf("%d of %d tokens are spent", r.node.spent(), limit)
+				}
+			})
+		})
+	}
+}
+
+func TestASessionThatSpendsItsDollarsEndsWithAFinalRefusal(t *testing.T) {
+	t.Parallel()
+	for limit := int64(4 * cent); limit < 7*cent; limit += suite.Size[int64](cent*74/100, cent*7/100) {
+		withSockets(t, 0, func(t *testing.T, r *socketRig) {
+			r.node.with(func() {
+				r.node.inDollars(limit)
+				r.node.prices = map[string]price{"voice": testPrices["gpt-realtime"]}
+			})
+			p := r.dial(voicePath)
+			p.update(`"instructions":"[[out=100]]"`)
+			p.expect("session.updated")
+			p.talkUntilRefused()
+			if r.equalsBooks(); r.node.spent() > limit {
+				t.Errorf("%d of %d are spent", r.node.spent(), limit)
+			}
+		})
+	}
+}
+
 func TestAResponseThatItsBudgetCannotPayIsCanceledAtOnce(t *testing.T) {
 	t.Parallel()
 	withSockets(t, 500, func(t *testing.T, r *socketRig) {

@@ -314,3 +314,39 @@ func TestAVoiceSessionWaitsForRunningCallsAtAnyGatewayAndForNoIdleSession(t *tes
 		v.books()
 	})
 }
+
+func TestAVoiceSessionOutlivesACutUnlessItsBudgetIsSpent(t *testing.T) {
+	cases := []struct {
+		name   string
+		occupy func(v *voices) // two thirds of the budget
+		end    string
+	}{
+		{"two idle sessions", func(v *voices) {
+			for range 2 {
+				time.AfterFunc(8*time.Second, v.dial(1, 1).hangUp)
+			}
+		}, noBudget},
+		{"a program's reservation", func(v *voices) {
+			v.play("reserve r1 k usd=33000000 ttl=2m")
+			time.AfterFunc(8*time.Second, func() { v.play("release r1") })
+		}, string(client.CodeUnavailable)},
+	}
+	withVoices(t, len(cases), func(n int, v *voices) {
+		v.row.name = cases[n].name
+		v.mock.Pause = 10 * time.Millisecond
+		v.setLimit(0.052)
+		c := v.dial(0, 4000)
+		cases[n].occupy(v)
+		time.Sleep(100 * time.Millisecond)
+		end := c.turn()
+		v.expect(end == cases[n].end, "the response is followed by %q", end)
+		if end != noBudget {
+			c.send(object{"type": "session.update", "session": object{"type": "realtime", "instructions": "[[out=10]]"}})
+			v.expect(c.turn() == completed, "the session does not go on")
+		}
+		c.hangUp()
+		time.Sleep(8 * time.Second)
+		left, _ := v.books()
+		v.expect(left >= 0, "the budget is passed by %d", -left)
+	})
+}

@@ -30,6 +30,7 @@ var bugs = slices.Concat(
 	safeDefaultBugs,
 	savingBugs,
 	guessBugs,
+	voiceBugs,
 	productBugs,
 	teamBugs,
 	backupBugs,

@@ -172,8 +172,8 @@ var admissionBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
-		name:   "realtime: a cut that came too late ends the session",
-		breaks: "it ends after a whole response, although the next one fits",
+		name:   "realtime: a cut that came too late counts",
+		breaks: "a client gets an error after a whole response, although the next one fits",
 		file:   "enforcer/gateway/realtime_call.go",
 		old:    "== \"completed\")",
 		new:    "== \"\")",
