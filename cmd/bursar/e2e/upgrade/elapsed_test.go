@@ -71,14 +71,17 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 	return want, changed
 }
 
-// withoutRetirements drops the alerts about retiring models from a response. A leader raises them for a recording's calls
-// while those are recent.
-func withoutRetirements(response any) any {
+// withoutNewRetirements drops from a response the alerts about retiring models that the recorded response lacks. A leader
+// raises them for a recording's calls while those are recent.
+func withoutNewRetirements(response, recorded any) any {
+	page, _ := recorded.(map[string]any)
+	recordedAlerts, _ := page["items"].([]any)
 	list, _ := response.(map[string]any)
 	if items, isList := list["items"].([]any); isList {
 		list["items"] = slices.DeleteFunc(items, func(item any) bool {
 			alert, _ := item.(map[string]any)
-			return alert["event"] == "model.retiring"
+			isSame := func(old any) bool { return old.(map[string]any)["seq"] == alert["seq"] }
+			return alert["event"] == "model.retiring" && !slices.ContainsFunc(recordedAlerts, isSame)
 		})
 	}
 	return response

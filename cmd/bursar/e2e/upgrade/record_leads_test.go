@@ -95,8 +95,17 @@ func (r *recorder) fillBookings() {
 
 // join invites a member, and returns their session and their id.
 func (r *recorder) join(email, role string) (*client.Admin, string) {
+	return r.joinAccount("north", email, role)
+}
+
+// joinAccount is join for any account, and for several roles.
+func (r *recorder) joinAccount(account, email string, roles ...string) (*client.Admin, string) {
+	invite := []string{"member", "invite", account, email, "-o", "json"}
+	for _, role := range roles {
+		invite = append(invite, "--role", role)
+	}
 	var member client.Member
-	if err := json.Unmarshal([]byte(r.run("member", "invite", "north", email, "--role", role, "-o", "json")), &member); err != nil {
+	if err := json.Unmarshal([]byte(r.run(invite...)), &member); err != nil {
 		r.T.Fatal(err)
 	}
 	link := member.Invitation.Link

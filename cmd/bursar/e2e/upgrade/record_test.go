@@ -59,6 +59,9 @@ func TestRecordRelease(t *testing.T) {
 				if n.Program = r.program; !strings.Contains(r.help("serve"), "--master-key-file") {
 					n.ExtraArgs = []string{"--bootstrap-expect", "3"}
 				}
+				if r.hasVersion14() { // for fillSilence
+					n.ExtraArgs = append(n.ExtraArgs, "--replace-after", "1m")
+				}
 				r.Start(i)
 			}
 			for i := range r.Nodes {
@@ -195,6 +198,10 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("salvage"), "--before") {
 		r.fillZones()
 		r.fillRestart()
+	}
+	if r.hasVersion14() {
+		r.fillVendor()
+		r.fillSilence()
 	}
 	if r.has("account", "set") {
 		r.fillSubjects(north)
@@ -523,6 +530,11 @@ func (r *recorder) help(command ...string) string {
 // has reports whether the release has a command.
 func (r *recorder) has(command ...string) bool {
 	return strings.HasPrefix(r.help(command...), "Usage: bursar "+strings.Join(command, " "))
+}
+
+// hasVersion14 reports whether the release has cluster version 14, with which tokens could first be narrowed.
+func (r *recorder) hasVersion14() bool {
+	return strings.Contains(r.help("token", "create"), "--may")
 }
 
 // run runs a command of the release and returns its output.

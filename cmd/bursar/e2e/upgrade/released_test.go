@@ -412,7 +412,7 @@ func compareResponses(c *e2e.Cluster, i int, dir string) {
 			}
 			want, changed := recorded.responseAt(c.T, path, time.Now())
 			want = withPresentSentences(want, decode(c.T, got))
-			lost := lostValue(withoutPartPermissions(want), withoutPartPermissions(withoutRetirements(decode(c.T, got))), grows)
+			lost := lostValue(withoutPartPermissions(want), withoutPartPermissions(withoutNewRetirements(decode(c.T, got), want)), grows)
 			if lost == "" {
 				return nil
 			}
