@@ -40,7 +40,7 @@ const (
 // recordings names the folders of releasedDir, oldest first.
 var recordings = []string{
 	"d183be8", "b732b6f", "c68beef", "9cba5b3f", "9d4bf186", "3dc6333a", "67e7324f", "053da88a", "daeb57ed", "29bb91a0", "18e267ff",
-	"70de4778",
+	"70de4778", "version-14",
 }
 
 // lastRelease is the one from which a rolling upgrade works.
