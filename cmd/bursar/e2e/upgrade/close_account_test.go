@@ -48,6 +48,9 @@ func TestAPurgeLeavesNoRowOfAnAccountOfAnyRelease(t *testing.T) {
 		}
 		apply(fsm.Upgrade{To: schema.LatestVersion})
 		accounts := []string{"north", spareAccount}
+		if _, hasVendor := readRecording(t, recorded).Responses[vendorPath+"entities"]; hasVendor {
+			accounts = append(accounts, vendorAccount)
+		}
 		for _, account := range accounts {
 			apply(fsm.FreezeAccount{ID: account, Frozen: true})
 			apply(fsm.DeleteAccount{ID: account, PurgeAfterMS: fsm.MinPurgeAfter.Milliseconds()})
