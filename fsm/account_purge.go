@@ -104,6 +104,19 @@ func PurgeInOrder(rows string, step func(p *Purge) (finished bool)) PurgeRule {
 	return PurgeRule{Rows: rows, byAccount: true, run: func(p *Purge, _ []byte) bool { return step(p) }}
 }
 
+// Then returns a rule that also takes a small step once its rows are deleted. The step may be taken more than once.
+func (r PurgeRule) Then(step func(p *Purge)) PurgeRule {
+	deleteRows := r.run
+	r.run = func(p *Purge, rows []byte) bool {
+		finished := deleteRows(p, rows)
+		if finished {
+			step(p)
+		}
+		return finished
+	}
+	return r
+}
+
 // accountRange returns the bounds of the keys that are a prefix and an account, alone or followed by a NUL.
 func accountRange(prefix []byte, account string) (lower, upper []byte) {
 	lower = slices.Concat(prefix, []byte(account))

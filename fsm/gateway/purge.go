@@ -1,13 +1,17 @@
 package gateway
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
 
 // PurgeRules implements fsm.AccountPurger.
 func (s *State) PurgeRules() []fsm.PurgeRule {
 	rules := []fsm.PurgeRule{
 		purgePlaces(s, rowProvider, s.providers),
 		purgePlaces(s, rowSink, s.sinks),
-		purgePlaces(s, rowMCPServer, s.mcpServers),
+		purgePlaces(s, rowMCPServer, s.mcpServers).Then(s.closeSharedMCPServers),
 		purgePlaces(s, rowGuardrail, s.guardrails),
 		purgePlaces(s, rowExposed, s.exposed),
 		fsm.PurgeRows(rowSettings, func(p *fsm.Purge, _ string, _ *Settings) { delete(s.settings, p.Account) }),
@@ -25,6 +29,22 @@ func purgePlaces[T any](s *State, kind string, all map[place]*T) fsm.PurgeRule {
 		delete(all, place{p.Account, key[len(p.Account)+1:]})
 		s.changes++
 	})
+}
+
+// closeSharedMCPServers takes the purged account off the lists of accounts to which shared MCP servers are open.
+func (s *State) closeSharedMCPServers(p *fsm.Purge) {
+	for _, m := range s.MCPServers("") {
+		i := slices.Index(m.Accounts, p.Account)
+		if i < 0 {
+			continue
+		}
+		next := *m
+		next.Accounts = slices.Concat(m.Accounts[:i], m.Accounts[i+1:])
+		at := place{m.Account, m.ID}
+		s.mcpServers[at] = &next
+		s.changes++
+		p.Put(at.row(rowMCPServer), &next)
+	}
 }
 
 // purge forgets an account's objects, the oldest first.
