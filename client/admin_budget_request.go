@@ -15,7 +15,7 @@ type Request struct {
 	ID         string         `json:"id,omitempty" readOnly:"true"`
 	Assignment string         `json:"assignment,omitempty" doc:"id of the budget, as balances and GET …/me have it; not with refusal"`
 	Refusal    *RefusedBudget `json:"refusal,omitempty" writeOnly:"true" doc:"denied_by of a refused call, as it came"`
-	Amount     int64          `json:"amount,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"how much more; with refusal it may be if omitted: what was missing"`
+	Amount     int64          `json:"amount,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"how much more; if omitted beside refusal, what the refused call lacked"`
 	Until      *time.Time     `json:"until,omitempty" required:"false" doc:"if omitted, until the budget resets"`
 	Reason     string         `json:"reason,omitempty" maxLength:"1000"`
 

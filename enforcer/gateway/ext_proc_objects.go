@@ -19,7 +19,7 @@ import (
 // So a request that names another project's object is refused, as at the gateway. A list is the provider's own, which the
 // gateway cannot narrow, so it is refused while any object may be hidden from the caller. So is a path that it does not know.
 
-var errConfined = &unhonoredError{message: "Through Envoy, this response could show other projects' files or other stored objects, which are private. Request an object by its ID, use Bursar's gateway, or ask an owner for a policy that lets this key use other projects' objects."}
+var errConfined = &unhonoredError{message: "Through Envoy, this response could show other projects' files or other stored objects, which are private. Request an object by its ID, or use Bursar's gateway."}
 
 // lookUpObjects refuses a call that names a hidden object, and sets request.Past.
 func (e *envoyCall) lookUpObjects(c *call) error {
