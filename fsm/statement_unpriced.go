@@ -20,10 +20,12 @@ type UnpricedCall struct {
 	IsAllowed bool
 }
 
-// EachUnpricedCall visits the calls of a draft that were charged nothing for lack of a price, and have not been given
-// a cost since. The reader must be the draft's.
+// EachUnpricedCall visits the calls of a statement that were charged nothing for lack of a price, and had not been
+// given a cost by the statement's last line.
 func (m *Machine) EachUnpricedCall(r *ledger.Reader, head *schema.StatementHead, visit func(UnpricedCall)) error {
-	search := unpricedSearch{m: m, reader: r, repricer: m.Repricer(), lacksCost: map[ledger.StandInGroup]bool{}}
+	search := unpricedSearch{
+		m: m, reader: r, last: head.Through, repricer: m.Repricer(), lacksCost: map[ledger.StandInGroup]bool{},
+	}
 	each := func(f ledger.Filter, after uint64) error {
 		f.Entity = head.Entity
 		f.Unpriced = true
@@ -37,10 +39,11 @@ func (m *Machine) EachUnpricedCall(r *ledger.Reader, head *schema.StatementHead,
 	return each(ledger.Filter{To: head.From}, head.After) // calls that arrived after their month was finalized
 }
 
-// unpricedSearch finds the unpriced calls of one draft.
+// unpricedSearch finds the unpriced calls of one statement.
 type unpricedSearch struct {
 	m        *Machine
 	reader   *ledger.Reader
+	last     uint64 // the statement's last line
 	repricer *Repricer
 	// lacksCost has the groups of which an uncorrected line lacks its cost. Their other lines need not be priced again.
 	lacksCost map[ledger.StandInGroup]bool
@@ -62,7 +65,7 @@ func (s *unpricedSearch) each(f *ledger.Filter, after uint64, visit func(Unprice
 
 func (s *unpricedSearch) visitIfUnpriced(l *schema.Line, visit func(UnpricedCall)) error {
 	group, hadNoPrice := unpricedGroup(l)
-	if !hadNoPrice {
+	if !hadNoPrice || l.Seq > s.last {
 		return nil
 	}
 	if lacksCost, err := s.stillLacksCost(l, group); err != nil || !lacksCost {
@@ -89,7 +92,8 @@ func (s *unpricedSearch) visitIfUnpriced(l *schema.Line, visit func(UnpricedCall
 func (s *unpricedSearch) stillLacksCost(l *schema.Line, group ledger.StandInGroup) (bool, error) {
 	was := newCorrectedEvent()
 	was.line = *l
-	if err := was.countLines(s.reader, group.Account); err != nil {
+	lines := linesThrough{lineSource: s.reader, last: s.last}
+	if err := was.countLines(&lines, group.Account); err != nil {
 		return false, err
 	}
 	isCostUncorrected := was.costSetBy == ""
@@ -100,6 +104,8 @@ func (s *unpricedSearch) stillLacksCost(l *schema.Line, group ledger.StandInGrou
 		return true, nil
 	case !isCostUncorrected && len(was.parts) == 0: // it was repriced
 		return false, nil
+	case lines.hasLater: // it got its cost after the statement was finalized
+		return true, nil
 	}
 	r, err := s.repricer.Line(group.Account, l.Event.ID, l.Seq, 0)
 	switch {
@@ -112,4 +118,20 @@ func (s *unpricedSearch) stillLacksCost(l *schema.Line, group ledger.StandInGrou
 	}
 	s.lacksCost[group] = r.lacksCost(was) || r.Changes
 	return s.lacksCost[group], nil
+}
+
+// linesThrough is a lineSource that ends at a line.
+type linesThrough struct {
+	lineSource
+	last uint64
+	// hasLater is true once a line after the last one has been asked for.
+	hasLater bool
+}
+
+func (l *linesThrough) Line(seq uint64, into *schema.Line) (bool, error) {
+	if seq > l.last {
+		l.hasLater = true
+		return false, nil
+	}
+	return l.lineSource.Line(seq, into)
 }

@@ -35,6 +35,9 @@ func StatementPart(
 	if err != nil {
 		return nil, err
 	}
+	if part.Unpriced, err = unpricedOfPart(ctx, m, whole, entity); err != nil {
+		return nil, err
+	}
 	nameAsIn(whole, &part)
 	return partOf(whole, &part)
 }

@@ -1,9 +1,11 @@
 package report
 
 import (
+	"context"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/ledger"
 	"github.com/bursar-dev/bursar/fsm/schema"
 	"github.com/bursar-dev/bursar/internal/message"
 )
@@ -32,6 +34,22 @@ func (d *draft) countUnpriced(head *schema.StatementHead, entities []string) (ma
 		head.Unpriced = &whole
 	}
 	return parts, err
+}
+
+// unpricedOfPart counts an entity's share of the calls whose cost a finalized statement lacks. It returns nil for none.
+func unpricedOfPart(ctx context.Context, m *fsm.Machine, whole *schema.Statement, entity string) (*schema.UnpricedCalls, error) {
+	if whole.Unpriced == nil {
+		return nil, nil
+	}
+	head := whole.StatementHead
+	head.Entity = entity
+	head.Unpriced = nil
+	err := m.ReadLedger(ctx, whole.Account, func(r *ledger.Reader) error {
+		counter := draft{m: m, ledger: r}
+		_, err := counter.countUnpriced(&head, nil)
+		return err
+	})
+	return head.Unpriced, err
 }
 
 // checkPriced refuses a draft that lacks the cost of calls which no policy has allowed to go without a price.

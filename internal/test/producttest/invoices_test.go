@@ -50,11 +50,14 @@ type billing struct {
 	ownCents int64
 	// invoiced sums each project's amounts on the invoices, in nano-dollars.
 	invoiced map[string]int64
+	// lacking counts the unpriced calls on each project's invoice for each month, by the invoice's path.
+	lacking map[string]int64
 }
 
 func newBilling(t *testing.T, seed uint64) *billing {
 	began := time.Date(2027, time.March, 1, 0, 0, 0, 0, time.UTC)
 	b := &billing{t: t, dice: rand.New(rand.NewPCG(seed, 0)), began: began, invoiced: map[string]int64{}}
+	b.lacking = map[string]int64{}
 	b.install = newInstall(t, began.AddDate(0, 0, 9), schema.LatestVersion)
 	b.do("PUT "+billedAccount, object{"name": "Acme"})
 	b.do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "team"}}})
@@ -165,6 +168,11 @@ func (b *billing) step() {
 
 // finalize closes a month, with a choice only if the month needs one, and adds its invoice to invoiced.
 func (b *billing) finalize(month time.Time, storesChoice bool) {
+	id := month.Format("2006-01")
+	invoiceOf := func(project string) string { return billedAccount + "/statements/" + id + "?entity=" + project }
+	for project := range markupPercent {
+		b.lacking[invoiceOf(project)] = 0
+	}
 	var want client.UnpricedCalls
 	for _, c := range b.calls {
 		if c.isInvoiced || !c.at.Before(month.AddDate(0, 1, 0)) {
@@ -173,12 +181,12 @@ func (b *billing) finalize(month time.Time, storesChoice bool) {
 		c.isInvoiced = true
 		if c.isUnpriced {
 			want.Calls++
+			b.lacking[invoiceOf(c.project)]++
 		}
 		if c.isUnpriced && c.project == "lab" {
 			want.Allowed++
 		}
 	}
-	id := month.Format("2006-01")
 	body := object{"month": id}
 	if want.Calls > want.Allowed {
 		refusal := b.send(httpCall{method: "POST", target: billedAccount + "/statements", body: body})
@@ -214,6 +222,19 @@ func (b *billing) finalize(month time.Time, storesChoice bool) {
 	}
 	if due := s.Invoice.Payable.Due; due != sum {
 		b.t.Errorf("%d is due for %s, and its projects come to %d", due, id, sum)
+	}
+}
+
+// checkProjectsInvoices checks that each project's invoices count the calls that lacked a cost when they were finalized.
+func (b *billing) checkProjectsInvoices() {
+	for path, want := range b.lacking {
+		var got int64
+		if s := decoded[client.Statement](b.do("GET "+path, nil)); s.Unpriced != nil {
+			got = s.Unpriced.Calls
+		}
+		if got != want {
+			b.t.Errorf("%s lacks %d calls, want %d", path, got, want)
+		}
 	}
 }
 
@@ -265,6 +286,7 @@ func TestThreeMonthsOfInvoicesSumToWhatTheCallsCost(t *testing.T) {
 					}
 					b.restartAt(month.AddDate(0, 1, 9), true)
 					b.finalize(month, seed%2 == 0)
+					b.checkProjectsInvoices()
 				}
 				want := map[string]int64{}
 				for _, c := range b.calls {

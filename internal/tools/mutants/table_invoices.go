@@ -30,6 +30,15 @@ var invoiceBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "invoices: a later price hides a project's unpriced calls",
+		breaks: "a finalized invoice stops saying that it lacks calls",
+		file:   "fsm/statement_unpriced.go",
+		old:    `if seq > l.last {`,
+		new:    `if false {`,
+		test:   "TestThreeMonthsOfInvoicesSumToWhatTheCallsCost",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "invoices: adjustments stand apart from their project",
 		breaks: "a project has two amounts, and the buyer reads a reason",
 		file:   "admin/statement/invoice.go",
