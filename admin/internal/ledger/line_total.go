@@ -57,7 +57,7 @@ func (h *Handlers) getTotal(ctx context.Context, in *LinesInput) (*api.Response[
 			continue
 		}
 		if amount.TooLarge {
-			return nil, api.Conflict("The total of these calls is too large to show. Choose a shorter time.")
+			return nil, ErrSumTooLarge(amount.Capability)
 		}
 		out.Body.Usage[amount.Capability] = amount.Amount
 	}
