@@ -102,8 +102,13 @@ func (s *server) authorized(r *request) *problem {
 	if p != nil {
 		return p
 	}
-	c := enforcer.Call{Within: token.account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
-	c.ReadsOnlyCustomers = token.readsOnlyCustomers
+	c := enforcer.Call{
+		Within:             token.account,
+		ReadsOnlyCustomers: token.readsOnlyCustomers,
+		Usage:              r.parser.usageHeader(h.Peek(headerUsage)),
+		Model:              r.parser.header(h, headerModel, maxModelBytes),
+		Member:             r.parser.header(h, headerMember, maxMemberBytes),
+	}
 	c.DefaultUsage()
 	c.Subjects = r.parser.subjectsHeader(h.Peek(headerSubjects))
 	if text := h.Peek(headerIP); len(text) > 0 {

@@ -90,10 +90,16 @@ func (s *State) KeepMCPCallers(t *fsm.Txn, v fsm.ModuleView, callers fsm.MCPCall
 		next := *m
 		next.Accounts = append(slices.Clone(m.Accounts), account)
 		next.UpdatedAt = v.Now()
-		at := place{m.Account, m.ID}
-		s.mcpServers[at] = &next
-		s.changes++
+		at := s.replaceMCPServer(&next)
 		t.Put(at.row(rowMCPServer), &next)
 		t.Audit("mcp_server.put", m.Account, m.ID, m.document(), next.document())
 	}
+}
+
+// replaceMCPServer puts a changed copy of a server into memory. The caller writes the row of the returned place.
+func (s *State) replaceMCPServer(m *MCPServer) place {
+	at := place{m.Account, m.ID}
+	s.mcpServers[at] = m
+	s.changes++
+	return at
 }

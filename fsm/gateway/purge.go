@@ -40,9 +40,7 @@ func (s *State) closeSharedMCPServers(p *fsm.Purge) {
 		}
 		next := *m
 		next.Accounts = slices.Concat(m.Accounts[:i], m.Accounts[i+1:])
-		at := place{m.Account, m.ID}
-		s.mcpServers[at] = &next
-		s.changes++
+		at := s.replaceMCPServer(&next)
 		p.Put(at.row(rowMCPServer), &next)
 	}
 }

@@ -26,7 +26,7 @@ type policyCmd struct {
 	List      policyListCmd      `cmd:"" help:"List an account's policies."`
 	Get       policyGetCmd       `cmd:"" help:"Show a policy."`
 	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy and the budgets that it created. The policy no longer applies to any entity or key."`
-	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with --remove entity=ID."`
+	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, or unbind it with '--remove entity=ID'."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
 	Simulate  policySimulateCmd  `cmd:"" help:"Show which past calls would have been refused under proposed policies and budgets."`
 	Effective policyEffectiveCmd `cmd:"" help:"Show the combined rules of all policies that apply to a key or an entity, and which limit is strictest."`

@@ -189,7 +189,10 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
       {adjustments.pager}
       <WrittenOff ranges={s.written_off} />
       <Text size="xs" c="dimmed" mt="sm">
-        {count(Number(s.lines.count), "ledger line")}, up to line {String(s.lines.last_seq ?? 0)}{hasEarlierLines(s) && ", including lines from earlier months that are not billed here"}. Days begin at midnight in {s.timezone}. {s.final ? ` This statement is final: calls reported late go into the next statement as adjustments. ${noReissue}` : " This statement changes with every call until it is finalized."}
+        {count(Number(s.lines.count), "ledger line")}, up to line {String(s.lines.last_seq ?? 0)}
+        {hasEarlierLines(s) && ", including lines from earlier months that are not billed here"}.
+        Days begin at midnight in {s.timezone}.
+        {s.final ? ` This statement is final: calls reported late go into the next statement as adjustments. ${noReissue}` : " This statement changes with every call until it is finalized."}
       </Text>
     </section>
   );

@@ -111,11 +111,12 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
   const left = chain.data?.items.flatMap((k) => k.budgets).filter((x) => x.assignment !== b.assignment && x.capability === b.capability && x.available != null && x.enforcement === "hard")
     .sort((x, y) => Number(x.available) - Number(y.available));
   const names = useNames([b.entity, left?.[0]?.entity]);
+  const usage = b.limit == null ? "It has no limit." : <><b>{showUsed(b)}</b> of {showLimit(b)} is used.</>;
   return (
     <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close}
       same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
-        <li>{hasCredits(b) ? "Before you can delete this budget, its remaining credits must be spent or voided." : b.limit == null ? "It has no limit." : <><b>{showUsed(b)}</b> of {showLimit(b)} is used.</>} Any default budget that this budget replaced applies again.</li>
+        <li>{hasCredits(b) ? "Before you can delete this budget, its remaining credits must be spent or voided." : usage} Any default budget that this budget replaced applies again.</li>
         {left && <li>{left[0] ? <>Of the other budgets that apply, {names.name(left[0].entity)} has the least remaining: <b>{show(b.capability, left[0].available!)}</b>.</> : <b>No other budget shown here limits its {noun(b.capability)}.</b>}</li>}
         <li><Held budgets={[b]} /> The ledger keeps every line.</li>
       </ul>

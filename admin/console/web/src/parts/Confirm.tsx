@@ -46,9 +46,12 @@ export function WhatStops({ entity }: { entity: string }) {
   const own = useChain(entity);
   if (!used.data) return null;
   const keys = Number(used.data.groups), calls = Number(used.data.total.events);
+  const withKeys = keys ? <>, with <b>{count(keys, "key")}</b></> : null;
+  const verb = calls === 1 ? "was" : "were";
+  const charged = <><b>{count(calls, "call")}</b> {verb} charged to it in the last {days} days{withKeys}. Further calls are refused.</>;
   return (
     <ul className="says">
-      <li>{calls ? <><b>{count(calls, "call")}</b> {calls === 1 ? "was" : "were"} charged to it in the last {days} days{keys ? <>, with <b>{keys} {keys === 1 ? "key" : "keys"}</b></> : null}. Further calls are refused.</> : `No call was charged to it in the last ${days} days.`}</li>
+      <li>{calls ? charged : `No call was charged to it in the last ${days} days.`}</li>
       <li><Held budgets={own.data?.items.at(-1)?.budgets ?? []} /></li>
     </ul>
   );

@@ -21,11 +21,16 @@ export function Replay({ id, policy, bindings = {} }: { id: string; policy: Sche
   const { data, error, isFetching, refetch } = useAsk(["replay", toJSON(proposed)], (account) => post("/v1/accounts/{account}/simulations", { account }, { policies: [proposed] }),
     { enabled: false, placeholderData: undefined });
   if (!me.holds("ledger:read")) return null;
+  const subject = unbound ? "If it applied to everybody, it" : "It";
   return (
     <section aria-label="Replay">
       <div className="section"><h3>What it would have refused</h3><SmallButton loading={isFetching} onClick={() => void refetch()}>Replay 30 days</SmallButton></div>
       <Failure error={error} />
-      {data && <Text size="sm" role="status" my={6}>{unbound ? "If it applied to everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {count(Number(data.calls), "call")}.</Text>}
+      {data && (
+        <Text size="sm" role="status" my={6}>
+          {subject} would have refused <b>{data.refused.toLocaleString("en")}</b> of {count(Number(data.calls), "call")}.
+        </Text>
+      )}
       <dl className="parts">
         {data?.items.slice(0, named).map((i, n) => (
           <div key={n}>

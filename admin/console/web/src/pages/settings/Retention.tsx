@@ -29,10 +29,15 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
   const body = { days, require_export: exported };
   const form = useEdit(true, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "retention"]));
+  const lines = count(Number(r.last_seq ?? 0), "line");
+  const onDisk = size(Number(r.disk_bytes?.total ?? 0));
   return (
     <Box>
       <Form submit={() => save.mutate()}>
-        <Text size="sm">The ledger has {count(Number(r.last_seq ?? 0), "line")} and takes about {size(Number(r.disk_bytes?.total ?? 0))} on this node's disk.{r.dropped_until ? ` Lines up to ${moment(r.dropped_until, zone)} were dropped.` : ""}</Text>
+        <Text size="sm">
+          The ledger has {lines} and takes about {onDisk} on this node's disk.
+          {r.dropped_until ? ` Lines up to ${moment(r.dropped_until, zone)} were dropped.` : ""}
+        </Text>
         <Check label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(on) => setDays(on ? null : 400)} />
         {days !== null && <NumberInput label="Days to keep a line" description="Enter at least 30 days. Older records are kept until the statement for their month is finalized." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
         {days !== null && <Check label="Delete lines only after their export is acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={setExported} />}
