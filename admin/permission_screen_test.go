@@ -74,10 +74,18 @@ func TestAConflictShowsNoAmountOfAMetricThatAViewDoesNotName(t *testing.T) {
 
 func TestAKeyThatPaysInCreditsLearnsNoCost(t *testing.T) {
 	t.Parallel()
+	const monthly, prepaid = `"limit":9,"cadence":"month"`, `"limit":0,"cadence":"never"`
+	const features = `{"capabilities":[{"id":"images","unit":"image"},{"id":"credits","unit":"credit","feature_rates":{"images":"10"}}]}`
+	t.Run("at a rate", func(t *testing.T) { keyLearnsNoCost(t, admintest.SellCredits, monthly) })
+	t.Run("by features", func(t *testing.T) { keyLearnsNoCost(t, features, monthly) })
+	t.Run("as callers state", func(t *testing.T) { keyLearnsNoCost(t, `{"capabilities":[{"id":"credits","unit":"credit"}]}`, prepaid) })
+}
+
+func keyLearnsNoCost(t *testing.T, capabilities, terms string) {
 	w := admintest.NewWalk(t)
 	ask := w.Holders(t)
-	w.Must("PUT", "/v1/capabilities", admintest.SellCredits)
-	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":7654321,"cadence":"month"},{"entity":"search","capability":"credits","limit":9,"cadence":"month"}]}`)
+	w.Must("PUT", "/v1/capabilities", capabilities)
+	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":7654321,"cadence":"month"},{"entity":"search","capability":"credits",`+terms+`}]}`)
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).JSON["secret"].(string)
 	if got := admintest.Decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items; len(got) != 1 || got[0].Capability != "credits" {
 		t.Errorf("balance: %+v", got)

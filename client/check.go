@@ -161,6 +161,9 @@ type CheckResponse struct {
 
 	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost, and has a budget for the call or is in its allowed usage
 
+	// FixedCredits says that the caller has credits although Derived is empty, as when only features have prices.
+	FixedCredits bool `json:"fixed_credits,omitempty"`
+
 	Guardrails         []string    `json:"guardrails,omitempty"`          // ids of those that the call's policies name, in the policies' order
 	ObservedGuardrails []string    `json:"observed_guardrails,omitempty"` // ids of those that only observing policies name
 	ToolLists          []ToolLists `json:"tool_lists,omitempty"`          // if the check's Tool is SERVER/ alone: those that policies enforce

@@ -39,7 +39,7 @@ func explainRefusal(why *CheckResponse) string {
 		return "This request is also charged to somebody else, such as another team or customer, and their budget or policy refuses it."
 	case d != nil && why.AboveCustomer:
 		return serviceLimitReached
-	case why.Code == CodeProviderBlocked && len(why.Derived) > 0: // who pays in credits does not learn the provider
+	case why.Code == CodeProviderBlocked && why.PaysInCredits(): // who pays in credits does not learn the provider
 		return "This API key may not use the provider of this model."
 	case hidesPolicy && why.Detail != "":
 		return "This call is refused: " + why.Detail + "."
@@ -116,7 +116,7 @@ var budgetPeriods = map[string]string{
 func explainBudget(why *CheckResponse) string {
 	d := why.DeniedBy
 	isVendors := d.Capability == "usd" || strings.HasPrefix(d.Subject, SubjectProvider+":")
-	if isVendors && len(why.Derived) > 0 { // who pays in credits learns neither the cost nor the provider
+	if isVendors && why.PaysInCredits() { // who pays in credits learns neither the cost nor the provider
 		return serviceLimitReached
 	}
 	if d.CreditRemaining != nil {

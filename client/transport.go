@@ -309,7 +309,7 @@ func setRetryAfter(h http.Header, d time.Duration) {
 func warnings(d *CheckResponse) string {
 	var all []string
 	for _, w := range d.Warnings {
-		if w.Capability == "usd" && len(d.Derived) > 0 {
+		if w.Capability == "usd" && d.PaysInCredits() {
 			continue // who pays in credits does not learn the cost
 		}
 		all = append(all, fmt.Sprintf("%s entity=%s capability=%s used=%d limit=%d", w.Code, w.Entity, w.Capability, w.Used, w.Limit))

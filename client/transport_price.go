@@ -92,7 +92,7 @@ func (g *Governed) servedReasoningIsCostly(ctx context.Context, h hold) (bool, e
 func (g *Governed) unboundedCost(ctx context.Context, q Quote) (refusal func(budgets *CheckResponse) error, err error) {
 	if what := lacksPrice(q, g.request); what != "" && !g.decision.AllowUnpriced {
 		return func(d *CheckResponse) error {
-			if len(d.Derived) > 0 {
+			if d.PaysInCredits() {
 				return unpriced(d, "%s, so it cannot be charged to your budget. Use another model.", what)
 			}
 			remedy := "An operator can add a price with `bursar prices set`, or allow such calls in a policy."

@@ -91,6 +91,10 @@ func lackedWaitingPlace(d *CheckResponse) bool { return strings.HasPrefix(d.Deta
 // ofSomeModels reports whether a budget that counts only some models has refused.
 func ofSomeModels(d *CheckResponse) bool { return d.DeniedBy != nil && len(d.DeniedBy.Models) > 0 }
 
+// PaysInCredits reports whether the caller has credits. Such a caller must not learn what a call costs in dollars, or
+// which provider serves it.
+func (r *CheckResponse) PaysInCredits() bool { return len(r.Derived) > 0 || r.FixedCredits }
+
 // followsCost reports whether a capability of the call's budgets is its cost, or derived from that.
 func (r *CheckResponse) followsCost(capability string) bool {
 	_, derived := r.Derived[capability]

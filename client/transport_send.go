@@ -301,7 +301,7 @@ func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
 	case a.Unbilled():
 		resp.Header.Del(HeaderEvent)
 	case e == nil:
-	case len(g.decision.Derived) > 0: // who pays in credits does not learn the cost
+	case g.decision.PaysInCredits(): // who pays in credits does not learn the cost
 	case e.CostStated:
 		resp.Header.Set(HeaderCost, Dollars(e.Usage["usd"]))
 	case e.Basis == BasisTold || g.request.Endpoint.Media():

@@ -310,7 +310,7 @@ func (g *Governed) noteOverrun(e *Event) {
 	if o.USD = g.costBeyond(e, &reserved); o.USD == 0 && o.Tokens == 0 {
 		return
 	}
-	if len(g.decision.Derived) > 0 { // who pays in credits does not learn the cost
+	if g.decision.PaysInCredits() { // who pays in credits does not learn the cost
 		o.USD = 0
 	}
 	e.note(MetadataOverrun, fmt.Sprintf(overrunFormat, o.Cause, o.USD, o.Tokens))

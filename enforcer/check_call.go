@@ -221,6 +221,9 @@ type Decision struct {
 
 	Derived []Derived `msgpack:",omitempty"` // that have a budget for the call
 
+	// FixedCredits says that the call's chain has credits, although none is in Derived.
+	FixedCredits bool `msgpack:",omitempty"`
+
 	// The ids of the guardrails that the call's policies name, and of those that only observing policies name.
 	Guardrails         []string `msgpack:",omitempty"`
 	ObservedGuardrails []string `msgpack:",omitempty"`

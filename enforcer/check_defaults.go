@@ -70,6 +70,7 @@ func (e *Enforcer) tryWithoutPlace(ctx context.Context, call *Call, d *Decision,
 		for _, sp := range sc.behind {
 			for _, b := range v.BudgetsOf(string(c.Account), sp) {
 				sc.unmet = append(sc.unmet, b.Capability)
+				sc.hasUnmetCredits = sc.hasUnmetCredits || v.IsInCredits(b)
 			}
 		}
 	})

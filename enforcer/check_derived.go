@@ -195,15 +195,31 @@ func (e *Enforcer) noteDerived(c *Call, d *Decision, sc *scratch) {
 			d.Derived = append(d.Derived, Derived{x.ID, x.Decimals})
 		}
 	}
+	d.FixedCredits = len(d.Derived) == 0 && sc.hasFixedCredits(all)
+}
+
+// hasFixedCredits reports whether the call's spenders have credits that do not follow cost: a budget in a capability that
+// only features' prices decide, or a prepaid budget whose charges the callers state. The call need not use those credits.
+func (sc *scratch) hasFixedCredits(all []derivation) bool {
+	hasCredits := func(at *compiled) bool {
+		isPricedByFeatures := func(x derivation) bool {
+			return x.FromCost == nil && len(x.Features.Now()) > 0 && at.counts(x.unit)
+		}
+		return at.holdsOwnCredits || slices.ContainsFunc(all, isPricedByFeatures)
+	}
+	return sc.hasUnmetCredits || slices.ContainsFunc(sc.path, hasCredits) || slices.ContainsFunc(sc.values, hasCredits)
 }
 
 // pathCounts reports whether an entity of the call has a budget of a capability.
 func (sc *scratch) pathCounts(unit uint32) bool {
-	for _, at := range sc.path {
-		for i := range at.items {
-			if at.items[i].unit == unit {
-				return true
-			}
+	return slices.ContainsFunc(sc.path, func(at *compiled) bool { return at.counts(unit) })
+}
+
+// counts reports whether a level has a budget of a capability.
+func (at *compiled) counts(unit uint32) bool {
+	for i := range at.items {
+		if at.items[i].unit == unit {
+			return true
 		}
 	}
 	return false

@@ -68,6 +68,8 @@ type compiled struct {
 	defaulted bool
 	// costs is set if a budget here is in dollars, or in a capability that can be derived from dollars.
 	costs bool
+	// holdsOwnCredits is set if fsm.View.HoldsOwnCredits is true of a budget here.
+	holdsOwnCredits bool
 	// isOlderCustomer is fsm.View.IsOlderCustomer.
 	isOlderCustomer bool
 	// tag is set if the level is that of a subject's value, and not of an entity.
@@ -356,6 +358,10 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp schema.Spender
 		it.rest = t.RestOf != 0
 		it.succeeds = len(v.Predecessors(num)) > 0
 		at.costs = at.costs || it.unit >= unitUSD
+		mayHoldCredits := it.unit > unitUSD && t.Cadence.Every == schema.EveryNever
+		if mayHoldCredits && v.HoldsOwnCredits(v.AssignmentByNum(num)) {
+			at.holdsOwnCredits = true
+		}
 		// If the assignment follows a default or a plan, ApplyDefaults may just have changed its limit.
 		// If it has a count, ApplyDefaults may just have added its earlier usage.
 		// Calls then wait until the slots show the state that this level is compiled from.

@@ -131,6 +131,8 @@ type scratch struct {
 	places int
 	// unmet has the capabilities of the budgets that such values would get, if the call was refused before that.
 	unmet []string
+	// hasUnmetCredits is set if one of those budgets is in credits.
+	hasUnmetCredits bool
 	// trial is set if nobody is making the call; see Call.asked.
 	trial bool
 	// name is a buffer for the name of a member or a model, with its case folded.
@@ -210,6 +212,7 @@ func putScratch(sc *scratch) {
 	sc.full = ""
 	sc.places = 0
 	sc.unmet = nil
+	sc.hasUnmetCredits = false
 	sc.trial = false
 
 	sc.growth = nil

@@ -59,7 +59,7 @@ type Denied struct {
 	ResetsAt   int64             `msgpack:"s"` // schema.Forever: never
 	Credits    *CreditBalance    `msgpack:"cr,omitempty"`
 	Own        int64             `msgpack:"w,omitempty"` // see Decision
-	HasDerived bool              `msgpack:"d,omitempty"` // the caller pays in a capability that follows cost
+	HasDerived bool              `msgpack:"d,omitempty"` // the caller pays in credits
 
 	HasBookings bool `msgpack:"b,omitempty"`
 }
@@ -135,7 +135,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 		e.explainHolds(c, d)
 		x.DeniedBy = d.Denied.denied(d.Requested)
 		x.DeniedBy.Own = d.Own
-		x.DeniedBy.HasDerived = len(d.Derived) > 0
+		x.DeniedBy.HasDerived = len(d.Derived) > 0 || d.FixedCredits
 		stored.Standing = d.Standing
 		e.firstRefusals.note(c, d, sc)
 		if isSkippedProvider(c, d.Denied.Assignment) {

@@ -62,6 +62,18 @@ func (v *View) Computed() (all []*schema.Capability) {
 	return all
 }
 
+// IsInCredits reports whether a budget is one of credits, whose spenders must learn no cost in dollars.
+func (v *View) IsInCredits(a *schema.Assignment) bool {
+	c := v.Capability(a.Capability)
+	hasPrice := c.FromCost != nil || len(c.Features.Now()) > 0
+	return hasPrice || v.HoldsOwnCredits(a)
+}
+
+// HoldsOwnCredits reports whether a budget is prepaid, and in a capability that is not built in.
+func (v *View) HoldsOwnCredits(a *schema.Assignment) bool {
+	return v.s.isForCredits(a) && !v.Capability(a.Capability).Builtin
+}
+
 // followCost moves the derived amounts of an event with its cost or its features, at the rates of its line. An amount
 // that the correction gives wins.
 func (t *txn) followCost(x *correction) {

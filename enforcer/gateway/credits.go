@@ -16,7 +16,7 @@ import (
 // own errors would tell them what the vendor pays, and to whom.
 
 // paysInCredits reports whether a decision is about such a caller. Without a decision, the caller may be one.
-func paysInCredits(d *client.CheckResponse) bool { return d == nil || len(d.Derived) > 0 }
+func paysInCredits(d *client.CheckResponse) bool { return d == nil || d.PaysInCredits() }
 
 // worded returns a message about the route's provider as the caller of a decision may read it.
 func (r route) worded(message string, d *client.CheckResponse) string {

@@ -368,7 +368,7 @@ func (x *mcpExchange) end(result toolResult) (charged bool) {
 	e := tool.Event()
 	x.w.Header().Set(client.HeaderEvent, e.ID)
 	x.w.Header().Set(client.HeaderRequestID, e.ID)
-	if len(x.decision.Derived) == 0 && len(e.Uncertain) == 0 { // who pays in credits does not learn the cost
+	if !x.decision.PaysInCredits() && len(e.Uncertain) == 0 { // who pays in credits does not learn the cost
 		x.w.Header().Set(client.HeaderCost, client.Dollars(e.Usage["usd"]))
 	}
 	return true

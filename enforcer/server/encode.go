@@ -170,6 +170,9 @@ func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 		}
 		w.end(true)
 	}
+	if d.FixedCredits {
+		w.boolField("fixed_credits", true)
+	}
 	w.names("guardrails", d.Guardrails)
 	w.names("observed_guardrails", d.ObservedGuardrails)
 	if len(d.ToolLists) > 0 {

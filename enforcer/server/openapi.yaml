@@ -541,6 +541,9 @@ components:
           type: object
           additionalProperties: {type: integer}
           description: The decimals of each capability that is derived from cost, and has a matching budget or is in the `usage` of an allowed call.
+        fixed_credits:
+          type: boolean
+          description: The caller has credits, but `derived` is empty, as when only features have prices. In either case, show the caller no dollar amount.
         chain: {type: array, items: {$ref: '#/components/schemas/ChainRow'}, description: 'With `explain`, every matching budget.'}
         account: {type: string, description: 'With `explain`, the key''s account.'}
         key: {type: string, description: 'With `explain`, the key''s id.'}

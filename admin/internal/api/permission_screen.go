@@ -43,7 +43,8 @@ func screenOf(v *fsm.View, t *embed.Token) *Screen {
 
 // screenOfKey hides dollars from a key that pays in credits, as the gateway's responses do.
 func screenOfKey(v *fsm.View, k *access.Key) *Screen {
-	if len(v.Derived()) > 0 && slices.ContainsFunc(HeldByKey(v, k), func(h HeldBudget) bool { return v.Capability(h.Capability).FromCost != nil }) {
+	isInCredits := func(h HeldBudget) bool { return v.IsInCredits(h.Assignment) }
+	if slices.ContainsFunc(HeldByKey(v, k), isInCredits) {
 		return &Screen{}
 	}
 	return nil

@@ -3,6 +3,15 @@ package main
 // featureBugs break features' prices, and their refunds.
 var featureBugs = []bug{
 	{
+		name:   "feature: only credits with a rate hide costs",
+		breaks: "a customer who pays for features learns what the vendor pays",
+		file:   "enforcer/check_derived.go",
+		old:    "len(d.Derived) == 0 && sc.hasFixedCredits(all)",
+		new:    "false",
+		test:   "TestCreditsWithoutARateHideCostsToo",
+		in:     "cmd/bursar/e2e/gateway",
+	},
+	{
 		name:   "feature: a check ignores the price",
 		breaks: "images are allowed beyond the credits",
 		file:   "enforcer/check_derived.go",

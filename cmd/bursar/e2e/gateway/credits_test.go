@@ -48,6 +48,46 @@ func TestCreditsCountLikeDollarsAndShowNone(t *testing.T) {
 	g.MustBursar(0, "ledger", "verify", "acme")
 }
 
+func TestCreditsWithoutARateHideCostsToo(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	g := startTwoGateways(t)
+	router := httptest.NewServer(http.HandlerFunc(statesItsCost))
+	t.Cleanup(router.Close)
+	g.Put(0, "/v1/providers/openrouter", client.Provider{Kind: "openai", BaseURL: router.URL + "/v1", Models: []string{"routed"}, Priority: -1})
+	g.MustBursar(0, "prices", "set", "routed", "--in", "1", "--out", "1")
+	g.MustBursar(0, "metric", "set", "images", "--unit", "image")
+	g.MustBursar(0, "metric", "set", "credits", "--unit", "credit", "--feature-rate", "images=10")
+	g.MustBursar(0, "metric", "set", "points", "--unit", "point")
+	for _, c := range []struct {
+		user, metric, limit, every string
+		sees                       bool
+	}{
+		{"u-1", "credits", "100", "month", false},
+		{"u-2", "points", "0", "never", false},
+		{"u-3", "points", "100", "month", true},
+		{"u-4", "images", "100", "never", true},
+	} {
+		g.MustBursar(0, "budget", "set", "acme", "acme", c.metric, c.limit, "--every", c.every, "--subject", "end_user:"+c.user)
+		if c.limit == "0" {
+			g.MustBursar(0, "credit", "grant", "acme", "end_user:"+c.user, "100", "--id", "pack", "--price", "1")
+		}
+		for _, gateway := range []string{g.inside, g.addr} {
+			a, body := g.chatFor(gateway, c.user, "routed")
+			seesHeader := a.Header.Get("X-Litellm-Response-Cost")+a.Header.Get(client.HeaderCost) != ""
+			if a.StatusCode != 200 || strings.Contains(body, "0.4321") != c.sees || seesHeader != c.sees {
+				t.Errorf("%+v: %d %v %s", c, a.StatusCode, a.Header, body)
+			}
+		}
+	}
+	g.MustBursar(0, "budget", "set", "acme", "acme", "usd", "0", "--every", "month")
+	for user, sees := range map[string]bool{"u-1": false, "u-2": false, "u-3": true} {
+		if a, body := g.chatFor(g.inside, user, "routed"); a.StatusCode < 400 || strings.Contains(body, "$") != sees {
+			t.Errorf("the vendor's own budget refuses %s: %d %s", user, a.StatusCode, body)
+		}
+	}
+}
+
 // statesItsCost answers as a router does, with the cost 0.4321 in the usage and in a header.
 func statesItsCost(w http.ResponseWriter, r *http.Request) {
 	const usage = `"usage":{"prompt_tokens":5,"completion_tokens":5,"total_tokens":10,"cost":0.4321}`
