@@ -278,3 +278,21 @@ func (s Subscription) Outlook(zones period.Rules) (o Outlook) {
 	}
 	return o
 }
+
+// PeriodAt plays the changes up to a future time on a copy, and returns the latest period that has begun by then.
+func (s Subscription) PeriodAt(zones period.Rules, at int64) Period {
+	for s.Due() <= at {
+		step := s.Advance(zones, s.Due())
+		s.Take()
+		// Periods are alike until the pending change, so they can be passed over.
+		alikeUntil := at
+		if s.Then != nil {
+			alikeUntil = min(at, s.Then.At-1)
+		}
+		if step.Opened && s.Period.End <= alikeUntil {
+			s.Advance(zones, alikeUntil)
+			s.Take()
+		}
+	}
+	return s.Period
+}

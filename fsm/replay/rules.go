@@ -394,4 +394,7 @@ const (
 	ToolTagIsOrdinary Rule = 14
 	// ModelsNeverRetire: Stored prices have no date of retirement, and the alert model.retiring is unknown.
 	ModelsNeverRetire Rule = 14
+	// TotalsFollowThePresentCadence: A total for a future period is filed as if the present cadence went on, even during an
+	// extension or before a change of plans. An extension keeps the totals of periods that will not begin.
+	TotalsFollowThePresentCadence Rule = 14
 )

@@ -3,6 +3,15 @@ package main
 // periodPriceBugs earn a period's money too early.
 var periodPriceBugs = []bug{
 	{
+		name:   "plan: a future total follows the present cadence",
+		breaks: "what a customer has paid in advance is lost after an extension",
+		file:   "fsm/plan_total.go",
+		old:    "start, end = coming.Start, coming.End",
+		new:    "",
+		test:   "TestAPrepaidTotalFindsItsPeriodAfterAChangeOfSchedule",
+		in:     "fsm",
+	},
+	{
 		name:   "period price: spent credits keep their price",
 		breaks: "an upgrade's payment is earned at once",
 		file:   "fsm/credit/plan_money.go",
