@@ -44,8 +44,13 @@ func (g *Governed) noteGrant() (keeps bool) {
 	return !g.choice.Tags
 }
 
-// wasCounted reports whether rate limits have counted the call for a reservation at any provider.
-func (g *Governed) wasCounted() bool { return g.tagsProvider() && g.choice.Counted }
+// wasCounted reports whether rate limits have counted the call for a reservation at any provider, or of another model.
+func (g *Governed) wasCounted() bool {
+	if g.choice == nil {
+		return false
+	}
+	return g.choice.CountedBefore || g.choice.Tags && g.choice.Counted
+}
 
 // waitsSince returns when the call's waits for other calls began, at this provider or for all of them.
 func (g *Governed) waitsSince(here time.Time) time.Time {

@@ -115,6 +115,7 @@ func (g *Gateway) tryProviders(c *call, kept *keptFailure) (last *providerAttemp
 	c.blocked, c.avoided = nil, nil
 	c.rounds = new(budgetRounds)
 	c.rounds.Tags = g.settings.limitsProviders(c.who.Account)
+	c.rounds.CountedBefore = c.wasCounted
 	routes, err := g.route(c)
 	var failed *providerAttempt // it stays open until another provider has been admitted
 	var failedRequest *provider.Request

@@ -22,6 +22,8 @@ const maxFallbacks = 3
 type fallbacks struct {
 	tried   []string
 	refusal error // that the client gets if no model is left
+
+	wasCounted bool // one of those models has had a reservation, so rate limits have counted the call
 }
 
 // fallBack takes in the refusal of the call's model, and reports whether the call has become one of another.
@@ -41,6 +43,7 @@ func (c *call) fallBack(refusal error) bool {
 		return false
 	}
 	c.request = other
+	c.wasCounted = c.wasCounted || c.rounds.Counted
 	if c.byProvider {
 		c.screening = screening{}
 	}

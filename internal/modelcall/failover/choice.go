@@ -17,6 +17,8 @@ type Choice struct {
 	HasOthers bool
 	// Counted says that rate limits have counted the call.
 	Counted bool
+	// CountedBefore says that rate limits have counted the call for a model that this one is the fallback of.
+	CountedBefore bool
 	// WaitsSince is when the call began to wait for any provider's budget. Zero: it has not waited.
 	WaitsSince time.Time
 }

@@ -3,6 +3,15 @@ package main
 // modelBugs let a rule miss a model, or a call miss its price.
 var modelBugs = []bug{
 	{
+		name:   "fallback: rate limits count the call again",
+		breaks: "a call within its rate limit is refused",
+		file:   "enforcer/gateway/call.go",
+		old:    "c.rounds.CountedBefore = c.wasCounted",
+		new:    "",
+		test:   "TestARateLimitCountsACallThatFallsBackOnce",
+		in:     "cmd/bursar/e2e/gateway",
+	},
+	{
 		name:   "models: a rule misses a cloud's spelling",
 		breaks: "a blocked model is served under its Bedrock id",
 		file:   "internal/modelname/spelling.go",
