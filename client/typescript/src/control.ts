@@ -522,6 +522,7 @@ export type CheckResponse = {
   "estimate_limited"?: boolean;
   "expires_at"?: string;
   "fallback"?: string;
+  "fixed_credits"?: boolean;
   "foreign"?: boolean;
   "guardrails"?: Array<string> | null;
   "headroom"?: Integer;

@@ -914,6 +914,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "estimate_limited": NotRequired[bool],
     "expires_at": NotRequired[str],
     "fallback": NotRequired[str],
+    "fixed_credits": NotRequired[bool],
     "foreign": NotRequired[bool],
     "guardrails": NotRequired[list[str] | None],
     "headroom": NotRequired[int],
