@@ -296,3 +296,9 @@ func (s Subscription) PeriodAt(zones period.Rules, at int64) Period {
 	}
 	return s.Period
 }
+
+// WillBegin reports whether a period with these bounds begins, unless a further request comes.
+func (s Subscription) WillBegin(zones period.Rules, start, end int64) bool {
+	coming := s.PeriodAt(zones, start)
+	return coming.Start == start && coming.End == end
+}
