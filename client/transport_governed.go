@@ -51,7 +51,6 @@ type Governed struct {
 	at       time.Time // of its event
 
 	reservation *Reservation
-	counted     bool // rate limits have counted it for a reservation that it has given back
 	waited      bool // for what other calls have reserved
 
 	// choice is the gateway's, if it has given one; see transport_provider_budget.go.

@@ -80,7 +80,6 @@ func (g *Governed) giveBack(ctx context.Context) error {
 	if !g.meter.Ahead {
 		return g.settles.Release(ctx)
 	}
-	g.counted = true
 	soon, cancel := context.WithTimeout(ctx, aheadReleaseWait)
 	defer cancel()
 	if r := g.settles; r.Release(soon) != nil {

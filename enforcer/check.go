@@ -192,7 +192,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		return e.judgeLimit(ctx, c, d, sc, at)
 	}
 	if len(sc.bound) > 0 && !c.onlyAsks() {
-		if err := e.countLimits(c, sc); err != nil {
+		if err := e.countLimits(c, sc, d.Strict); err != nil {
 			return err
 		}
 	}

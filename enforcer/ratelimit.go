@@ -85,7 +85,11 @@ func (l *limiter) pool(e *Enforcer, b *bound, sc *scratch, member string) *rate.
 
 // countLimits collects what the rate limits of the call's policies cost it. Those that are only
 // observed go to sc.watched.
-func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
+func (e *Enforcer) countLimits(c *Call, sc *scratch, isStrict bool) error {
+	// A released reservation has given its tokens back, so a repeated one claims tokens again. But a strict call's worst
+	// case is no estimate of them.
+	isStrictWorstCase := isStrict && len(c.Estimate) > 0
+	claimsTokensAgain := c.ReserveTTL > 0 && !isStrictWorstCase
 	for _, b := range sc.bound {
 		claims, by := &sc.claims, &sc.claimed
 		isObserved := b.rules.Observe || sc.observesAt(b.to)
@@ -100,7 +104,7 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				continue // a check that reserves nothing has no end, so it does not count as a running call
 			case l.rule == nil:
 				claim.Amount, claim.Life = 1, c.ReserveTTL
-			case c.Repeated:
+			case c.Repeated && (l.request || !claimsTokensAgain):
 				continue // its event still counts what it uses
 			case l.request:
 				claim.Amount = 1
@@ -259,7 +263,7 @@ func (e *Enforcer) patienceFor(c *Call) time.Duration {
 // leader does not answer.
 func (e *Enforcer) limitedBefore(ctx context.Context, c *Call, d *Decision, sc *scratch, by int, at time.Time) error {
 	sc.bound = sc.bound[:by]
-	if err := e.countLimits(c, sc); err != nil || len(sc.claims) == 0 {
+	if err := e.countLimits(c, sc, d.Strict); err != nil || len(sc.claims) == 0 {
 		return err
 	}
 	c.lastReport = e.rates.node.Asked()

@@ -224,3 +224,26 @@ func TestRateLimitsCountAStrictCallOnceAndWithItsUsualOutput(t *testing.T) {
 		}
 	})
 }
+
+func TestARateLimitCountsACallThatFallsBackOnce(t *testing.T) {
+	for name, policy := range map[string]object{"strict": {"strict": true}, "full holds": {"holds": "full"}} {
+		t.Run(name, func(t *testing.T) {
+			within(t, "key k1 kim", func(a *tenant) {
+				// 5,000 tokens pay for a call's estimate, but not for its output limit.
+				budget := object{"entity": "web", "capability": "usd", "limit": 100_000_000, "cadence": "never", "models": []string{"large"}}
+				a.insist(http.MethodPut, a.path("/assignments"), object{"assignments": []object{budget}}, nil)
+				policy["default"] = true
+				policy["fallbacks"] = []object{{"from": "large", "to": "small"}}
+				policy["rate_limits"] = []object{{"capability": "requests", "limit": 3, "every": "day"}}
+				a.insist(http.MethodPut, a.path("/policies/p"), policy, nil)
+				for i, want := range []string{"small", "small", "small", string(client.CodeRateLimited)} {
+					w := a.ask(context.Background(), a.gateways["g1"], clientAPIs["chat"], new(order), object{"max_tokens": 8000, "stream": true})
+					if got := cmp.Or(w.Header().Get("Bursar-Code"), w.Header().Get(client.HeaderFallback)); got != want {
+						t.Errorf("call %d: %d %v %.200s", i, w.Code, w.Header(), w.Body)
+					}
+					time.Sleep(time.Second)
+				}
+			})
+		})
+	}
+}

@@ -9,7 +9,16 @@ var modelBugs = []bug{
 		old:    "c.rounds.CountedBefore = c.wasCounted",
 		new:    "",
 		test:   "TestARateLimitCountsACallThatFallsBackOnce",
-		in:     "cmd/bursar/e2e/gateway",
+		in:     "internal/test/producttest",
+	},
+	{
+		name:   "fallback: a repeated reservation claims no tokens",
+		breaks: "calls that fall back exceed a limit on tokens",
+		file:   "enforcer/ratelimit.go",
+		old:    "c.ReserveTTL > 0 && !isStrictWorstCase",
+		new:    "false && !isStrictWorstCase",
+		test:   "TestARepeatedReservationClaimsItsTokensButNoRequest",
+		in:     "enforcer",
 	},
 	{
 		name:   "models: a rule misses a cloud's spelling",

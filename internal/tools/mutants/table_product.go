@@ -266,7 +266,7 @@ var productBugs = []bug{
 		name:   "product: rate limits count a strict call's second check",
 		breaks: "a call within its rate limit is refused",
 		file:   "enforcer/ratelimit.go",
-		old:    "case c.Repeated:",
+		old:    "case c.Repeated && (l.request || !claimsTokensAgain):",
 		new:    "case false:",
 		test:   "TestRateLimitsCountAStrictCallOnceAndWithItsUsualOutput",
 		in:     "internal/test/producttest",

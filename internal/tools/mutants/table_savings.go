@@ -110,7 +110,7 @@ var savingBugs = []bug{
 		breaks: "without a leader, a call is refused that a lease can grant",
 		file:   "client/transport_reserve_ample.go",
 		old:    "if !g.meter.Ahead {",
-		new:    "if g.counted = g.meter.Ahead; true {",
+		new:    "if true {",
 		test:   "TestAStreamGivesItsReservationAheadBackWithoutALeader",
 		in:     "enforcer/gateway",
 	},

@@ -40,25 +40,6 @@ func (g *twoGateways) prints(want string, args ...string) {
 	})
 }
 
-func TestARateLimitCountsACallThatFallsBackOnce(t *testing.T) {
-	t.Parallel()
-	e2e.NotShort(t)
-	g := startTwoGateways(t)
-	g.MustBursar(0, "prices", "set", "large", "--in", "0", "--out", "1000")
-	g.MustBursar(0, "prices", "set", "small", "--in", "0", "--out", "1")
-	// The budget pays for a call's estimate, but not for its output limit.
-	const call = `{"model":"large","max_tokens":4000,"messages":[{"role":"user","content":"[[demo out=10]]"}]}`
-	for _, c := range []struct{ account, mode, gateway string }{{"acme", "--strict", g.inside}, {"globex", "--full-holds", g.addr}} {
-		g.MustBursar(0, "budget", "set", c.account, c.account, "usd", "1", "--every", "never", "--models", "large")
-		g.MustBursar(0, "policy", "set", c.account, "careful", "--default", c.mode, "--fallback", "large=small", "--rate", "requests=1/day")
-		url := c.gateway + "/v1/chat/completions"
-		if _, answer := g.post(c.account, url, call, http.StatusOK); !strings.Contains(string(answer), "small") {
-			t.Errorf("%s: %s", c.mode, answer)
-		}
-		g.post(c.account, url, call, http.StatusTooManyRequests)
-	}
-}
-
 func TestEachEndUserFallsBackAndIsThenRefusedInWords(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
