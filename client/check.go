@@ -73,7 +73,8 @@ type CheckRequest struct {
 	// Quiet says that the check only asks: it raises no alert, its refusal is not listed, and no rate limit counts it.
 	// A reservation cannot be quiet.
 	Quiet bool `json:"quiet,omitempty"`
-	// Repeated says that an earlier check has allowed the call, so rate limits do not count it again.
+	// Repeated says that an earlier check has allowed the call, and its reservation was released.
+	// Rate limits then count no further request.
 	Repeated bool `json:"repeated,omitempty"`
 	// Standing names a call that may begin at any time, or never, so that other such checks do not wait for its reservation.
 	// Its tries share the name. See Denial.Standing and ExtendRequest.Begun.
@@ -161,8 +162,8 @@ type CheckResponse struct {
 
 	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost, and has a budget for the call or is in its allowed usage
 
-	// FixedCredits says that the caller has credits although Derived is empty, as when only features have prices.
-	FixedCredits bool `json:"fixed_credits,omitempty"`
+	// OtherCredits says that the caller has credits although Derived is empty, as when only features have prices.
+	OtherCredits bool `json:"other_credits,omitempty"`
 
 	Guardrails         []string    `json:"guardrails,omitempty"`          // ids of those that the call's policies name, in the policies' order
 	ObservedGuardrails []string    `json:"observed_guardrails,omitempty"` // ids of those that only observing policies name

@@ -93,7 +93,7 @@ func ofSomeModels(d *CheckResponse) bool { return d.DeniedBy != nil && len(d.Den
 
 // PaysInCredits reports whether the caller has credits. Such a caller must not learn what a call costs in dollars, or
 // which provider serves it.
-func (r *CheckResponse) PaysInCredits() bool { return len(r.Derived) > 0 || r.FixedCredits }
+func (r *CheckResponse) PaysInCredits() bool { return len(r.Derived) > 0 || r.OtherCredits }
 
 // followsCost reports whether a capability of the call's budgets is its cost, or derived from that.
 func (r *CheckResponse) followsCost(capability string) bool {

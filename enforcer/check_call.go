@@ -221,8 +221,8 @@ type Decision struct {
 
 	Derived []Derived `msgpack:",omitempty"` // that have a budget for the call
 
-	// FixedCredits says that the call's chain has credits, although none is in Derived.
-	FixedCredits bool `msgpack:",omitempty"`
+	// OtherCredits says that the call's chain has credits, although none is in Derived.
+	OtherCredits bool `msgpack:",omitempty"`
 
 	// The ids of the guardrails that the call's policies name, and of those that only observing policies name.
 	Guardrails         []string `msgpack:",omitempty"`

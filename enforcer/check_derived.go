@@ -195,17 +195,15 @@ func (e *Enforcer) noteDerived(c *Call, d *Decision, sc *scratch) {
 			d.Derived = append(d.Derived, Derived{x.ID, x.Decimals})
 		}
 	}
-	d.FixedCredits = len(d.Derived) == 0 && sc.hasFixedCredits(all)
+	d.OtherCredits = len(d.Derived) == 0 && sc.hasAnyCredits(all)
 }
 
-// hasFixedCredits reports whether the call's spenders have credits that do not follow cost: a budget in a capability that
-// only features' prices decide, or a prepaid budget whose charges the callers state. The call need not use those credits.
-func (sc *scratch) hasFixedCredits(all []derivation) bool {
+// hasAnyCredits reports whether the call's spenders have credits: a budget in a capability that has a rate or
+// features' prices, or a prepaid budget whose charges the callers state. The call need not use those credits.
+func (sc *scratch) hasAnyCredits(all []derivation) bool {
 	hasCredits := func(at *compiled) bool {
-		isPricedByFeatures := func(x derivation) bool {
-			return x.FromCost == nil && len(x.Features.Now()) > 0 && at.counts(x.unit)
-		}
-		return at.holdsOwnCredits || slices.ContainsFunc(all, isPricedByFeatures)
+		isSold := func(x derivation) bool { return x.HasPrice() && at.counts(x.unit) }
+		return at.holdsOwnCredits || slices.ContainsFunc(all, isSold)
 	}
 	return sc.hasUnmetCredits || slices.ContainsFunc(sc.path, hasCredits) || slices.ContainsFunc(sc.values, hasCredits)
 }

@@ -135,7 +135,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 		e.explainHolds(c, d)
 		x.DeniedBy = d.Denied.denied(d.Requested)
 		x.DeniedBy.Own = d.Own
-		x.DeniedBy.HasDerived = len(d.Derived) > 0 || d.FixedCredits
+		x.DeniedBy.HasDerived = len(d.Derived) > 0 || d.OtherCredits
 		stored.Standing = d.Standing
 		e.firstRefusals.note(c, d, sc)
 		if isSkippedProvider(c, d.Denied.Assignment) {

@@ -64,9 +64,7 @@ func (v *View) Computed() (all []*schema.Capability) {
 
 // IsInCredits reports whether a budget is one of credits, whose spenders must learn no cost in dollars.
 func (v *View) IsInCredits(a *schema.Assignment) bool {
-	c := v.Capability(a.Capability)
-	hasPrice := c.FromCost != nil || len(c.Features.Now()) > 0
-	return hasPrice || v.HoldsOwnCredits(a)
+	return v.Capability(a.Capability).HasPrice() || v.HoldsOwnCredits(a)
 }
 
 // HoldsOwnCredits reports whether a budget is prepaid, and in a capability that is not built in.

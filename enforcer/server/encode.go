@@ -170,8 +170,8 @@ func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 		}
 		w.end(true)
 	}
-	if d.FixedCredits {
-		w.boolField("fixed_credits", true)
+	if d.OtherCredits {
+		w.boolField("other_credits", true)
 	}
 	w.names("guardrails", d.Guardrails)
 	w.names("observed_guardrails", d.ObservedGuardrails)

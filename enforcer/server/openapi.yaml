@@ -400,7 +400,7 @@ components:
         output_limit: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'The most output tokens of a call that cannot be stopped halfway. Unless its budgets are far from their limits, they reserve this many in place of `usage.output_tokens`. Rate limits and `on_expiry` count `usage`, and so does a growth until it exceeds this limit. It reserves nothing more under a strict policy or full reservations. Without `reserve_ttl_ms`, the check only asks whether the budgets could pay for this many if no other call ran: no rate limit counts it, and its refusal is not recorded.'}
         request_id: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'Your own id of the call. If the check is refused, `bursar refusals --request-id` finds it. It need not be unique, and changes no decision.'}
         quiet: {type: boolean, default: false, description: 'The check only asks, as for a button or a benchmark. It raises no alert, its refusal is not listed, and no rate limit counts it. It cannot be combined with `reserve_ttl_ms`.'}
-        repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
+        repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Limits on requests do not count the call again. The new reservation counts in place of the released one for limits on tokens and dollars, concurrency limits and budgets.'}
         standing:
           type: string
           minLength: 1
@@ -541,7 +541,7 @@ components:
           type: object
           additionalProperties: {type: integer}
           description: The decimals of each capability that is derived from cost, and has a matching budget or is in the `usage` of an allowed call.
-        fixed_credits:
+        other_credits:
           type: boolean
           description: The caller has credits, but `derived` is empty, as when only features have prices. In either case, show the caller no dollar amount.
         chain: {type: array, items: {$ref: '#/components/schemas/ChainRow'}, description: 'With `explain`, every matching budget.'}

@@ -229,7 +229,7 @@ func (t *typedRequest) allowed(d *enforcer.Decision) bool {
 		Allowed: true, Code: client.Code(d.Code), Index: d.Index, Remaining: make(client.Usage, len(d.Remaining)), Warnings: []client.Warning{},
 		Priced: d.Priced, CostlyReasoning: d.CostlyReasoning, AllowUnpriced: d.AllowUnpriced, RefuseUnpricedTools: d.RefuseUnpricedTools,
 		ListsProviders: d.ListsProviders, LimitsProviders: d.LimitsProviders,
-		Headroom: d.Headroom, OutputLimitReserved: d.Padded, FixedCredits: d.FixedCredits,
+		Headroom: d.Headroom, OutputLimitReserved: d.Padded, OtherCredits: d.OtherCredits,
 		Strict: d.Strict, Ample: d.Ample, Guardrails: append([]string(nil), d.Guardrails...), ObservedGuardrails: append([]string(nil), d.ObservedGuardrails...),
 	}
 	if d.ReservationN > 0 {

@@ -20,7 +20,7 @@ func Verdict(d *enforcer.Decision) client.CheckResponse {
 	out.RetryAfterMS, out.RequestURL, out.Fallback = d.RetryAfter, d.RequestURL, d.Fallback
 	out.Help, out.AboveCustomer = d.Help, d.AboveCustomer
 	out.DeniedBy, out.Foreign = denial(d), d.Foreign
-	out.FixedCredits = d.FixedCredits
+	out.OtherCredits = d.OtherCredits
 	for _, derived := range d.Derived {
 		if out.Derived == nil {
 			out.Derived = map[string]int{}

@@ -81,6 +81,9 @@ func BuiltinsAt(v Version) []Capability {
 // prices of the features that the call used.
 func (c *Capability) IsComputed() bool { return c.FromCost != nil || c.Features != nil }
 
+// HasPrice reports whether the capability now has a rate per dollar, or prices of features.
+func (c *Capability) HasPrice() bool { return c.FromCost != nil || len(c.Features.Now()) > 0 }
+
 // AdmittedAt returns the capability with the rates per dollar that applied when a call was admitted, because the call's
 // reservation covers only those rates. at is in Unix milliseconds. A call without a reservation passes 0, and gets the
 // current rates.

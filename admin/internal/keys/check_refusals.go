@@ -272,7 +272,7 @@ func refusalMessage(v *fsm.View, x *enforcer.Refusal, budget *client.RefusedBudg
 		for _, c := range v.Derived() {
 			why.Derived[c.ID] = int(c.Decimals)
 		}
-		why.FixedCredits = len(why.Derived) == 0
+		why.OtherCredits = len(why.Derived) == 0
 	}
 	return client.RefusalMessage(&why)
 }

@@ -522,7 +522,6 @@ export type CheckResponse = {
   "estimate_limited"?: boolean;
   "expires_at"?: string;
   "fallback"?: string;
-  "fixed_credits"?: boolean;
   "foreign"?: boolean;
   "guardrails"?: Array<string> | null;
   "headroom"?: Integer;
@@ -534,6 +533,7 @@ export type CheckResponse = {
   "lists_providers"?: boolean;
   "message"?: string;
   "observed_guardrails"?: Array<string> | null;
+  "other_credits"?: boolean;
   "output_limit_reserved"?: boolean;
   "owner"?: string;
   "policy"?: string;

@@ -6,7 +6,7 @@ var featureBugs = []bug{
 		name:   "feature: only credits with a rate hide costs",
 		breaks: "a customer who pays for features learns what the vendor pays",
 		file:   "enforcer/check_derived.go",
-		old:    "len(d.Derived) == 0 && sc.hasFixedCredits(all)",
+		old:    "len(d.Derived) == 0 && sc.hasAnyCredits(all)",
 		new:    "false",
 		test:   "TestCreditsWithoutARateHideCostsToo",
 		in:     "cmd/bursar/e2e/gateway",

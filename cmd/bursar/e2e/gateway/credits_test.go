@@ -59,17 +59,19 @@ func TestCreditsWithoutARateHideCostsToo(t *testing.T) {
 	g.MustBursar(0, "metric", "set", "images", "--unit", "image")
 	g.MustBursar(0, "metric", "set", "credits", "--unit", "credit", "--feature-rate", "images=10")
 	g.MustBursar(0, "metric", "set", "points", "--unit", "point")
+	g.MustBursar(0, "metric", "set", "coins", "--unit", "coin", "--per-usd", "100")
 	for _, c := range []struct {
-		user, metric, limit, every string
-		sees                       bool
+		user, budget string
+		sees         bool
 	}{
-		{"u-1", "credits", "100", "month", false},
-		{"u-2", "points", "0", "never", false},
-		{"u-3", "points", "100", "month", true},
-		{"u-4", "images", "100", "never", true},
+		{"u-1", "credits 100 --every month", false},
+		{"u-2", "points 0 --every never", false},
+		{"u-3", "points 100 --every month", true},
+		{"u-4", "images 100 --every never", true},
+		{"u-5", "coins 100 --every month --models another", false},
 	} {
-		g.MustBursar(0, "budget", "set", "acme", "acme", c.metric, c.limit, "--every", c.every, "--subject", "end_user:"+c.user)
-		if c.limit == "0" {
+		g.MustBursar(0, strings.Fields("budget set acme acme "+c.budget+" --subject end_user:"+c.user)...)
+		if c.user == "u-2" {
 			g.MustBursar(0, "credit", "grant", "acme", "end_user:"+c.user, "100", "--id", "pack", "--price", "1")
 		}
 		for _, gateway := range []string{g.inside, g.addr} {
