@@ -90,3 +90,27 @@ func TestACheckOfAFeatureIsLocalAndDoesNotAllocate(t *testing.T) {
 		t.Errorf("%d of 200 checks were local", after-before)
 	}
 }
+
+func TestADecisionSaysThatItsCallerHasCreditsThatItDoesNotUse(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		metric string
+		limit  int64
+		every  schema.Every
+		want   bool
+	}{
+		{"credits", 100, schema.EveryMonth, true},
+		{"images", 0, schema.EveryNever, true},
+		{"images", 100, schema.EveryNever, false},
+		{"images", 0, schema.EveryMonth, false},
+		{schema.CapCachedTokens, 0, schema.EveryNever, false},
+	} {
+		n := pricedNode(t, schema.LatestVersion)
+		prices := &schema.FeaturePrices{Rates: schema.FeatureRates{{Feature: "images", Rate: 10e9}}}
+		n.commit(fsm.PutCapabilities{Items: []schema.Capability{{ID: "credits", Unit: "credit", Features: prices}, {ID: "images", Unit: "image"}}})
+		n.assign("team", c.metric, c.limit, c.every, schema.Hard)
+		if a := n.checkOf(`"model":"small",` + tenAndOne); (a.json["other_credits"] == true) != c.want {
+			t.Errorf("%+v: %s", c, a.text)
+		}
+	}
+}

@@ -8,8 +8,8 @@ var featureBugs = []bug{
 		file:   "enforcer/check_derived.go",
 		old:    "len(d.Derived) == 0 && sc.hasAnyCredits(all)",
 		new:    "false",
-		test:   "TestCreditsWithoutARateHideCostsToo",
-		in:     "cmd/bursar/e2e/gateway",
+		test:   "TestADecisionSaysThatItsCallerHasCreditsThatItDoesNotUse",
+		in:     "enforcer",
 	},
 	{
 		name:   "feature: a check ignores the price",
