@@ -13,14 +13,14 @@ const { BURSAR_ADMIN: admin = "http://127.0.0.1:7080", BURSAR_TOKEN: token, CHRO
 const { BURSAR_ENDPOINT: data = "http://127.0.0.1:7070" } = process.env;
 if (!token) throw new Error("set BURSAR_TOKEN to the root token, which is in the console link that `bursar dev` prints");
 
-/** Each file's page, the row of its table to open, and how many rows to expand. */
+/** Each file's page, the row of its table to open, how many rows to expand, and a title to scroll to. */
 const pictures = {
   "console-cache": { place: "explore?view=cache", row: 1 },
   "console-overview": { place: "overview" },
   "console-budgets": { place: "budgets", expand: 5 },
   "console-refusal": { place: "refusals", row: 1 },
   "console-ledger": { place: "ledger", row: 1 },
-  "console-drivers": { place: "explore?range=week" },
+  "console-drivers": { place: "explore?range=week", scrollTo: "Why spend changed" },
   "console-explore": { place: "explore?by=model" },
   "console-customer": { account: "quill", place: "customers?customer=globex" },
   "customer-view": { url: `http://127.0.0.1:${new URL(data).port - 9}/customer`, height: 660 },
@@ -47,7 +47,7 @@ async function loaded() {
 }
 
 const wanted = process.argv.slice(2);
-for (const [name, { account = "acme", place, url, row, expand = 0, height = 860 }] of Object.entries(pictures)) {
+for (const [name, { account = "acme", place, url, row, scrollTo, expand = 0, height = 860 }] of Object.entries(pictures)) {
   if (wanted.length && !wanted.includes(name)) continue;
   await page.setViewportSize({ width: 1360, height });
   await page.goto(url ?? `${admin}/console/#/${account}/${place}`);
@@ -61,6 +61,7 @@ for (const [name, { account = "acme", place, url, row, expand = 0, height = 860 
     await page.mouse.move(0, 0); // or an amount shows its tooltip
     await loaded();
   }
+  if (scrollTo) await page.getByText(scrollTo).evaluate((title) => title.scrollIntoView({ block: "center" }));
   await page.screenshot({ path: fileURLToPath(new URL(`${name}.png`, import.meta.url)), animations: "disabled" });
 }
 await browser.close();
