@@ -267,7 +267,7 @@ var productBugs = []bug{
 		breaks: "a call within its rate limit is refused",
 		file:   "enforcer/ratelimit.go",
 		old:    "case c.Repeated && (l.request || !claimsTokensAgain):",
-		new:    "case false:",
+		new:    "case false && claimsTokensAgain:",
 		test:   "TestRateLimitsCountAStrictCallOnceAndWithItsUsualOutput",
 		in:     "internal/test/producttest",
 	},
